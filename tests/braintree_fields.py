@@ -12,8 +12,12 @@ from tests.patience import PATIENCE
 
 
 def pay_at_braintree(tab, behaviour, **fields):
-    """Tokenise a card, pass 3-D Secure if the account has it, and pay."""
     config = json.loads(re.search(r'id="config"[^>]*>(.*?)</script>', tab.text)[1])
+    return tab.pay(enter_card(config, behaviour), **fields)
+
+
+def enter_card(config, behaviour):
+    """Tokenise a card, and pass 3-D Secure if the account has it."""
     client = json.loads(base64.b64decode(config["clientToken"]))
 
     def post(path, **body):
@@ -23,4 +27,4 @@ def pay_at_braintree(tab, behaviour, **fields):
     nonce = post("tokenize", behaviour=behaviour)
     if config["threeDSecure"]:
         nonce = post("verify", nonce=nonce, amount=config["amount"], authenticated=True)
-    return tab.pay(nonce, **fields)
+    return nonce

@@ -15,6 +15,7 @@ from orders.models import ProbeRun
 class Feature(StrEnum):
     PAYMENTS = "Payments"
     RECOVERY = "Recovery of lost responses"
+    REQUEST_KEYS = "Optional idempotency keys"
     MANUAL_CAPTURE = "Manual capture"
     REFUNDS = "Refunds"
     WEBHOOKS = "Webhooks"

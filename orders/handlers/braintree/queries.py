@@ -31,7 +31,7 @@ _CHANGES = "createdAt statusHistory { status timestamp }"
 _PAGE = "pageInfo { hasNextPage endCursor }"
 
 
-def _mutation(name: str, selection: str) -> str:
+def mutation(name: str, selection: str) -> str:
     input_type = f"{name[0].upper()}{name[1:]}Input"
     return f"mutation ($input: {input_type}!) {{ {name}(input: $input) {{ {selection} }} }}"
 
@@ -50,17 +50,17 @@ def _search(kind: str, selection: str) -> str:
     }}"""
 
 
-CHARGE = _mutation("chargePaymentMethod", f"transaction {{ {_TRANSACTION} }}")
-AUTHORIZE = _mutation("authorizePaymentMethod", f"transaction {{ {_TRANSACTION} }}")
+CHARGE = mutation("chargePaymentMethod", f"transaction {{ {_TRANSACTION} }}")
+AUTHORIZE = mutation("authorizePaymentMethod", f"transaction {{ {_TRANSACTION} }}")
 # Only these two can require 3-D Secure.
-CHARGE_CARD = _mutation("chargeCreditCard", f"transaction {{ {_TRANSACTION} }}")
-AUTHORIZE_CARD = _mutation("authorizeCreditCard", f"transaction {{ {_TRANSACTION} }}")
-CLIENT_TOKEN = _mutation("createClientToken", "clientToken")
-CREATE_CUSTOMER = _mutation("createCustomer", "customer { id }")
-DELETE_METHOD = _mutation("deletePaymentMethodFromVault", "clientMutationId")
-CAPTURE = _mutation("captureTransaction", f"transaction {{ {_TRANSACTION} }}")
-REFUND = _mutation("refundTransaction", f"refund {{ {_REFUND} }}")
-REVERSE = _mutation(
+CHARGE_CARD = mutation("chargeCreditCard", f"transaction {{ {_TRANSACTION} }}")
+AUTHORIZE_CARD = mutation("authorizeCreditCard", f"transaction {{ {_TRANSACTION} }}")
+CLIENT_TOKEN = mutation("createClientToken", "clientToken")
+CREATE_CUSTOMER = mutation("createCustomer", "customer { id }")
+DELETE_METHOD = mutation("deletePaymentMethodFromVault", "clientMutationId")
+CAPTURE = mutation("captureTransaction", f"transaction {{ {_TRANSACTION} }}")
+REFUND = mutation("refundTransaction", f"refund {{ {_REFUND} }}")
+REVERSE = mutation(
     "reverseTransaction",
     f"""reversal {{
       __typename

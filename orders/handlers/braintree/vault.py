@@ -63,12 +63,18 @@ class BraintreeVault(Vault):
 
 def is_legacy_id_of_saved_card(token: str) -> bool:
     """Whether the token is the other id of a consent's card, which its global id encodes."""
-    if not LEGACY_CARD_ID.fullmatch(token):
+    if not (global_ids := global_ids_of(token)):
         return False
-    names = (f"paymentmethod_{token}", f"paymentmethod_cc_{token}")
-    global_ids = [urlsafe_b64encode(name.encode()).decode().rstrip("=") for name in names]
     with borrowed_connection():
         return Consent.objects.filter(handler="braintree", token__in=global_ids).exists()
+
+
+def global_ids_of(token: str) -> list[str]:
+    """Return the global ids that a card with this legacy id can have."""
+    if not LEGACY_CARD_ID.fullmatch(token):
+        return []
+    names = (f"paymentmethod_{token}", f"paymentmethod_cc_{token}")
+    return [urlsafe_b64encode(name.encode()).decode().rstrip("=") for name in names]
 
 
 def _customers_card(transaction: Transaction) -> Node | None:

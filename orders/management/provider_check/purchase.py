@@ -58,7 +58,7 @@ class Purchase:
 
     def charge_fields(self) -> dict[str, Any]:
         """Return the fields of a `ChargeRequest` that come from the checkout."""
-        number = f"CHECK-{self._digits[:10].upper()}"
+        number = f"CHECK-{self._digits[:6].upper()}"  # Braintree takes 12 characters
         extra = self.amount // 1000 * 100  # some currencies allow only multiples of 100
         item = {"sku": "CHECK", "name": "Sarvex provider check", "quantity": 1}
         checkout = CheckoutSession(
@@ -87,6 +87,7 @@ class Purchase:
             shipping=fields["shipping"],
             wants_challenge=challenge or saves,
             saves_method=saves,
+            ip_address=IP_ADDRESS,
         )
 
     @property

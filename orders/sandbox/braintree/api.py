@@ -12,7 +12,7 @@ import graphql
 
 from ..identifiers import new_id
 from ..simulator import Account, Request, Response
-from . import client_api, disbursements, gateway, nodes, nonces, records, vault
+from . import client_api, disbursements, gateway, nodes, nonces, records, testing, vault
 from .records import CUSTOMER, MERCHANT_ACCOUNTS, ApiError, Record
 from .search import page, search
 
@@ -84,6 +84,11 @@ class Resolvers:
                 "customer": nodes.customer(account, vault.create_customer(account)["id"])
             },
             "deletePaymentMethodFromVault": lambda _, **given: self._delete_card(given["input"]),
+            "tokenizeCreditCard": lambda _, **given: testing.tokenize(account, given["input"]),
+            "performThreeDSecureLookup": lambda _, **given: testing.look_up(
+                account, given["input"]
+            ),
+            "sandboxSettleTransaction": lambda _, **given: testing.settle(account, given["input"]),
             "chargePaymentMethod": charge,
             "chargeCreditCard": charge,
             "authorizePaymentMethod": authorize,

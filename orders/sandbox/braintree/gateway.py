@@ -10,6 +10,7 @@ from . import nonces, records, vault
 from .nonces import TEST_NONCES as TEST_NONCES
 from .records import DECIMALS, MERCHANT_ACCOUNTS, REFUNDABLE, SUBMITTED, ApiError, Record, move
 from .validation import validate
+from .webhooks import notify
 
 DECLINE_CODES = {"decline": "2000", "expired": "2004"}
 DUPLICATE_WINDOW = 30  # seconds
@@ -54,6 +55,8 @@ def sale(
         move(account, transaction, "GATEWAY_REJECTED", reason="FRAUD")
     elif behaviour in DECLINE_CODES:
         move(account, transaction, "PROCESSOR_DECLINED", code=DECLINE_CODES[behaviour])
+    elif card.get("declines_by_amount") and 2000 <= Decimal(details["amount"]) < 3000:
+        move(account, transaction, "PROCESSOR_DECLINED", code=details["amount"][:4])
     elif behaviour == "retried":
         move(account, transaction, "PROCESSOR_DECLINED", code="2000")
         retry = _new_sale(account, details | {"behaviour": "succeed"}, submit)
@@ -91,6 +94,9 @@ def authorize(account: Account, transaction: Record) -> None:
         vault.store(account, transaction)
     if transaction["submit"]:
         capture(account, transaction, None)
+        if transaction["behaviour"] == "disputed":
+            move(account, transaction, "SETTLED", "UNKNOWN")
+            open_dispute(account, transaction)
 
 
 def capture(account: Account, transaction: Record, amount: str | None, source: str = "API") -> None:
@@ -139,6 +145,22 @@ def refund(account: Account, transaction: Record, fields: Record, source: str = 
     move(account, record, "SETTLEMENT_PENDING" if is_slow else SUBMITTED, source)
     account.later(SETTLEMENT_DELAY, "end_refund", refund=record["id"], succeeded=True)
     return record
+
+
+def open_dispute(account: Account, transaction: Record, *, inquiry: bool = False) -> Record:
+    dispute = records.create(
+        account,
+        "dispute",
+        amount=transaction["amount"],
+        currency=transaction["currency"],
+        transaction=transaction["id"],
+        type="RETRIEVAL" if inquiry else "CHARGEBACK",
+        reason="RETRIEVAL" if inquiry else "FRAUD",
+    )
+    transaction["disputes"].append(dispute["id"])
+    move(account, dispute, "OPEN")
+    notify(account, "dispute_opened", dispute)
+    return dispute
 
 
 def _new_sale(account: Account, details: Record, submit: bool) -> Record:

@@ -107,6 +107,7 @@ def vaulted_card(account: Account, legacy_id: str | None) -> Record | None:
     return {
         "__typename": "PaymentMethod",
         "id": global_id(CARD, record["id"]),
+        "legacyId": record["id"],
         "usage": "MULTI_USE",
         "createdAt": timestamp(record["created"]),
         "customer": {"id": global_id(CUSTOMER, record["customer"]), "legacyId": record["customer"]},

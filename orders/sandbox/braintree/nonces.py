@@ -11,12 +11,14 @@ from .records import ApiError, Record, not_found
 
 PREFIX = "tokencc_bh"
 # Braintree's test nonces can be used any number of times.
-TEST_NONCES = {
+TEST_NONCES: dict[str, tuple[str | bool, ...]] = {
     "fake-valid-nonce": ("succeed", "card"),
     "fake-android-pay-visa-nonce": ("succeed", "google_pay"),
     "fake-apple-pay-visa-nonce": ("succeed", "apple_pay"),
     "fake-processor-declined-visa-nonce": ("decline", "card"),
     "fake-gateway-rejected-fraud-nonce": ("fraud", "card"),
+    "fake-three-d-secure-visa-full-authentication-nonce": ("succeed", "card", True),
+    "fake-three-d-secure-visa-failed-authentication-nonce": ("succeed", "card", False),
 }
 
 
@@ -31,7 +33,7 @@ def create(account: Account, behaviour: str, method: str = "card", **extra: Any)
 def find(account: Account, nonce: str) -> Record:
     """Return an unused nonce."""
     if nonce in TEST_NONCES:
-        return dict(zip(("behaviour", "method"), TEST_NONCES[nonce], strict=True))
+        return dict(zip(("behaviour", "method", "authenticated"), TEST_NONCES[nonce], strict=False))
     record: Record | None = account["nonces"].get(nonce)
     if record is None or record["is_used"]:
         raise not_found()

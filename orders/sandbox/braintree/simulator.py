@@ -213,18 +213,7 @@ class BraintreeSimulator(Simulator):
         """Settle the transaction, and open a chargeback or a retrieval."""
         self.settle(account, payment)
         transaction = _sale(account, payment, "SETTLED")
-        dispute = records.create(
-            account,
-            "dispute",
-            amount=transaction["amount"],
-            currency=transaction["currency"],
-            transaction=payment,
-            type="RETRIEVAL" if inquiry else "CHARGEBACK",
-            reason="RETRIEVAL" if inquiry else "FRAUD",
-        )
-        transaction["disputes"].append(dispute["id"])
-        move(account, dispute, "OPEN")
-        notify(account, "dispute_opened", dispute)
+        dispute = gateway.open_dispute(account, transaction, inquiry=inquiry)
         return {"dispute": dispute["id"]}
 
     @action
