@@ -11,7 +11,9 @@ from dataclasses import dataclass
 from celery import Celery
 from kombu import pools
 
+from sarvex.dev import ports
 from sarvex.dev.bench.goods import Goods
+from sarvex.dev.bench.mail_server import Inbox, mail_server
 from sarvex.dev.bench.memory import MIB
 from sarvex.dev.bench.stack import Process, Server, Stack
 from sarvex.dev.refusals import Refused
@@ -38,12 +40,13 @@ BACKLOGS = {
 
 @dataclass(frozen=True)
 class Installation:
-    """Its one merchant has no webhook endpoint."""
+    """Its one merchant has a new merchant's settings, so each buyer gets a receipt."""
 
     stack: Stack
     goods: Goods
     web: Server
     background: list[Process]
+    inbox: Inbox
 
     def cpu(self) -> dict[str, float]:
         """Return the CPU seconds of each part, without the benchmark's own queries."""
@@ -61,7 +64,7 @@ class Installation:
         return {"web": self.web.pss() / MIB, BACKGROUND: background / MIB}
 
     def drain(self) -> None:
-        """Return when all work that purchases left behind is done."""
+        """Return when all work that purchases left behind is done, including their emails."""
         database, deadline = self.goods.database, time.monotonic() + TIMEOUT
         database.execute(MAKE_DUE)
         with Celery(broker=self.stack.redis_url) as queue:  # beat would wait up to a minute
@@ -78,6 +81,8 @@ class Installation:
 def running(stack: Stack, services: Sequence[str] = (BACKGROUND,)) -> Iterator[Installation]:
     """Run `web` and these services with their default settings, on a copy of the database."""
     with stack.copy("purchases") as copy, ExitStack() as started:
+        inbox = started.enter_context(mail_server(ports.port_for(stack.home, "mail")))
+        copy.environment.update(inbox.settings)
         web = started.enter_context(copy.running("web-purchases", "web"))
         background: list[Process] = [
             started.enter_context(copy.running(name, name)) for name in services
@@ -86,4 +91,4 @@ def running(stack: Stack, services: Sequence[str] = (BACKGROUND,)) -> Iterator[I
         goods = Goods(copy, f"bench-{secrets.token_hex(3)}")
         started.enter_context(goods.database)
         web.wait("/readyz")
-        yield Installation(copy, goods, web, background)
+        yield Installation(copy, goods, web, background, inbox)

@@ -63,9 +63,10 @@ class Purchases(ABC):
         return max(abs(self.sent - count) for count in self._recorded())
 
     def _recorded(self) -> list[int]:
-        """Return the number of purchases according to each kind of record."""
+        """Return the number of purchases according to each kind of record, and the receipts."""
         values = [self.goods.merchant, f"%@{self.domain}"]
-        return list(self.goods.database.execute(ORDERS, values).fetchall()[0])
+        [(orders,)] = self.goods.database.execute(ORDERS, values).fetchall()
+        return [orders, self.installation.inbox.by_domain[self.domain]]
 
     def _next(self) -> bytes:
         self.sent += 1

@@ -50,4 +50,6 @@ def running_beside(ours: Stack) -> Iterator[Installation | None]:
     with stack(ours.home / COMMIT, keep_as="empty", tree=tree) as theirs:
         theirs.environment["STRIPE_API_BASE"] = ours.environment["STRIPE_API_BASE"]
         with running(theirs, SERVICES) as installation:
+            # Both versions must do the same work, and its receipts are off by default.
+            installation.goods.database.execute("UPDATE orders_merchant SET sends_receipts = true")
             yield installation

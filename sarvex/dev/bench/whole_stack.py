@@ -108,6 +108,7 @@ def _latencies(
                     p50, p99 = result.latency(0.5), result.latency(0.99)
                     say(f"round {number + 1}: {name}: p50 {p50:.1f} ms, p99 {p99:.1f} ms")
     for name, latency in latencies.items():
+        loads[name].installation.drain()
         errors = sum(result.errors(replays=False) for result in latency.rounds)
         latency.errors = max(loads[name].failures() - failures[name], errors)
     return latencies
