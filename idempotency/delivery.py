@@ -22,7 +22,7 @@ from opentelemetry.trace import SpanKind
 from audit.masking import error_line
 from idempotency.backoff import next_pause
 from idempotency.fair_share import Turns
-from idempotency.models import OutboxEvent
+from idempotency.models import URGENT, OutboxEvent
 from idempotency.traces import span
 
 log = structlog.get_logger(__name__)
@@ -34,19 +34,23 @@ _turns = Turns(slow=1.0)
 # Not `*`, because a worker's prepared statements must survive a migration that adds a column.
 COLUMNS = ", ".join(str(field.column) for field in OutboxEvent._meta.concrete_fields)
 
+IS_DUE = "delivered_at IS NULL AND parked_at IS NULL AND due_at <= statement_timestamp()"
+IS_URGENT = f"payload ? '{URGENT}'"
+_NEXT = f"""
+SELECT id FROM idempotency_outboxevent
+WHERE {IS_DUE} AND {{}} AND topic NOT LIKE 'sync.%%'
+    AND (%(apart)s::boolean IS NULL OR (topic = ANY(%(topics)s::text[])) = %(apart)s::boolean)
+ORDER BY due_at, id
+LIMIT 1
+FOR UPDATE SKIP LOCKED
+"""  # noqa: S608 (only constants are interpolated)
 # `due_at` moves to the end of the lease, so that leased rows leave the head of the queue.
 _CLAIM = f"""
 UPDATE idempotency_outboxevent
 SET attempts = attempts + 1,
     lease_until = statement_timestamp() + %(lease)s, due_at = statement_timestamp() + %(lease)s
-WHERE id = (
-    SELECT id FROM idempotency_outboxevent
-    WHERE delivered_at IS NULL AND parked_at IS NULL AND due_at <= statement_timestamp()
-        AND merchant <> ALL(%(excluded)s::text[]) AND topic NOT LIKE 'sync.%%'
-        AND (%(apart)s::boolean IS NULL OR (topic = ANY(%(topics)s::text[])) = %(apart)s::boolean)
-    ORDER BY due_at, id
-    LIMIT 1
-    FOR UPDATE SKIP LOCKED
+WHERE id = COALESCE(
+    ({_NEXT.format(IS_URGENT)}), ({_NEXT.format("merchant <> ALL(%(excluded)s::text[])")})
 )
 RETURNING {COLUMNS}
 """  # noqa: S608 (only column names are interpolated)
@@ -87,7 +91,7 @@ def deliver_due(
         if event is None:
             break
         with _turns.of(event.merchant):
-            is_delivered = _deliver(event)
+            is_delivered = deliver_leased(event)
         if is_delivered:
             delivered += 1
         else:
@@ -100,6 +104,7 @@ def deliver_due(
 def claim_one(*, excluded: Sequence[str] = (), apart: bool | None = None) -> OutboxEvent | None:
     """Lease the most overdue event and count the attempt. Return None if no event is due.
 
+    An `URGENT` event goes first, whatever its merchant.
     Skips the `excluded` merchants, and all merchant events (`sync.*`), which
     `orders.webhooks.publish` numbers in order for each merchant.
 
@@ -128,7 +133,8 @@ def redeliver(event_id: str) -> bool:
     )
 
 
-def _deliver(event: OutboxEvent) -> bool:
+def deliver_leased(event: OutboxEvent) -> bool:
+    """Call the subscribers and record the result. Return whether the event was delivered."""
     for path in settings.OUTBOX_SUBSCRIBERS.get(event.topic, []):
         subscriber: Subscriber = import_string(path)
         try:
@@ -137,7 +143,7 @@ def _deliver(event: OutboxEvent) -> bool:
         except Exception as error:
             # A failure of any kind delays only this event, and the queue continues.
             log.exception("delivery_failed", topic=event.topic, event_id=event.event_id)
-            _record_failure(event, error)
+            record_failure(event, error)
             return False
     held_lease = _update_event(
         "SET delivered_at = statement_timestamp(), lease_until = NULL, last_error = ''"
@@ -150,7 +156,8 @@ def _deliver(event: OutboxEvent) -> bool:
     return held_lease
 
 
-def _record_failure(event: OutboxEvent, error: Exception) -> None:
+def record_failure(event: OutboxEvent, error: Exception) -> None:
+    """End the lease, and schedule a retry or dead-letter the event."""
     claimed_at = event.due_at - settings.SARVEX_OUTBOX_LEASE
     delay = next_pause(attempts=event.attempts, age=claimed_at - event.created_at, random=_random)
     if delay is None:

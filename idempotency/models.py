@@ -132,6 +132,10 @@ class Arrival(models.Model):
         return f"{self.key} {self.outcome}"
 
 
+# A payload with this key is delivered first. A topic of its own would be dropped by older workers.
+URGENT = "urgent"
+
+
 class OutboxEvent(QuickInit):
     """An event to deliver, written in the same transaction as the change that it reports.
 
@@ -180,6 +184,13 @@ class OutboxEvent(QuickInit):
                 F("id"),
                 name="events_to_claim",
                 condition=Q(delivered_at__isnull=True, parked_at__isnull=True),
+            ),
+            models.Index(
+                fields=["due_at", "id"],
+                name="urgent_events_to_claim",
+                condition=Q(
+                    delivered_at__isnull=True, parked_at__isnull=True, payload__has_key=URGENT
+                ),
             ),
             models.Index(
                 fields=["parked_at"],

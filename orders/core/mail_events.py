@@ -7,7 +7,7 @@ from typing import Any
 
 from django.conf import settings
 
-from idempotency.models import OutboxEvent, new_event_id
+from idempotency.models import URGENT, OutboxEvent, new_event_id
 from idempotency.rows import Rows, later
 from orders.base.order_items import PENDING, Parcel
 from orders.core.rules.address_request_rules import needs_buyer
@@ -176,7 +176,7 @@ def order_request(request: OrderRequest, *, traceparent: str) -> Rows:
         return _due(Mail.Kind.ORDER_REQUEST, order, details, traceparent=traceparent)
     # The request cannot proceed without the buyer's email, so the merchant's switch is ignored.
     kinds = (Mail.Kind.ORDER_REQUEST, Mail.Kind.REQUEST_DECIDED)
-    unconfirmed = {**details, "needs_buyer": True}
+    unconfirmed = {**details, "needs_buyer": True, URGENT: True}
     return [
         row for kind in kinds for row in _due(kind, order, unconfirmed, traceparent=traceparent)
     ]
@@ -216,6 +216,8 @@ def _due(
     if not settings.SENDS_MAIL:
         return []
     payload = {"kind": kind.value, ID_FIELDS.get(kind, "order_id"): about.id, **details}
+    if kind in Mail.AWAITED:
+        payload[URGENT] = True
     return _event(about.merchant_id, payload, due_in=due_in, traceparent=traceparent)
 
 

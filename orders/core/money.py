@@ -38,7 +38,7 @@ class MoneyPosition:
 
 
 def money_position(order: Order) -> MoneyPosition:
-    in_progress, unknown = _held_by_refunds(order)
+    in_progress, unknown = _held_by_refunds(order) if order.amount_refund_pending else (0, 0)
     pending = _pending_external_refunds(order) if order.amount_refunded_externally else 0
     return MoneyPosition(
         currency=order.currency,

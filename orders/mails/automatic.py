@@ -2,35 +2,50 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import timedelta
+from functools import partial
 from typing import Any
 
+import structlog
 from django.db import transaction
-from django.db.models.functions import Now
 
-from idempotency.models import OutboxEvent
+from idempotency.models import URGENT, OutboxEvent
 from idempotency.rows import Rows, write
 from orders.core import locks, mail_events
 from orders.core.address_confirmations import confirmation_email
 from orders.mails import budget_notices, card_notices, order_notices, payment_notices
 from orders.mails.approval_notices import approval_requested
+from orders.mails.batches import can_lead_batch, write_batch
 from orders.mails.buyer_mails import buyer_mail
 from orders.mails.credential_notices import credentials_failed
 from orders.mails.held_payments import held_payment
 from orders.mails.notices import manager_emails
+from orders.mails.order_facts import awaits_number
 from orders.mails.write import ACTOR, Letter, write_mail
-from orders.models import Buyer, Consent, ExternalMovement, Mail, Operation, Order, StoreOrder
+from orders.models import Buyer, Consent, ExternalMovement, Mail, Operation, Order
 from orders.payments.movements.card_status import lock_card
+
+log = structlog.get_logger(__name__)
 
 Kind = Mail.Kind
 MAX_EMAIL_LENGTH = 254
-# An email names the order, so it waits this long for a store to number it.
-NUMBER_WAIT, NUMBER_POLL = timedelta(minutes=10), timedelta(seconds=15)
+NUMBER_POLL = timedelta(seconds=15)  # between checks for a store's order number
+
+
+def write_due_mail(event: OutboxEvent) -> None:
+    """Queue the event's emails. The subject's lock makes repeated deliveries queue them once."""
+    try:
+        if can_lead_batch(event) and write_batch(event, partial(_order_mail, skips_written=False)):
+            return
+    except Exception:
+        # One order's failure must not delay the emails of the others.
+        log.exception("mail_batch_failed", event_id=event.event_id)
+    _write_alone(event)
 
 
 @transaction.atomic(durable=True)
-def write_due_mail(event: OutboxEvent) -> None:
-    """Queue the event's emails. The subject's lock makes repeated deliveries queue them once."""
+def _write_alone(event: OutboxEvent) -> None:
     kind = event.payload["kind"]
     if kind == Kind.CARD_FROZEN:
         _write_card_notice(event)
@@ -44,11 +59,11 @@ def write_due_mail(event: OutboxEvent) -> None:
         charge = Operation.objects.get(id=event.payload["operation_id"])
         write(credentials_failed(charge.merchant, charge.handler, charge.error_message))
     else:
-        write(_order_mail(event))
+        write(_order_mail(event, locks.order(event.payload["order_id"])))
 
 
-def _order_mail(event: OutboxEvent) -> Rows:
-    order, kind = locks.order(event.payload["order_id"]), event.payload["kind"]
+def _order_mail(event: OutboxEvent, order: Order, *, skips_written: bool = True) -> Rows:
+    kind = event.payload["kind"]
     needs_buyer = "needs_buyer" in event.payload
     if kind in Mail.TO_BUYERS:
         letter, cause = buyer_mail(event.payload, order) or (None, "")
@@ -61,24 +76,18 @@ def _order_mail(event: OutboxEvent) -> Rows:
             cause += ":unconfirmed" if needs_buyer else ""
     if letter is None:
         return []
-    if kind in (*Mail.TO_BUYERS, Kind.NEW_ORDER) and _awaits_number(order):
+    if kind in (*Mail.TO_BUYERS, Kind.NEW_ORDER) and awaits_number(order):
         return mail_events.postponed(event, NUMBER_POLL)
     return write_mail(
-        letter,
+        replace(letter, is_urgent=True) if URGENT in event.payload else letter,
         recipients=[email for email in recipients if 0 < len(email) <= MAX_EMAIL_LENGTH],
         merchant=order.merchant,
         checkout_id=order.checkout_id,
         requested_by=ACTOR,
         traceparent=event.traceparent,
         once_for=cause,
+        skips_written=skips_written,
     )
-
-
-def _awaits_number(order: Order) -> bool:
-    syncing = StoreOrder.objects.filter(
-        order=order, state=StoreOrder.State.PENDING, created_at__gt=Now() - NUMBER_WAIT
-    )
-    return not order.merchant_order_id and syncing.exists()
 
 
 def _write_budget_notice(event: OutboxEvent) -> None:

@@ -14,9 +14,10 @@ from orders.core.order_units import parcels_of
 from orders.core.rules import request_rules
 from orders.core.shipments import shipments_of
 from orders.mails import order_updates, request_updates
+from orders.mails.order_facts import store_kind
 from orders.mails.receipts import receipt
 from orders.mails.write import Letter, link, was_written
-from orders.models import ExternalMovement, Mail, Operation, Order, StoreOrder
+from orders.models import ExternalMovement, Mail, Operation, Order
 
 Kind = Mail.Kind
 # A letter, and the fact that it reports. A buyer gets one email for each fact.
@@ -70,9 +71,7 @@ def _request(order: Order, payload: dict[str, Any]) -> Due | None:
 
 def _store_emails_buyer(order: Order) -> bool:
     """Whether the order's store sends its own emails about payments, refunds and its shipments."""
-    copies = StoreOrder.objects.filter(order=order).exclude(state=StoreOrder.State.MISSING)
-    kind = copies.values_list("store__kind", flat=True).first()
-    path = settings.STORE_CONNECTORS.get(kind or "")
+    path = settings.STORE_CONNECTORS.get(store_kind(order))
     return bool(path and getattr(import_string(path), "emails_buyers", False))
 
 

@@ -7,13 +7,23 @@ from threading import Event, Thread
 
 import structlog
 from django.conf import settings
-from django.db import DatabaseError, connection
+from django.db import connection
+from opentelemetry.trace import SpanKind
 
-from idempotency.delivery import deliver_due
+from idempotency.delivery import deliver_leased, record_failure
+from idempotency.models import OutboxEvent
+from idempotency.traces import span
+from orders.mails.claims import Claim, claim_next, record_sent
+from orders.mails.replies import NotSent
+from orders.mails.send import hand_over
+from orders.mails.session import Session
+from orders.mails.write import MAIL_QUEUED
 
 log = structlog.get_logger(__name__)
 
 IDLE = 1.0  # seconds between two looks at what is queued
+# Emails that nobody waits for collect this long, to be written together.
+BATCH_DELAY = timedelta(seconds=1)
 # A mail that is cut off may have been sent, so what is in hand gets some time.
 LAST_PATIENCE = 5.0
 
@@ -35,22 +45,49 @@ class Postman:
             self._thread.join(None if self._once else LAST_PATIENCE)
 
     def _run(self) -> None:
+        session = Session()
         try:
             while not self._stop.is_set():
-                if not self._send_one():
-                    if self._once:
-                        break
-                    self._stop.wait(IDLE)
+                try:
+                    self._send_due(session)
+                except Exception:
+                    # Usually the database is away. Everything that is queued is still there.
+                    log.exception("mails_not_claimed")
+                    connection.close()
+                session.close()
+                if self._once:
+                    break
+                self._stop.wait(IDLE)
         finally:
             connection.close()
 
-    def _send_one(self) -> bool:
-        """Send the mail that is due longest, if one is."""
+    def _send_due(self, session: Session) -> None:
+        sent, delay = None, timedelta(0) if self._once else BATCH_DELAY
+        while not self._stop.is_set():
+            claim = claim_next(sent=sent, batch_delay=delay)
+            if claim is None:
+                return
+            sent = claim if _deliver(claim, session) else None
+        if sent:
+            record_sent(sent)
+
+
+def _deliver(claim: Claim, session: Session) -> bool:
+    """Return whether an email was sent and is still to be recorded."""
+    failure = None
+    if mail := claim.mail:
+        name, email = claim.shop_name, claim.support_email
         try:
-            done = deliver_due(at_most=timedelta(minutes=1), only_one=True, apart=True)
-        except DatabaseError:
-            # It comes back, and everything that is queued is still there.
-            log.exception("mails_not_claimed")
-            connection.close()
-            return False
-        return bool(done.delivered or done.failed)
+            with span(f"deliver {MAIL_QUEUED}", SpanKind.CONSUMER, traceparent=claim.traceparent):
+                if hand_over(mail, session, shop_name=name, support_email=email):
+                    return True
+        except NotSent as error:
+            log.warning("mail_not_sent", mail=mail.id, reason=str(error))
+            failure = error
+    # The event is not found if its lease has passed to another process.
+    for event in OutboxEvent.objects.filter(id=claim.event_pk, attempts=claim.attempts):
+        if failure:
+            record_failure(event, failure)
+        else:
+            deliver_leased(event)  # the subscriber does not send an email that has ended
+    return False

@@ -13,8 +13,9 @@ from orders.core.operation_messages import (
 )
 from orders.core.purchase_status.labels import FREE_ORDER
 from orders.currencies import format_amount
+from orders.mails.order_facts import payment_method
 from orders.mails.write import Letter
-from orders.models import CheckoutSession, Mail, Operation, Order
+from orders.models import CheckoutSession, Mail, Order
 
 
 def receipt(order: Order) -> Letter:
@@ -79,9 +80,5 @@ item_name = line_name  # the released name
 
 def _card_of(order: Order) -> str:
     """Return what the order was paid with, such as `Visa ending in 4242`; "" if not known."""
-    charges = order.checkout.operations.filter(
-        type=Operation.Type.CHARGE, reference=order.payment_reference
-    )
-    methods = charges.exclude(payment_method={}).values_list("payment_method", flat=True)
-    name = payment_method_name(methods.first() or {}, before_digits="ending in")
+    name = payment_method_name(payment_method(order), before_digits="ending in")
     return f"Paid with {name}" if name else ""

@@ -2,38 +2,28 @@
 
 from __future__ import annotations
 
-import smtplib
-from contextlib import suppress
+from contextlib import closing
 from datetime import timedelta
-from email.utils import formataddr, parseaddr
 
 import structlog
 from django.conf import settings
-from django.core.exceptions import ValidationError
-from django.core.mail import EmailMultiAlternatives, get_connection
 from django.db.models import QuerySet
 from django.db.models.functions import Now
 
 from audit.masking import error_line, mask
-from orders.base.emails import ascii_email
-from orders.clock import database_now
+from orders.mails.message import message_of
+from orders.mails.replies import NotSent, Refused
+from orders.mails.session import Session
 from orders.models import Mail
-from orders.models.secrets import SecretUnreadable
 
 log = structlog.get_logger(__name__)
 
 # A receipt that comes days later helps nobody: what was not sent for so long is given up.
 GIVE_UP_AFTER = timedelta(days=1)
+GAVE_UP = "Gave up retrying. "
+INTERRUPTED = "The sending process stopped."
 
 Status = Mail.Status
-
-
-class NotSent(Exception):
-    """The mail server has certainly not taken the mail; it may take it later."""
-
-
-class Refused(Exception):
-    """The mail server has certainly not taken the mail, and will not take it."""
 
 
 def send_mail(mail_id: str) -> None:
@@ -45,15 +35,32 @@ def send_mail(mail_id: str) -> None:
     mail = Mail.objects.select_related("merchant").get(id=mail_id)
     if not _rows(mail, Status.QUEUED).update(status=Status.SENDING):
         # Its sender was killed, or has been away for longer than the event's lease.
-        _rows(mail, Status.SENDING).update(status=Status.UNKNOWN, ended_at=Now())
+        _rows(mail, Status.SENDING).update(status=Status.UNKNOWN, ended_at=Now(), error=INTERRUPTED)
         return
+    shop = mail.merchant
+    name, email = (shop.name, shop.support_email) if shop else ("", "")
+    with closing(Session()) as session:
+        if hand_over(mail, session, shop_name=name, support_email=email):
+            _end(mail, Status.SENT)
+
+
+def hand_over(mail: Mail, session: Session, *, shop_name: str, support_email: str) -> bool:
+    """Send a `sending` mail and record a failure. On True, the caller must record it as sent.
+
+    Raises:
+        NotSent: it is queued again, and can be sent later.
+    """
+    if not settings.SENDS_MAIL:
+        _end(mail, Status.REFUSED, Refused("Email is not configured."))
+        return False
     try:
-        _hand_over(mail)
+        session.send(message_of(mail, shop_name=shop_name, support_email=support_email))
     except NotSent as error:
-        if database_now() - mail.created_at < GIVE_UP_AFTER:
-            _rows(mail, Status.SENDING).update(status=Status.QUEUED, error=_text(error))
+        recent = _rows(mail, Status.SENDING).filter(created_at__gt=Now() - GIVE_UP_AFTER)
+        if recent.update(status=Status.QUEUED, error=_text(error)):
             raise
-        _end(mail, Status.REFUSED, error)
+        log.error("mail_given_up", mail=mail.id)  # noqa: TRY400
+        _end(mail, Status.REFUSED, Refused(f"{GAVE_UP}{error}"))
     except Refused as error:
         _end(mail, Status.REFUSED, error)
     except Exception as error:
@@ -61,7 +68,8 @@ def send_mail(mail_id: str) -> None:
         log.exception("mail_may_have_been_sent", mail=mail.id)
         _end(mail, Status.UNKNOWN, error)
     else:
-        _end(mail, Status.SENT)
+        return True
+    return False
 
 
 def _rows(mail: Mail, *statuses: Mail.Status) -> QuerySet[Mail]:
@@ -79,63 +87,3 @@ def _text(error: Exception) -> str:
     """Return what people may read of an error: our own sentences, and of others one line."""
     is_ours = isinstance(error, NotSent | Refused)
     return (mask(str(error)) if is_ours else error_line(error))[:500]
-
-
-def _hand_over(mail: Mail) -> None:
-    """Give the mail to the mail server. Raises `NotSent`, `Refused`; after anything else it may
-    have taken it."""
-    if not settings.SENDS_MAIL:
-        raise Refused("Email is not configured.")
-    connection = get_connection()
-    try:
-        connection.open()
-    except (OSError, smtplib.SMTPException) as error:
-        raise NotSent(f"Could not connect to the mail server: {error_line(error)}") from error
-    try:
-        connection.send_messages([_message(mail)])
-    except smtplib.SMTPRecipientsRefused as error:
-        # It names the only recipient as it was sent, which may be spelt otherwise.
-        [answer] = error.recipients.values()
-        raise _refusal(*answer) from error
-    except smtplib.SMTPResponseException as error:
-        raise _refusal(error.smtp_code, error.smtp_error) from error
-    finally:
-        # The mail server's goodbye changes nothing.
-        with suppress(OSError, smtplib.SMTPException):
-            connection.close()
-
-
-def _refusal(code: int, answer: bytes | str) -> NotSent | Refused:
-    """Return what an SMTP reply means: 4xx may be tried again, 5xx may not."""
-    text = answer.decode(errors="replace") if isinstance(answer, bytes) else answer
-    reply = f"The mail server said {code} {text}"
-    return NotSent(reply) if 400 <= code < 500 else Refused(reply)
-
-
-def _ascii(email: str) -> str:
-    try:
-        return ascii_email(email)
-    except ValidationError as error:
-        raise Refused(error.messages[0]) from error
-
-
-def _message(mail: Mail) -> EmailMultiAlternatives:
-    _, address = parseaddr(settings.DEFAULT_FROM_EMAIL)
-    try:
-        text, html = mail.bodies()
-    except SecretUnreadable as error:
-        raise Refused("The email cannot be decrypted.") from error
-    shop = mail.merchant if mail.kind in Mail.TO_BUYERS else None
-    message = EmailMultiAlternatives(
-        subject=mail.subject,
-        body=text,
-        from_email=formataddr((shop.name, address)) if shop else settings.DEFAULT_FROM_EMAIL,
-        to=[_ascii(mail.recipient)],
-        reply_to=[_ascii(shop.support_email)] if shop and shop.support_email else None,
-        headers={
-            "Message-ID": f"<{mail.id}@{address.rpartition('@')[2]}>",
-            "Auto-Submitted": "auto-generated",  # nobody's absence answers it
-        },
-    )
-    message.attach_alternative(html, "text/html")
-    return message

@@ -10,7 +10,7 @@ from urllib.parse import urljoin
 from django.conf import settings
 from django.template.loader import render_to_string
 
-from idempotency.models import OutboxEvent, new_event_id
+from idempotency.models import URGENT, OutboxEvent, new_event_id
 from idempotency.rows import Rows, later
 from orders.models import Mail, Merchant
 from orders.models.mails import new_mail_id
@@ -28,6 +28,7 @@ class Letter:
     template: str = "notice"
     context: dict[str, Any] = field(default_factory=dict)
     is_test: bool = False  # it is about a test order
+    is_urgent: bool = False  # although its kind is not in `Mail.AWAITED`
 
 
 def write_mail(
@@ -39,11 +40,13 @@ def write_mail(
     requested_by: str,
     traceparent: str = "",
     once_for: str = "",
+    skips_written: bool = True,
 ) -> Rows:
     """Return the rows that have a letter sent to each address, once the caller has written them.
 
     None where mail is not set up: nobody may be promised one. An address gets at most one
     mail for each `once_for`; the caller holds a lock that keeps others from writing the same one.
+    Without `skips_written`, the caller must leave out the mails that exist.
     """
     if not settings.SENDS_MAIL:
         return []
@@ -62,11 +65,11 @@ def write_mail(
     rows: Rows = []
     for recipient in recipients:
         mail_id = _derived_id(once_for, recipient) if once_for else new_mail_id()
-        if once_for and Mail.objects.filter(id=mail_id).exists():
+        if once_for and skips_written and Mail.objects.filter(id=mail_id).exists():
             continue
         mail = Mail(
             id=mail_id,
-            merchant=merchant,
+            merchant_id=merchant.id if merchant else None,
             checkout_id=checkout_id,
             kind=letter.kind,
             recipient=recipient,
@@ -75,7 +78,8 @@ def write_mail(
             html=html,
             requested_by=requested_by,
         )
-        rows += [mail, _event(mail, traceparent=traceparent)]
+        is_urgent = letter.is_urgent or letter.kind in Mail.AWAITED
+        rows += [mail, _event(mail, is_urgent=is_urgent, traceparent=traceparent)]
     return rows
 
 
@@ -89,14 +93,14 @@ def _derived_id(cause: str, recipient: str) -> str:
     return "mail_" + sha256(f"{cause} {recipient}".encode()).hexdigest()[:32]
 
 
-def _event(mail: Mail, *, traceparent: str) -> OutboxEvent:
+def _event(mail: Mail, *, is_urgent: bool, traceparent: str) -> OutboxEvent:
     return OutboxEvent(
         event_id=new_event_id(),
         topic=MAIL_QUEUED,
         merchant=mail.merchant_id or "",
         subject=mail.id,
         sequence=1,
-        payload={"mail_id": mail.id},
+        payload={"mail_id": mail.id, **({URGENT: True} if is_urgent else {})},
         due_at=later(),
         traceparent=traceparent,
     )

@@ -7,9 +7,12 @@ from django.db import models
 from django.db.models import Q
 from django.db.models.functions import Now
 
+from idempotency.quick_init import QuickInit
 from orders.models.checkouts import CheckoutSession
 from orders.models.merchants import Merchant
 from orders.models.secrets import decrypt
+
+HAS_FAILED = ~Q(error="")
 
 
 def new_mail_id() -> str:
@@ -17,7 +20,7 @@ def new_mail_id() -> str:
     return f"mail_{uuid6.uuid7().hex}"
 
 
-class Mail(models.Model):
+class Mail(QuickInit):
     """One email to one recipient, rendered when it was requested.
 
     The status becomes `sending` before the mail server receives the message, so a crash never
@@ -67,6 +70,15 @@ class Mail(models.Model):
         Kind.REQUEST_DECIDED,
     )
 
+    # A person or a payment waits for these, so they are sent before any backlog.
+    AWAITED = (
+        Kind.SIGN_IN_CODE,
+        Kind.PASSWORD_RESET,
+        Kind.INVITATION,
+        Kind.APPROVAL_REQUESTED,
+        Kind.SECURITY,
+    )
+
     class Status(models.TextChoices):
         """queued → sending → sent, refused or unknown; back to queued when proven not sent."""
 
@@ -114,6 +126,7 @@ class Mail(models.Model):
                 name="mails_of_a_purchase",
             ),
             models.Index(fields=["created_at"], name="mails_by_time"),
+            models.Index(fields=["created_at"], condition=HAS_FAILED, name="failed_mails"),
         ]
 
     def __str__(self) -> str:

@@ -1,0 +1,81 @@
+"""The values from other tables that an order's emails need. A batch reads them with its orders."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+from functools import lru_cache
+from typing import Any
+
+import orjson
+from django.db.models import OuterRef, Subquery, TextField
+from django.db.models.expressions import RawSQL
+from django.db.models.functions import Cast, Now
+
+from orders.core.compiled import Statement, all_rows, next_object
+from orders.models import CheckoutSession, Merchant, Operation, Order, StoreOrder
+
+# An email names the order, so it waits this long for a store to number it.
+NUMBER_WAIT = timedelta(minutes=10)
+IDS = ":ids"  # the placeholder in the compiled statement
+
+
+def store_kind(order: Order) -> str:
+    """Return the kind of the store that has the order, or ""."""
+    return _fact(order, "mail_store_kind")
+
+
+def awaits_number(order: Order) -> bool:
+    return not order.merchant_order_id and bool(_fact(order, "mail_sync_state"))
+
+
+def payment_method(order: Order) -> dict[str, Any]:
+    return dict(orjson.loads(_fact(order, "mail_payment_method") or "{}"))
+
+
+def lock_orders(ids: list[str]) -> dict[str, Order]:
+    """Lock these orders, except those that are locked already, and read all their facts."""
+    orders = {}
+    for row in all_rows(_orders_statement(), {IDS: " ".join(ids)}):
+        values = iter(row)
+        order = next_object(Order, values)
+        vars(order).update(zip(_facts(), values, strict=False))
+        order.checkout = next_object(CheckoutSession, values)
+        orders[order.id] = order
+    merchants = Merchant.objects.in_bulk({order.merchant_id for order in orders.values()})
+    for order in orders.values():
+        order.merchant = order.checkout.merchant = merchants[order.merchant_id]
+    return orders
+
+
+def _fact(order: Order, name: str) -> str:
+    if name in vars(order):
+        return vars(order)[name] or ""
+    return Order.objects.values_list(_facts()[name], flat=True).get(id=order.id) or ""
+
+
+@lru_cache(maxsize=1)
+def _facts() -> dict[str, Subquery]:
+    copies = StoreOrder.objects.filter(order=OuterRef("pk")).exclude(state=StoreOrder.State.MISSING)
+    syncing = copies.filter(state=StoreOrder.State.PENDING, created_at__gt=Now() - NUMBER_WAIT)
+    charges = Operation.objects.filter(
+        checkout=OuterRef("checkout"),
+        type=Operation.Type.CHARGE,
+        reference=OuterRef("payment_reference"),
+    )
+    methods = charges.annotate(method=Cast("payment_method", TextField())).exclude(method="{}")
+    return {
+        "mail_store_kind": Subquery(copies.values("store__kind")[:1]),
+        "mail_sync_state": Subquery(syncing.values("state")[:1]),
+        "mail_payment_method": Subquery(methods.order_by("created_at").values("method")[:1]),
+    }
+
+
+@lru_cache(maxsize=1)
+def _orders_statement() -> Statement:
+    return (
+        Order.objects.select_for_update(of=("self",), no_key=True, skip_locked=True)
+        .select_related("checkout")
+        .annotate(**_facts())
+        .filter(id__in=RawSQL("SELECT unnest(string_to_array(%s, ' '))", [IDS]))
+        .query.sql_with_params()
+    )

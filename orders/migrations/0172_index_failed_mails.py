@@ -1,0 +1,23 @@
+"""Index the emails that have an error, for `doctor` and the metrics."""
+
+from django.contrib.postgres.operations import AddIndexConcurrently
+from django.db import migrations, models
+
+
+class Migration(migrations.Migration):
+    atomic = False
+
+    dependencies = [
+        ("orders", "0171_returned_store_codes"),
+    ]
+
+    operations = [
+        AddIndexConcurrently(
+            model_name="mail",
+            index=models.Index(
+                fields=["created_at"],
+                condition=~models.Q(error=""),
+                name="failed_mails",
+            ),
+        ),
+    ]
