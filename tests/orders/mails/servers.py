@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -27,9 +28,19 @@ class MailServer:
 
     port: int = 0
     answer: str = TAKES
+    answer_to_sender: str = TAKES
     answer_to_recipient: str = TAKES
+    answer_to_data: str = TAKES  # the command, before the message
+    per_connection: int | None = None  # mails, after which it disconnects
+    by_connection: Counter[Session] = field(default_factory=Counter)
     received: list[EmailMessage] = field(default_factory=list)
     has_received: Event = field(default_factory=Event)
+
+    async def handle_MAIL(  # noqa: N802
+        self, server: SMTP, session: Session, envelope: Envelope, address: str, options: list[str]
+    ) -> str:
+        envelope.mail_from = address
+        return DIES if self.by_connection[session] == self.per_connection else self.answer_to_sender
 
     async def handle_RCPT(  # noqa: N802
         self, server: SMTP, session: Session, envelope: Envelope, address: str, options: list[str]
@@ -41,13 +52,24 @@ class MailServer:
     async def handle_DATA(self, server: SMTP, session: Session, envelope: Envelope) -> str:  # noqa: N802
         assert isinstance(envelope.content, bytes)
         self.received.append(message_from_bytes(envelope.content, EmailMessage, policy=modern))
+        self.by_connection[session] += 1
         self.has_received.set()
         if self.answer == HANGS:
             await asyncio.Event().wait()
-        if self.answer == DIES:
-            assert isinstance(server.transport, asyncio.Transport)
-            server.transport.abort()
         return self.answer
+
+
+class _Protocol(SMTP):
+    async def push(self, status: str | bytes) -> None:
+        if status == DIES:
+            assert isinstance(self.transport, asyncio.Transport)
+            self.transport.abort()
+        else:
+            await super().push(status if isinstance(status, bytes) else status.encode())
+
+    async def smtp_DATA(self, arg: str) -> None:  # noqa: N802
+        answer = self.event_handler.answer_to_data
+        await (super().smtp_DATA(arg) if answer == TAKES else self.push(answer))
 
 
 @contextmanager
@@ -56,7 +78,7 @@ def mail_server() -> Iterator[MailServer]:
     mails, loop = MailServer(), asyncio.new_event_loop()
 
     def protocol() -> SMTP:
-        return SMTP(mails, hostname="mail.test", loop=loop)
+        return _Protocol(mails, hostname="mail.test", loop=loop)
 
     # In a browser test, this thread already runs Playwright's event loop.
     thread = Thread(target=loop.run_forever, daemon=True)
