@@ -28,7 +28,8 @@ def charged_prices(order: Order, *, with_rates: bool = False) -> PriceRows:
     prices, account = price_rows(order.checkout), account_of(order)
     if account.uncaptured:
         prices = _captured(order, prices, account, account.uncaptured.parts)
-    if with_rates and len(rates := charged_rates(order)) > 1:
+    # Only a store's quote has rates.
+    if with_rates and order.checkout.pricing and len(rates := charged_rates(order)) > 1:
         for rate, (net, tax) in rates.items():
             label = "Rounding or other tax" if rate == UNSTATED else rate.name
             label += f" {rate.percentage}%" if rate.percentage else ""

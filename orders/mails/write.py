@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from hashlib import sha256
 from typing import Any
-from urllib.parse import urljoin
+from urllib.parse import urljoin, urlsplit
 
 from django.conf import settings
 from django.template.loader import render_to_string
@@ -108,4 +108,9 @@ def _event(mail: Mail, *, is_urgent: bool, traceparent: str) -> OutboxEvent:
 
 def link(path: str) -> str:
     """Return the whole address of a page, or "" where nobody has said where Sarvex is."""
-    return urljoin(settings.SARVEX_URL, path) if settings.SARVEX_URL else ""
+    if not settings.SARVEX_URL:
+        return ""
+    base = urlsplit(settings.SARVEX_URL)  # which is cached, unlike `urljoin`
+    if path.startswith("/"):
+        return f"{base.scheme}://{base.netloc}{path}"
+    return urljoin(settings.SARVEX_URL, path)

@@ -22,7 +22,7 @@ from orders.webhooks.outcomes import record_delivered, record_outcome
 from orders.webhooks.platform_formats import NotSendable
 from orders.webhooks.platform_messages import prepare
 from orders.webhooks.post import Outcome, post
-from orders.webhooks.publish import publish_events
+from orders.webhooks.publish import Round, publish_round
 from orders.webhooks.signature import common_headers, signed_headers
 
 log = structlog.get_logger(__name__)
@@ -35,8 +35,6 @@ FAILING_THREADS = 16  # for endpoints that fail
 BUSY, IDLE = 0.05, 0.5  # seconds between two looks at what is due
 # A round costs about as much for one event as for ten, so let events collect after a small one.
 BATCH_DELAY = 0.1  # seconds
-# A round that leaves events behind publishes more than this, however `BATCH` is split.
-FEW_EVENTS = 32
 # Seconds for what is in hand when the process is to end. What takes longer is sent again.
 LAST_PATIENCE = 2.0
 
@@ -77,20 +75,20 @@ class Sender:
             try:
                 if each_round:
                     each_round()
-                published, claimed = publish_events(), self._claim()
+                events, claimed = publish_round(), self._claim()
             except DatabaseError:
                 # It comes back, and everything that is due is still there.
                 log.exception("webhooks_not_claimed")
-                published, claimed = 0, []
+                events, claimed = Round(), []
                 connection.close()
             now = time.monotonic()
             self._in_hand |= {threads.submit(_send, one): InHand(one, now) for one in claimed}
             sent += len(claimed)
-            if once and not (published or self._in_hand):
+            if once and not (events.published or self._in_hand):
                 break
             is_sending = any(not one.is_slow for one in self._in_hand.values())
-            is_busy = is_sending or published > FEW_EVENTS
-            is_small = 0 < len(self._in_hand) < SHARE and published < SHARE
+            is_busy = is_sending or events.has_more
+            is_small = 0 < len(self._in_hand) < SHARE and events.published < SHARE
             self._wait(stop, BUSY if is_busy else IDLE)
             if is_small and not (self._in_hand or once):
                 stop.wait(BATCH_DELAY)
