@@ -44,7 +44,7 @@ def receipt(order: Order) -> Letter:
             "number": order.name,
             "bought_on": f"{bought_at:%-d %B %Y}",
             "buyer": order.buyer.get("name") or "",
-            "total": money(order.amount_total),
+            **basket_lines(order.checkout, order),
             "prices": charged_prices(order, with_rates=True),
             "paid": [(words, money(amount)) for words, amount in paid if amount],
             "card": FREE_ORDER if order.is_free else _card_of(order),

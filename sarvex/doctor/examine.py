@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from functools import partial
 
+from django.conf import settings
 from django.core.checks import run_checks
 from django.db import Error, connection
 
@@ -14,7 +15,7 @@ from sarvex import checks, health
 from sarvex.doctor.background import check_backlog, check_heartbeats
 from sarvex.doctor.clock import check_clock
 from sarvex.doctor.findings import Finding, Status, from_checks, not_checked, ok, problem
-from sarvex.doctor.mail import check_mail
+from sarvex.doctor.mail import check_failed_mails, check_mail
 from sarvex.doctor.public_url import PublicUrl
 from sarvex.management.execute import database_error_message
 
@@ -27,6 +28,7 @@ _NOT_MIGRATED = not_checked("migrations are missing", "Run `sarvex migrate`.")
 def examine(*, wait: float, mail_to: str | None) -> Iterator[tuple[str, Finding]]:
     """Yield each finding with its area. `wait` is in seconds, for heartbeats."""
     public_url = PublicUrl()
+    failed_mails: list[Check] = [_check_failed_mails] if settings.SENDS_MAIL else []
     areas: dict[str, list[Check]] = {
         "settings": [_check_settings],
         "database": [_check_database],
@@ -36,7 +38,7 @@ def examine(*, wait: float, mail_to: str | None) -> Iterator[tuple[str, Finding]
         "restore": [_check_restore],
         "background": [partial(check_heartbeats, wait=wait), _check_backlog],
         "clock": [check_clock],
-        "mail": [partial(check_mail, recipient=mail_to)],
+        "mail": [partial(check_mail, recipient=mail_to), *failed_mails],
         "url": [public_url.check],
         "proxy": [public_url.check_proxy],
     }
@@ -47,6 +49,7 @@ def examine(*, wait: float, mail_to: str | None) -> Iterator[tuple[str, Finding]
         _check_keys,
         _check_restore,
         _check_backlog,
+        _check_failed_mails,
         check_clock,
     }
     for area, area_checks in areas.items():
@@ -125,3 +128,7 @@ def _check_restore() -> list[Finding]:
 
 def _check_backlog() -> list[Finding]:
     return check_backlog() if health.is_migrated() else [_NOT_MIGRATED]
+
+
+def _check_failed_mails() -> list[Finding]:
+    return check_failed_mails() if health.is_migrated() else [_NOT_MIGRATED]

@@ -10,9 +10,13 @@ from django.core.mail import EmailMessage, get_connection
 from django.core.mail.backends.base import BaseEmailBackend
 
 from audit.masking import error_line
+from orders.mails import failures
+from orders.mails.message import from_addresses
+from orders.mails.replies import NotSent, rejection
 from sarvex.doctor.findings import Finding, ok, problem, warning
 
 HELP = "docs/configuration.md#email"
+RUNBOOK = "docs/runbook.md#mail-failing"
 SUBJECT, BODY = "Test email from Sarvex", "`sarvex doctor` sent this email to test the mail server."
 
 
@@ -29,6 +33,38 @@ def check_mail(*, recipient: str | None) -> list[Finding]:
             connection.close()
 
 
+def check_failed_mails() -> list[Finding]:
+    """Report real emails, because many servers reject a sender only after the message."""
+    findings = []
+    for report, rows, label in (
+        (problem, failures.retrying(), "emails failed and will be retried"),
+        (warning, failures.given_up(), "emails were given up in the last day"),
+        (warning, failures.unconfirmed(), "emails of the last day may not have been sent"),
+    ):
+        if error := rows.order_by("created_at").values_list("error", flat=True).last():
+            text = f"{label} ({rows.count()}); the latest: {error}"
+            findings.append(report(text, f"Check the account at your mail service ({RUNBOOK})."))
+    return findings
+
+
+def _try_envelope(smtp: smtplib.SMTP, server: str) -> Finding | None:
+    """Begin an email from the sender to itself, and stop before its content."""
+    fix = f"Check EMAIL_HOST_USER, EMAIL_USE_TLS, DEFAULT_FROM_EMAIL and your quota ({RUNBOOK})."
+    try:
+        _, sender = from_addresses(settings.DEFAULT_FROM_EMAIL)
+        smtp.ehlo_or_helo_if_needed()
+        code, reply = smtp.mail(sender)
+        if code // 100 != 2:
+            return problem(f"{server} rejects the sender: {rejection('MAIL', code, reply)}", fix)
+        code, reply = smtp.rcpt(sender)
+    except (OSError, ValueError) as error:
+        return problem(f"cannot begin an email at {server}: {error_line(error)}", fix)
+    # The sender's address need not have a mailbox.
+    if code // 100 != 2 and isinstance(reason := rejection("RCPT", code, reply), NotSent):
+        return warning(f"{server} may not relay emails: {reason}", fix)
+    return None
+
+
 def _try_server(connection: BaseEmailBackend, recipient: str | None) -> Finding:
     server = f"{settings.EMAIL_HOST}:{settings.EMAIL_PORT}"
     try:
@@ -40,6 +76,9 @@ def _try_server(connection: BaseEmailBackend, recipient: str | None) -> Finding:
         fix = f"Check EMAIL_HOST, EMAIL_PORT, EMAIL_USE_TLS and EMAIL_USE_SSL ({HELP})."
         return problem(f"cannot use {server}: {error_line(error)}", fix)
     if not recipient:
+        smtp = getattr(connection, "connection", None)
+        if isinstance(smtp, smtplib.SMTP) and (fault := _try_envelope(smtp, server)):
+            return fault
         return ok(f"{server} accepts the connection; test delivery with --send-mail ADDRESS")
     try:
         EmailMessage(SUBJECT, BODY, to=[recipient], connection=connection).send()

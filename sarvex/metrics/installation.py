@@ -27,6 +27,7 @@ from orders.base.inline import Inline
 from orders.clock import database_now
 from orders.core.pending import IS_UNKNOWN, WAITS_FOR_BANK, WAITS_FOR_BUYER, WAITS_FOR_PROVIDER
 from orders.handlers.registry import for_configured_handler, known_handlers
+from orders.mails import failures
 from orders.models import (
     Finding,
     Operation,
@@ -91,6 +92,10 @@ QUEUES: dict[str, tuple[QuerySet[Any], str]] = {
     ),
     "parked_webhooks": (_webhooks(WebhookDelivery.Status.PARKED), "due_at"),
     "disabled_webhook_endpoints": (WebhookEndpoint.disabled_by_failures(), "disabled_at"),
+    "retrying_mails": (failures.retrying(), "created_at"),
+    "given_up_mails": (failures.given_up(), "ended_at"),
+    "unconfirmed_mails": (failures.unconfirmed(), "ended_at"),
+    "rejected_mails": (failures.rejected(), "ended_at"),
     # For stores that respond: if these are overdue, the sender is not running.
     "store_syncs": (
         StoreOrder.objects.filter(

@@ -8,7 +8,7 @@ class Migration(migrations.Migration):
     atomic = False
 
     dependencies = [
-        ("orders", "0171_returned_store_codes"),
+        ("orders", "0172_probe_runs"),
     ]
 
     operations = [
