@@ -6,14 +6,16 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from django.conf import settings
+from django.contrib.sessions.models import Session
 from django.db.models import Exists, OuterRef, Q
 
 from audit.chain import seal_trail
 from audit.prune import prune_trail
-from idempotency.prune import Reaped, reap
+from idempotency.prune import BATCH, Reaped, reap
 from orders.buyers.oauth_tokens import prune_oauth
 from orders.buyers.sign_in import prune_codes
 from orders.core.checkouts import COMPLETING
+from orders.erasure.abandoned_carts import prune_guest_carts
 from orders.erasure.unsent_charges import prune_unsent_charges
 from orders.models import (
     Finding,
@@ -41,9 +43,11 @@ class Pruned:
     lines: int
     merchant_events: int
     rest: Reaped
+    guest_carts: int = 0
+    sessions: int = 0
 
 
-def prune(*, actor: str, now: datetime) -> Pruned:
+def prune(*, actor: str, now: datetime, legacy_guest_carts: bool = False) -> Pruned:
     """Delete what is older than `SARVEX_AUDIT_RETENTION`: the trail, arrivals, events, keys,
     mails, invitations, password reset requests, findings that have ended, shipment batches,
     product imports and deducted stock holds.
@@ -52,6 +56,8 @@ def prune(*, actor: str, now: datetime) -> Pruned:
     their answers. Nothing unfinished goes, however old it is. What merchants were told goes after
     30 days. Platform profiles and signing keys go once they can no longer be used, as do the card
     and risk data of unsent charges. Buyers' sign-in codes go after a day.
+    Expired sessions and guests' abandoned carts go too, but the carts of earlier releases only
+    with `legacy_guest_carts`.
     """
     before = now - settings.SARVEX_AUDIT_RETENTION
     seal_trail()
@@ -71,7 +77,23 @@ def prune(*, actor: str, now: datetime) -> Pruned:
     prune_unsent_charges(now=now)
     prune_oauth(now=now)
     prune_codes(now=now)
+    sessions = _prune_sessions(now=now)
     lines = prune_trail(before=before, actor=actor, now=now)
     merchant_events = prune_events()
     rest = reap(before=before, needed=NEEDED)
-    return Pruned(lines=lines, merchant_events=merchant_events, rest=rest)
+    carts = prune_guest_carts(include_legacy=legacy_guest_carts, now=now)
+    return Pruned(
+        lines=lines,
+        merchant_events=merchant_events,
+        rest=rest,
+        guest_carts=carts,
+        sessions=sessions,
+    )
+
+
+def _prune_sessions(*, now: datetime) -> int:
+    """`clearsessions` uses one statement, which could time out on the first run."""
+    expired, deleted = Session.objects.filter(expire_date__lt=now), 0
+    while count := expired.filter(pk__in=expired.values("pk")[:BATCH]).delete()[0]:
+        deleted += count
+    return deleted

@@ -126,9 +126,9 @@ def catch_up_index() -> None:
 
 
 @shared_task(name="orders.prune", ignore_result=True)
-def prune_what_is_old() -> Pruned:
+def prune_what_is_old(*, legacy_guest_carts: bool = False) -> Pruned:
     """Delete what has been kept for as long as it must be; returns how much, and the log tells."""
-    gone = prune(actor="system:prune", now=timezone.now())
+    gone = prune(actor="system:prune", now=timezone.now(), legacy_guest_carts=legacy_guest_carts)
     log.info(
         "pruned",
         lines=gone.lines,
@@ -137,5 +137,7 @@ def prune_what_is_old() -> Pruned:
         events=gone.rest.events,
         keys=gone.rest.keys,
         answers=gone.rest.answers,
+        guest_carts=gone.guest_carts,
+        sessions=gone.sessions,
     )
     return gone

@@ -13,6 +13,7 @@ from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
 from idempotency.statements import fetch_row
+from orders.base.actor_names import is_guest
 from orders.checkouts import pricing
 from orders.checkouts.create_checkout import (
     DEFAULT_LIFETIME,
@@ -98,6 +99,8 @@ def create_store_checkout(
             raise Invalid(message, errors={"metadata": [message]})
         _price(checkout, cart, fields, quoter=quoter)
         _assign(checkout, claim.actor)
+        if checkout.pricing and is_guest(claim.actor):
+            checkout.pricing["is_prunable"] = True  # see `orders.erasure.abandoned_carts`
         mark_seen(checkout, actor=claim.actor)
         return open_checkout(claim, checkout, respond=respond, base_url=base_url, now=now)
 

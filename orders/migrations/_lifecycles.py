@@ -18,8 +18,13 @@ def forward(
     fixed: list[str],
     *,
     also_forbidden: str = "",
+    deletable: str = "",
 ) -> str:
-    """Return the SQL of one lifecycle's triggers. `also_forbidden` is a condition on an update."""
+    """Return the SQL of one lifecycle's triggers. `also_forbidden` is a condition on an update.
+
+    Only rows that meet the condition `deletable` can be deleted.
+    """
+    deletion = f" IF {deletable} THEN RETURN OLD; END IF;" if deletable else ""
     other_changes = f" OR ({also_forbidden})" if also_forbidden else ""
     begins = ", ".join(f"'{status}'" for status in first)
     allowed = ", ".join(f"('{old}', '{new}')" for old, new in edges)
@@ -27,7 +32,7 @@ def forward(
     return f"""
 CREATE OR REPLACE FUNCTION {rule}() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
-    IF TG_OP = 'DELETE' THEN
+    IF TG_OP = 'DELETE' THEN{deletion}
         {_raise(rule, f"{table} keeps its rows")}
     END IF;
     IF TG_OP = 'INSERT' THEN
