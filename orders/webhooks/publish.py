@@ -8,19 +8,20 @@ that order's lock. So their ids are in order, and none of them is there before t
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
+from dataclasses import dataclass
 
 import orjson
 import structlog
-from django.db import DatabaseError, transaction
+from django.db import DatabaseError, connection, transaction
 from django.db.models import BooleanField
 from django.db.models.expressions import RawSQL
-from django.db.models.functions import Now
 
 from idempotency.delivery import COLUMNS
 from idempotency.models import OutboxEvent
 from idempotency.relay import relay
 from orders.base.json_documents import time_text
+from orders.core.compiled import next_object
 from orders.models import (
     Merchant,
     MerchantEvent,
@@ -29,6 +30,7 @@ from orders.models import (
     WebhookDelivery,
     WebhookEndpoint,
 )
+from orders.search.merchant_scope import is_among
 from orders.webhooks.platform_events import platform_deliveries
 
 log = structlog.get_logger(__name__)
@@ -45,6 +47,15 @@ SELECT {COLUMNS} FROM unnest(%(merchants)s::text[]) AS waiting (name) CROSS JOIN
     ORDER BY id LIMIT %(each)s
 ) AS next ORDER BY id
 """  # noqa: S608 (only our own column names are put in)
+_MARK_DELIVERED = """
+UPDATE idempotency_outboxevent SET delivered_at = statement_timestamp() WHERE id = ANY(%s::bigint[])
+"""
+
+
+@dataclass(frozen=True, slots=True)
+class Round:
+    published: int = 0
+    has_more: bool = False
 
 
 def publish_events() -> int:
@@ -53,40 +64,48 @@ def publish_events() -> int:
     Each merchant's next ones only, so that none waits for another's backlog: call it until it
     returns 0. Any number of these may run at once, anywhere.
     """
+    return publish_round().published
+
+
+def publish_round() -> Round:
+    """Like `publish_events`, but also say whether a backlog remains."""
     waiting = OutboxEvent.objects.filter(FOR_MERCHANTS, delivered_at=None)
     names = set(waiting.values_list("merchant", flat=True).distinct())
-    merchants = Merchant.objects.filter(id__in=names) if names else []
-    merchant_ids = [merchant.id for merchant in merchants]
-    if not merchant_ids:
-        return 0
-    streams = [MerchantEventStream(merchant_id=merchant_id) for merchant_id in merchant_ids]
+    if not names:
+        return Round()
+    stream_of = dict(Merchant.objects.filter(id__in=names).values_list("id", "event_stream"))
+    merchant_ids = list(stream_of)
+    streams = [MerchantEventStream(merchant_id=name) for name in stream_of if not stream_of[name]]
     MerchantEventStream.objects.bulk_create(streams, ignore_conflicts=True)
     try:
         return _publish_next(merchant_ids)
     except DatabaseError:
-        return sum(_publish_or_log(merchant_id) for merchant_id in merchant_ids)
+        rounds = [_publish_or_log(merchant_id) for merchant_id in merchant_ids]
+        return Round(sum(each.published for each in rounds), any(each.has_more for each in rounds))
 
 
-def _publish_or_log(merchant_id: str) -> int:
+def _publish_or_log(merchant_id: str) -> Round:
     """Number a merchant's next events; where that fails, the other merchants' go on."""
     try:
         return _publish_next([merchant_id])
     except DatabaseError:
         log.exception("events_not_numbered", merchant=merchant_id)
-        return 0
+        return Round()
 
 
 @transaction.atomic(durable=True)
-def _publish_next(merchant_ids: list[str]) -> int:
+def _publish_next(merchant_ids: list[str]) -> Round:
     """Number the merchants' next events, except where somebody else is about it."""
     streams = MerchantEventStream.objects.select_for_update(skip_locked=True)
     locked = streams.filter(merchant__in=merchant_ids)
     last = dict(locked.values_list("merchant_id", "last_sequence"))
     if not last:
-        return 0
+        return Round()
     # Read after the locks were taken: what the last sequencer has numbered is seen as numbered.
     each = max(BATCH // len(last), 1)
-    waiting = list(OutboxEvent.objects.raw(_NEXT, {"merchants": list(last), "each": each}))
+    with connection.cursor() as cursor:
+        cursor.execute(_NEXT, {"merchants": list(last), "each": each})
+        waiting = [next_object(OutboxEvent, iter(row)) for row in cursor.fetchall()]
     events = []
     for event in waiting:
         last[event.merchant] += 1
@@ -94,9 +113,12 @@ def _publish_next(merchant_ids: list[str]) -> int:
     MerchantEvent.objects.bulk_create(events)
     WebhookDelivery.objects.bulk_create(_deliveries(events, [event.subject for event in waiting]))
     relay(waiting)
-    StoreOrder.follow_changes({event.subject for event in waiting})
-    OutboxEvent.objects.filter(id__in=[event.id for event in waiting]).update(delivered_at=Now())
-    return len(events)
+    copies = StoreOrder.objects.filter(is_among("order", {event.subject for event in waiting}))
+    if order_ids := list(copies.values_list("order", flat=True)):
+        StoreOrder.follow_changes(order_ids)
+    with connection.cursor() as cursor:
+        cursor.execute(_MARK_DELIVERED, [[event.id for event in waiting]])
+    return Round(len(events), each in Counter(event.merchant for event in waiting).values())
 
 
 def _numbered(event: OutboxEvent, sequence: int) -> MerchantEvent:

@@ -8,7 +8,7 @@ class Migration(migrations.Migration):
     atomic = False
 
     dependencies = [
-        ("orders", "0172_probe_runs"),
+        ("orders", "0173_reported_methods"),
     ]
 
     operations = [
