@@ -76,6 +76,13 @@ groups:
           summary: Outbox events are overdue by {{ $value | humanizeDuration }}
           runbook_url: docs/runbook.md#outbox-stuck
 
+      - alert: SarvexMailFailing
+        expr: max(sarvex_queue_oldest_age_seconds{queue="retrying_mails"}) > 600
+        labels: {severity: page}
+        annotations:
+          summary: The mail server has not accepted some emails for {{ $value | humanizeDuration }}
+          runbook_url: docs/runbook.md#mail-failing
+
       - alert: SarvexComparisonFailed
         expr: max by (handler) (sarvex_reconciliation_lag_seconds) > 2 * 86400
         for: 5m
@@ -245,6 +252,13 @@ groups:
         annotations:
           summary: "{{ $value }} provider events could not be confirmed for a day"
           runbook_url: docs/runbook.md#event-not-confirmed
+
+      - alert: SarvexMailLost
+        expr: max by (queue) (sarvex_queue_length{queue=~"given_up_mails|unconfirmed_mails"}) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "Emails may not have arrived, and are not retried: {{ $labels.queue }}"
+          runbook_url: docs/runbook.md#mail-failing
 
       - alert: SarvexDeliveriesParked
         expr: max(sarvex_queue_length{queue="parked_outbox"}) > 0

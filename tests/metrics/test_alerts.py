@@ -94,6 +94,9 @@ REASONS: list[tuple[str, dict[str, str]]] = [
     ("SarvexPendingTooLong", found("waiting_for_long")),
     ("SarvexEventNotConfirmed", found("event_not_confirmed")),
     ("SarvexRefundNeedsFunds", found("refund_needs_funds")),
+    ("SarvexMailFailing", waits("retrying_mails", 700)),
+    ("SarvexMailLost", waits("given_up_mails", 90)),
+    ("SarvexMailLost", waits("unconfirmed_mails", 90)),
     ("SarvexOutboxStuck", waits("outbox", 400)),
     (
         "SarvexComparisonFailed",
