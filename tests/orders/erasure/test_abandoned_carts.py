@@ -59,7 +59,7 @@ def test_deletes_abandoned_carts_with_the_buyers_name(acme, guest, monkeypatch):
 
     assert (rows.exists(), name.exists()) == (False, False)
     assert code_of(guest.call("get_checkout", checkout_id=cart["id"])) == "not_found"
-    assert tab.client.get(tab.url).status_code == 404
+    assert tab.client.get(tab.url, follow=True).status_code == 404
 
 
 def test_keeps_recent_carts_and_those_of_accounts_and_api_keys(acme, guest):

@@ -8,7 +8,7 @@ class Migration(migrations.Migration):
     atomic = False
 
     dependencies = [
-        ("orders", "0173_reported_methods"),
+        ("orders", "0175_index_missing_fees"),
     ]
 
     operations = [

@@ -30,5 +30,5 @@ def _trigger(deletable: str) -> str:
 
 
 class Migration(migrations.Migration):
-    dependencies = [("orders", "0174_index_failed_mails")]
+    dependencies = [("orders", "0176_index_failed_mails")]
     operations = [migrations.RunSQL([_trigger(GUESTS_UNPAID)], [_trigger("")])]
