@@ -27,7 +27,7 @@ SHOP_PAY_WARNING = (
     "Warning: Shopify uses the same credentials in test and live mode, so Sarvex relies on the"
     " stored environment. Unless Shopify Payments is in test mode, this check moves real money."
 )
-PROBE_OPTIONS = ("probes", "browser", "resume", "only", "transcript")
+PROBE_OPTIONS = ("probes", "browser", "resume", "only", "report", "transcript")
 ROW = "{:<10} {:<14} {:<30} {}"
 
 
@@ -85,6 +85,12 @@ class Command(BaseCommand):
             metavar="FILE",
             help="the redacted transcript (default: check-MERCHANT-HANDLER.json)",
         )
+        probes.add_argument(
+            "--report",
+            type=Path,
+            metavar="FILE",
+            help="Adyen's Settlement details report, if the account announces none",
+        )
 
     def handle(self, *args: Any, **options: Any) -> None:
         merchant = Merchant.objects.filter(id=options["merchant"]).first()
@@ -137,6 +143,7 @@ class Command(BaseCommand):
             progress=self.stderr.write,
             tokens=list(options["token"]),
             sandbox=sandbox_account(merchant, handler.name),
+            report=_read_report(options["report"]),
             has_person=options["browser"],
         )
         if options["resume"]:
@@ -213,6 +220,13 @@ def _validate_probe_options(handler: Handler, options: dict[str, Any]) -> None:
         raise CommandError(f"--only {unknown[0]}: choose from {', '.join(names)}")
     if options["browser"] and not settings.SARVEX_URL:
         raise CommandError("--browser needs SARVEX_URL, the URL of this running installation")
+
+
+def _read_report(path: Path | None) -> bytes | None:
+    try:
+        return path.read_bytes() if path else None
+    except OSError as error:
+        raise CommandError(f"--report {path}: {error.strerror}") from error
 
 
 def _resumable(merchant: Merchant, handler: Handler) -> ProbeRun:

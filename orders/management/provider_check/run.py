@@ -44,6 +44,7 @@ class Run:
     timeout: timedelta
     progress: Callable[[str], None]
     tokens: list[str] = field(default_factory=list)  # from `--token`
+    report: bytes | None = None  # from `--report`
     sandbox: ProviderControl | None = None
     has_person: bool = False
     exchanges: list[Exchange] = field(default_factory=list)  # of the current probe

@@ -6,6 +6,7 @@ import secrets
 from collections.abc import Collection, Iterator
 from dataclasses import asdict
 from http import HTTPStatus
+from urllib.parse import urlsplit
 
 from django.db import transaction
 from django.utils import timezone
@@ -23,6 +24,7 @@ from orders.management.provider_check.transcript import Redactor
 from orders.merchants.probe_results import ProbeResult, Verdict, account_digest
 from orders.models import Merchant, ProbeRun
 
+LOOPBACK = {"localhost", "127.0.0.1", "::1"}
 MAX_EXCHANGES = 40  # for each probe: the first and the last half
 REJECTED = (HTTPStatus.BAD_REQUEST, HTTPStatus.NOT_FOUND, HTTPStatus.UNPROCESSABLE_ENTITY)
 
@@ -66,7 +68,14 @@ def run_probes(run: Run, only: Collection[str]) -> Iterator[ProbeResult]:
             entries = run.row.transcript.setdefault(probe.name, [])
             entries += map(redactor.exchange, run.exchanges)
             del entries[MAX_EXCHANGES // 2 : -MAX_EXCHANGES // 2]
-            journal.save(run.row, results=list(results.values()), transcript=run.row.transcript)
+            # A third-party handler can reach its simulator without any setting of ours.
+            hosts = {urlsplit(exchange.url).hostname for exchange in run.exchanges}
+            journal.save(
+                run.row,
+                results=list(results.values()),
+                transcript=run.row.transcript,
+                is_simulated=run.row.is_simulated or bool(hosts & LOOPBACK),
+            )
         yield ProbeResult(**results[probe.name])
 
 

@@ -29,6 +29,7 @@ from orders.models import Member, Merchant
 from orders.pages.agents.assistants import reach_context
 from orders.pages.permissions import for_managers, for_members, viewer_of
 from orders.pages.rendering import page
+from orders.pages.setup.provider_checks import last_checks
 from orders.pages.setup.selling import selling_context
 from orders.pages.setup.store_step import store_choices
 from orders.payments.retries.keys import RequestInProgress
@@ -57,6 +58,7 @@ def checklist(request: HttpRequest, member: Member) -> HttpResponse:
         ],
         "providers": [(row, key_problems.get(row.handler)) for row in progress.providers],
         "needs_token": bool(offered) and forms.keys().isdisjoint(offered),
+        "checks": last_checks(member.merchant, modes),
         "store_choices": store_choices(),
         **selling_context(member.merchant),
         **reach_context(request, member.merchant),

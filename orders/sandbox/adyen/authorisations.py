@@ -33,6 +33,8 @@ def authorise(
         payment["value"] -= 10 ** wire.decimals(payment["currency"])
     result, refusal, refusal_code = REFUSALS.get(payment["behaviour"], ("Authorised", "", ""))
     Ledger(account, payment).authorise(refusal=refusal, manual=payment["manual"])
+    if payment["behaviour"] == "chargeback" and payment["captured"]:
+        Ledger(account, payment).dispute(inquiry=False)
     response = {
         "pspReference": payment["id"],
         "resultCode": result,

@@ -17,8 +17,16 @@ TEST_CARD = "test_4111111111111111"
 TEST_CARDS = {
     TEST_CARD: "succeed",
     "test_4212345678901237": "challenge",
+    "test_4917610000000000": "succeed",
     "test_4000002760003184": "challenge_later",
     "test_4000000000000341": "decline_later",
+}
+# The holders' names with which Adyen's test accounts select an outcome.
+TEST_HOLDERS = {
+    "NOT_ENOUGH_BALANCE": "decline",
+    "capture failed": "failed_capture",
+    "refund failed": "failed_refund",
+    "Chargeback": "chargeback",
 }
 
 
@@ -34,6 +42,7 @@ def find_token(account: Account, body: dict[str, Any]) -> dict[str, Any] | None:
         elif method.get("type") == "applepay":
             secret = orjson.loads(b64decode(method["applePayToken"], validate=True))["data"]
     if behaviour := TEST_CARDS.get(str(secret)):
+        behaviour = TEST_HOLDERS.get(str(method.get("holderName")), behaviour)
         return {"token": None, "behaviour": behaviour, "shopper": None}
     token: dict[str, Any] | None = account["tokens"].get(str(secret))
     return token
@@ -101,11 +110,15 @@ def modify(
         ledger.notify(code, modification, value, failure="Modification in different currency")
     elif action == "captures":
         ledger.capture(modification, value)
+        if ledger.payment["behaviour"] == "failed_capture" and ledger.payment["captured"]:
+            ledger.fail_capture()
     else:
         is_slow = ledger.payment["behaviour"] == "slow_refund"
         ledger.refund(modification, value, slow=is_slow)
         if is_slow:
             account.later(30, "settle", payment=payment_id)
+        elif ledger.payment["behaviour"] == "failed_refund" and ledger.refunds:
+            ledger.end_refund(modification.id, succeeded=False)
     return Response.json(201, {**response, "amount": {"currency": currency, "value": value}})
 
 

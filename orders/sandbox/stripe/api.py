@@ -13,6 +13,7 @@ from ..pipeline import Dropped
 from ..world import World
 from .accounts import API_VERSION, Account, Accounts
 from .authentication import check_permission, identify
+from .browser import account_of
 from .cards import rehearsal
 from .errors import Refused, invalid
 from .exchanges import Exchange, Reply, refusal
@@ -52,7 +53,11 @@ async def _exchange(
     headers = request.headers
     if request.method == "POST":
         arrival.idempotency_key = headers.get("Idempotency-Key") or None
-    account, restricted_key = identify(accounts, headers.get("Authorization"))
+    key = headers.get("Authorization", "").removeprefix("Bearer ")
+    if key.startswith("pk_") and (request.method, request.path) == ("POST", "/v1/payment_methods"):
+        account, restricted_key = account_of(world, key), None
+    else:
+        account, restricted_key = identify(accounts, headers.get("Authorization"))
     arrival.version = headers.get("Stripe-Version", API_VERSION)
     arrival.account = account.key
     account.requests += 1

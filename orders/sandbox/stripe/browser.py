@@ -35,7 +35,7 @@ def publishable_key(world: World, account: Account) -> str:
     return DEMO_KEY if account.key == world.demo_key else "pk" + account.key.removeprefix("sk")
 
 
-def _account(world: World, key: str) -> Account:
+def account_of(world: World, key: str) -> Account:
     if not key.startswith("pk_test_"):
         raise Refused(401, "Stripe.js needs a publishable key: pk_test_…")
     secret = world.demo_key if key == DEMO_KEY and world.demo_key else "sk" + key.removeprefix("pk")
@@ -56,7 +56,7 @@ async def create_payment_method(world: World, request: web.BaseRequest) -> web.R
 
 
 def _create(world: World, form: Form) -> Document:
-    account, behaviour = _account(world, required(form, "key")), one_of(form, "behaviour", CARDS)
+    account, behaviour = account_of(world, required(form, "key")), one_of(form, "behaviour", CARDS)
     if behaviour is None:
         raise missing("behaviour")
     now = account.clock.now()

@@ -182,6 +182,7 @@ _CARDS = [
         needs_authentication=True,
         authentication_flow="frictionless",
     ),
+    Card("pm_card_threeDSecureOptionalProcessingError", last4="1280", authentication_flow=None),
     Card("pm_sandbox_attempted", authentication_flow=None),
     Card("pm_card_riskLevelElevated", last4="9235", opens_review=True),
     Card("pm_card_createIssuerFraudRecord", last4="5423", gets_fraud_warning=True),

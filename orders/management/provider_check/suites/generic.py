@@ -10,7 +10,7 @@ from django.utils import timezone
 from orders.handlers.base import Result
 from orders.handlers.look_up_request import CLOCK_SLACK
 from orders.management.provider_check.attempts import Attempt, wait_for_outcome
-from orders.management.provider_check.browser import pay_on_page
+from orders.management.provider_check.browser import authenticate, pay_on_page
 from orders.management.provider_check.probes import (
     Feature,
     NotCheckable,
@@ -23,16 +23,21 @@ from orders.management.provider_check.probes import (
 from orders.management.provider_check.run import NeedsToken, Run, describe
 from orders.platforms.payment_settings import payment_forms_of
 
+ANSWERS = (200, 400, 409, 422)
+
 suite = Suite()
 
 
 def payment(run: Run, name: str, *, capture: bool = True) -> Attempt:
     """Charge any good token, or else let the person pay on the page."""
     try:
-        return run.charge(name, capture=capture)
+        attempt = run.charge(name, capture=capture)
     except NeedsToken:
         if run.handler.name not in payment_forms_of(run.merchant):
             raise
+    else:
+        authenticate(run, name)  # an account can require 3-D Secure for every card
+        return attempt
     return pay_on_page(run, name, "Pay with a test account or test card.", capture=capture)
 
 
@@ -78,8 +83,11 @@ def replay(run: Run) -> str:
     if first.browser is None:  # it is not stored, so the request would differ
         raise NotCheckable("Only the command that sent a charge can repeat it. Start a new check.")
     second = first.submit()
-    was_rejected = bool(run.exchanges) and run.exchanges[-1].status in (200, 400, 409, 422)
-    if second.result is Result.UNKNOWN and was_rejected:
+    # Some providers reject a used key instead of replaying the response.
+    is_answered = any(
+        exchange.status in ANSWERS and exchange.json for exchange in run.exchanges[-1:]
+    )
+    if second.result is Result.UNKNOWN and is_answered and not second.action_url:
         second = wait_for_outcome(
             first, second.reference, timeout=run.timeout, progress=run.progress
         )
@@ -107,12 +115,12 @@ def read_payment(run: Run) -> str:
 
 @suite.probe(Feature.REFUNDS, "A captured payment can be refunded.")
 def refund(run: Run) -> str:
-    return f"Refunded as {run.succeeded(_refund(run)).outcome.reference}."
+    return f"Refunded as {run.succeeded(sale_refund(run)).outcome.reference}."
 
 
 @suite.probe(Feature.RECOVERY, "A refund can be found without the provider's id.")
 def look_up_refund(run: Run) -> str:
-    return _find_again(run, run.given(_refund(run)))
+    return _find_again(run, run.given(sale_refund(run)))
 
 
 @suite.probe(Feature.MANUAL_CAPTURE, "An authorisation takes no money, and can be voided.")
@@ -137,15 +145,16 @@ def webhook(run: Run) -> str:
     return f"Received {run.wait_for(subject, lambda: run.events(payment=reference))[0].type}."
 
 
-@suite.probe(Feature.RECONCILIATION, "The provider's list has the payment in time.", Stage.LATE)
+@suite.probe(
+    Feature.RECONCILIATION, "The provider's list has the payment with its operation.", Stage.LATE
+)
 def listed(run: Run) -> str:
     attempt = sale(run)
     complete_until = run.handler.listed_until(timezone.now())
     for found in run.handler.payments_made(*period_of(attempt)):
         if found.reference == attempt.outcome.reference:
             expect(found.operation_id == attempt.id, "The listed payment lacks its operation.")
-            if complete_until >= attempt.sent_at or run.exchanges:
-                return f"{found.reference} is listed."
+            return f"{found.reference} is listed."
     is_due = complete_until > attempt.sent_at + CLOCK_SLACK
     expect(not is_due, "The list should be complete by now, but lacks the payment.")
     raise Pending("The provider's list does not have the payment yet.")
@@ -166,7 +175,7 @@ def period_of(attempt: Attempt) -> tuple[datetime, datetime]:
     return sent_at - CLOCK_SLACK, min(sent_at + CLOCK_SLACK, now + timedelta(seconds=2))
 
 
-def _refund(run: Run) -> Attempt:
+def sale_refund(run: Run) -> Attempt:
     attempt = sale(run)
     if run.sandbox and "refund" not in run.attempts:
         run.sandbox.settle(attempt.outcome.reference)

@@ -6,6 +6,7 @@ import re
 from collections.abc import Callable
 from contextlib import contextmanager
 from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
 from io import BytesIO, StringIO
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -19,7 +20,16 @@ from django.test import Client, override_settings
 
 from orders.handlers.connections import POOLS
 from orders.management.provider_check import attempts
-from orders.models import ProbeRun
+from orders.models import (
+    Finding,
+    Merchant,
+    Operation,
+    OrphanCharge,
+    OrphanPayout,
+    ProbeRun,
+    ProviderEvent,
+)
+from orders.reconciliation.reconcile_provider import reconcile_provider
 
 
 @dataclass
@@ -99,6 +109,29 @@ def _reply(row, reply):
         body |= {"email": row.prompt["email"], **reply}
         response = client.post(f"{row.path}/{row.prompt['step']}/card", body, "application/json")
         assert response.json() == {"url": row.path, "error": ""}
+
+
+def pass_challenge(url):
+    """Return the URL to which the simulated bank sends the buyer."""
+    with urllib3.PoolManager(retries=False, timeout=30) as pool:
+        response = pool.request("POST", url, fields={"result": "complete"}, encode_multipart=False)
+    return response.headers["Location"]
+
+
+def assert_left_no_trace(shop):
+    shop.catch_up()
+    now = datetime.now(UTC)
+    differences = reconcile_provider(
+        merchant=Merchant.objects.get(id=shop.id),
+        handler=shop.handler,
+        begin=now - timedelta(minutes=5),
+        end=now + timedelta(minutes=1),
+        actor="system:test",
+    )
+    assert list(differences) == []
+    for model in (Finding, Operation, OrphanCharge, OrphanPayout):
+        assert not model.objects.filter(merchant=shop.id).exists(), model
+    assert not ProviderEvent.objects.filter(merchant=shop.id, processed_at=None).exists()
 
 
 @dataclass

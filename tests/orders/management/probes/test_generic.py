@@ -2,18 +2,52 @@
 
 from __future__ import annotations
 
+from datetime import timedelta
+
 import pytest
 
-from tests.orders.management.probes.probing import Reversal
+from sarvex.dev.probe_lists import render
+from tests.orders.management.probes.probing import Reversal, probe
+from tests.orders.management.probes.test_stripe import CHARGE, EMPTY_LIST
 
 pytestmark = pytest.mark.slow
 
+NO_OPERATION = ("sarvex_operation", "other")
+UNKNOWN_CARD = ("pm_card_visa", "pm_unknown")
 REVERSALS = [
-    Reversal("replay", "POST /v1/payment_intents ", without_header="Idempotency-Key"),
-    Reversal("read_payment", "GET /v1/payment_intents/", response=("sarvex_operation", "other")),
+    Reversal("charge", CHARGE, request=("shipping", "unknown")),
+    Reversal("agent_charge", "error_on_requires_action", request=UNKNOWN_CARD),
+    Reversal("replay", CHARGE, without_header="Idempotency-Key"),
+    Reversal("look_up", r"GET /v1/payment_intents\?", response=EMPTY_LIST, verdict="pending"),
+    Reversal("read_payment", "GET /v1/payment_intents/", response=NO_OPERATION),
+    Reversal("refund", "POST /v1/refunds", request=("amount=1000", "amount=900")),
+    Reversal("look_up_refund", "GET /v1/refunds", response=('"succeeded"', '"failed"')),
+    Reversal("void", CHARGE, request=("=manual", "=automatic")),
+    Reversal("capture", "/capture", request=("=900", "=1000")),
+    Reversal("listed", r"GET /v1/payment_intents\?", response=NO_OPERATION),
 ]
 
 
 @pytest.mark.parametrize("reversal", REVERSALS, ids=str)
 def test_notices_a_reversed_assumption(acme, reversal):
-    reversal.assert_noticed(acme)
+    assert reversal.probe in reversal.assert_noticed(acme).error
+
+
+def test_waits_for_a_webhook_that_does_not_arrive(acme):
+    assert probe(acme, "--only=webhook", meanwhile=lambda: None).verdicts["webhook"] == "pending"
+
+
+@pytest.mark.parametrize("name", ["look_up", "listed"])
+def test_differs_once_an_empty_list_would_count_as_proof(acme, name):
+    row = probe(acme, "--only=charge").row
+    row.attempts["sale"]["sent_at"] = (row.started_at - timedelta(hours=1)).isoformat()
+    row.save()
+
+    with Reversal(name, r"GET /v1/payment_intents\?", response=EMPTY_LIST).applied():
+        assert probe(acme, "--resume", f"--only={name}").verdicts[name] == "differs"
+
+
+def test_the_docs_list_the_current_probes():
+    outdated = [page.name for page, text in render().items() if page.read_text() != text]
+
+    assert outdated == [], "run `python -m sarvex.dev.probe_lists`"

@@ -1,0 +1,156 @@
+"""Stripe's card fields, 3-D Secure and saved cards."""
+
+from __future__ import annotations
+
+from typing import cast
+
+from orders.handlers.base import (
+    CHALLENGE_MISSING,
+    PAYMENT_METHOD_UNKNOWN,
+    PAYMENT_METHOD_UNUSABLE,
+    Result,
+)
+from orders.handlers.payment_forms import CardForm, TokenRejected, Visit
+from orders.handlers.stripe.form import NO_CHALLENGE
+from orders.handlers.vaults import SavedMethod
+from orders.management.provider_check import browser
+from orders.management.provider_check.probes import (
+    Differs,
+    Feature,
+    NotCheckable,
+    Pending,
+    Stage,
+    Suite,
+    expect,
+)
+from orders.management.provider_check.run import Run, describe
+from orders.management.provider_check.suites import card_checks
+from orders.management.provider_check.suites.stripe.api import call
+
+CHALLENGED = "pm_card_threeDSecure2Required"
+NEEDS_CHALLENGE = {"needs_challenge": True}
+
+suite = Suite()
+
+
+def _enter(run: Run, visit: Visit, token: str = "tok_visa") -> str:  # noqa: S107
+    """Create a PaymentMethod as the page's script does."""
+    config = cast("CardForm", run.form).fields(visit).config
+    card = {"type": "card", "card": {"token": token}, "metadata": config["metadata"]}
+    return str(call(run, "post", "payment_methods", key=config["publishableKey"], **card)["id"])
+
+
+@suite.probe(Feature.BUYER_PAGE, "A PaymentMethod keeps metadata that the publishable key sets.")
+def page_token(run: Run) -> str:
+    visit = run.visit(challenge=True)
+    run.form.check_token(_enter(run, visit), visit)
+    return "The secret key reads the visit's id."
+
+
+@suite.probe(
+    Feature.BUYER_PAGE,
+    "The Payment Element works under the page's content security policy.",
+    Stage.BROWSER,
+)
+def card_fields(run: Run) -> str:
+    instruction = "Enter the card 4242 4242 4242 4242, with any future date and security code."
+    charge = run.succeeded(browser.pay_on_page(run, "page", instruction))
+    return f"Charged as {charge.outcome.reference}."
+
+
+@suite.probe(Feature.THREE_D_SECURE, "A PaymentMethod says if its card lacks 3-D Secure.")
+def no_three_d_secure(run: Run) -> str:
+    visit = run.visit(challenge=True)
+    try:
+        run.form.check_token(_enter(run, visit, "tok_amex_threeDSecureNotSupported"), visit)
+    except TokenRejected as error:
+        if str(error) != NO_CHALLENGE:
+            raise
+        return "The page rejects the card."
+    raise Differs("The page accepts a card that cannot be challenged.")
+
+
+@suite.probe(Feature.THREE_D_SECURE, "A charge shows if the bank skipped a requested challenge.")
+def skipped_challenge(run: Run) -> str:
+    # Stripe's Visa card is not enrolled, while the simulator's is.
+    token = "pm_sandbox_attempted" if run.sandbox else "pm_card_visa"
+    outcome = run.declined(run.charge("skipped", token, challenge=True, overrides=NEEDS_CHALLENGE))
+    expect(outcome.code == CHALLENGE_MISSING, describe(outcome))
+    return "The authorisation was cancelled."
+
+
+@suite.probe(Feature.THREE_D_SECURE, "An error during authentication never counts as a challenge.")
+def authentication_error(run: Run) -> str:
+    token = "pm_card_threeDSecureOptionalProcessingError"  # noqa: S105
+    charge = run.charge("errored", token, challenge=True, overrides=NEEDS_CHALLENGE)
+    browser.authenticate(run, "errored")
+    outcome = run.declined(charge)
+    if outcome.code == PAYMENT_METHOD_UNKNOWN:
+        raise NotCheckable("Stripe does not know the test card.")
+    return describe(outcome)
+
+
+@suite.probe(
+    Feature.THREE_D_SECURE, "Without a return URL, a card that needs its holder is declined."
+)
+def no_return_url(run: Run) -> str:
+    outcome = run.declined(run.charge("no_return_url", CHALLENGED, browser=None, return_url=""))
+    expect(outcome.requires_action, describe(outcome))
+    return describe(outcome)
+
+
+@suite.probe(Feature.THREE_D_SECURE, "A challenge is a redirect, and can be cancelled.")
+def cancelled_challenge(run: Run) -> str:
+    charge = card_checks.handed_off(run, run.charge("abandoned", CHALLENGED))
+    run.cancel(charge)
+    if charge.outcome.result is Result.UNKNOWN:
+        raise Pending(describe(charge.outcome))
+    return describe(run.declined(charge))
+
+
+@suite.probe(
+    Feature.THREE_D_SECURE, "A passed challenge shows on the authorised charge.", Stage.BROWSER
+)
+def passed_challenge(run: Run) -> str:
+    if "challenged" not in run.attempts:
+        browser.require_person(run)
+    charge = run.charge("challenged", CHALLENGED, challenge=True, overrides=NEEDS_CHALLENGE)
+    card_checks.handed_off(run, charge)
+    browser.authenticate(run, "challenged")
+    expect(run.outcome(charge).needs_capture, f"It shows no challenge. {describe(charge.outcome)}")
+    run.succeeded(run.modify("challenged_capture", "capture", charge))
+    return f"Captured {charge.outcome.reference} after its challenge."
+
+
+@suite.probe(Feature.SAVED_METHODS, "A payment attaches its card, which then pays off session.")
+def saved_card(run: Run) -> str:
+    return card_checks.reuse(run, "reuse", _save(run, "save"))
+
+
+@suite.probe(Feature.SAVED_METHODS, "Detaching can be repeated, and a detached card cannot pay.")
+def removed_card(run: Run) -> str:
+    outcome = card_checks.remove_twice(run, _save(run, "save_to_remove"))
+    expect(outcome.code == PAYMENT_METHOD_UNUSABLE, describe(outcome))
+    return describe(outcome)
+
+
+@suite.probe(
+    Feature.SAVED_METHODS, "An off-session charge is declined if the bank wants the buyer."
+)
+def off_session_refusal(run: Run) -> str:
+    customer = run.remember("customer", lambda: run.vault.create_customer("check"))
+    method = SavedMethod(token="pm_card_authenticationRequired", customer=customer)  # noqa: S106
+    outcome = run.declined(run.charge_saved("off_session_refusal", method))
+    expect(outcome.requires_action, describe(outcome))
+    return describe(outcome)
+
+
+@suite.probe(
+    Feature.SAVED_METHODS, "A card that is saved with a challenge needs none later.", Stage.BROWSER
+)
+def saved_on_page(run: Run) -> str:
+    return card_checks.challenged_save(run, "4000 0025 0000 3155, with any future date and code")
+
+
+def _save(run: Run, name: str) -> SavedMethod:
+    return card_checks.save(run, name, lambda: _enter(run, run.visit()))

@@ -1,0 +1,63 @@
+"""An owner does the browser stage of `check_provider`, and reads the result under Setup."""
+
+import pytest
+
+from orders.models import ProbeRun
+from tests.journeys.test_paying import GOOD, enter_card, new_shop
+from tests.journeys.test_paying import buyer as buyer
+from tests.orders.management.probes.probing import Reversal, probe
+from tests.people import member_of
+
+
+@pytest.mark.parametrize("handler", ["stripe", "adyen"])
+def test_the_printed_link_takes_a_card_and_a_challenge(buyer, settings, handler):
+    settings.SARVEX_URL = buyer.url
+    shop = new_shop(buyer.url, handler)
+
+    def person(prompt):
+        if "fields" in prompt:
+            buyer.go(ProbeRun.objects.get(merchant=shop.id).path)
+            enter_card(buyer, GOOD)
+            buyer.examine()
+            buyer.page.screenshot(path="/tmp/i65/probes-link.png")  # TMP
+            buyer.press("Pay with the test card")
+        else:
+            buyer.see("Pass the test bank's challenge")
+            buyer.follow(f"Continue to {handler.title()}")
+            buyer.press("Complete authentication")
+        buyer.see("Keep the command running")
+
+    report = probe(shop, "--only=saved_on_page", person=person)
+
+    assert report.error == "", report.output
+    buyer.see("This check has ended")
+
+
+def test_setup_shows_the_last_result_before_going_live(acme, phone):
+    def show():
+        phone.go("/orders/setup")
+        return phone.text()
+
+    phone.act_as(member_of(acme, "manager"))
+    assert "Not checked yet" in show()
+    with Reversal("replay", without_header="Idempotency-Key").applied():
+        probe(
+            acme,
+            *(
+                f"--only={name}"
+                for name in ("charge", "agent_charge", "decline", "card_token", "replay")
+            ),
+        )
+
+    text = show()
+
+    assert (
+        text.index("proves nothing about Stripe") < text.index("Do not use") < text.index("Go live")
+    )
+    assert "is a second payment. Request ID: req_" in text
+    assert "Safe to use" not in text
+    phone.examine()
+    phone.page.locator("#provider-check").screenshot(path="/tmp/i65/probes-setup.png")  # TMP
+    ProbeRun.objects.filter(merchant=acme.id).update(is_simulated=False, account="another")
+    assert "Safe to use" in show()
+    phone.see("The credentials have changed")
