@@ -36,7 +36,7 @@ def test_the_printed_link_takes_a_card_and_a_challenge(buyer, settings, handler)
 def test_setup_shows_the_last_result_before_going_live(acme, phone):
     def show():
         phone.go("/orders/setup")
-        return phone.text()
+        return phone.text
 
     phone.act_as(member_of(acme, "manager"))
     assert "Not checked yet" in show()

@@ -11,7 +11,7 @@ from typing import Any, TypeVar
 from orders.handlers.base import Handler, Outcome, ProviderPayment, Result
 from orders.handlers.exchanges import Exchange
 from orders.handlers.payment_forms import PaymentForm, Visit
-from orders.handlers.vaults import SavedMethod, SavingCharge, Vault
+from orders.handlers.vaults import REPORTED, SavedMethod, SavingCharge, Vault
 from orders.management.provider_check import journal
 from orders.management.provider_check.attempts import Attempt, needs_step, poll, wait_for_outcome
 from orders.management.provider_check.probes import (
@@ -200,6 +200,7 @@ class Run:
                 reference=charge.outcome.reference,
                 token=charge.token,
                 prepared=charge.prepared,
+                reported=charge.outcome.details.get(REPORTED, {}),
             )
             if (method := self.vault.find(saving)) is None:
                 return None
