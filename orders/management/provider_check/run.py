@@ -137,6 +137,8 @@ class Run:
                 attempt, attempt.outcome.reference, timeout=self.timeout, progress=self.progress
             )
             self.record(attempt, found)
+            if found.needs_cancel and not attempt.cancel_requested:
+                self.cancel(attempt)
         outcome = attempt.outcome
         if outcome.misconfigured:
             raise NotEnabled(describe(outcome))

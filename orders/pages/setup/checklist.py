@@ -58,6 +58,7 @@ def checklist(request: HttpRequest, member: Member) -> HttpResponse:
         ],
         "providers": [(row, key_problems.get(row.handler)) for row in progress.providers],
         "needs_token": bool(offered) and forms.keys().isdisjoint(offered),
+        "viewer": viewer_of(member),
         "checks": last_checks(member.merchant, modes),
         "store_choices": store_choices(),
         **selling_context(member.merchant),

@@ -29,6 +29,7 @@ from orders.models import (
     ProbeRun,
     ProviderEvent,
 )
+from orders.reconciliation.differences import Comparison
 from orders.reconciliation.reconcile_provider import reconcile_provider
 
 
@@ -127,6 +128,7 @@ def assert_left_no_trace(shop):
         begin=now - timedelta(minutes=5),
         end=now + timedelta(minutes=1),
         actor="system:test",
+        counts=Comparison(),
     )
     assert list(differences) == []
     for model in (Finding, Operation, OrphanCharge, OrphanPayout):

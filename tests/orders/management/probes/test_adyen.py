@@ -55,7 +55,12 @@ REVERSALS = [
         CHARGE,
         request=('"manualCapture": "true"', '"manualCapture": "false"'),
     ),
-    Reversal("failed_refund", "/refunds", request=('"reference": "op', '"reference": "x')),
+    Reversal(
+        "failed_refund",
+        "/refunds",
+        response=('"x_', '"op_'),
+        request=('"reference": "op', '"reference": "x'),
+    ),
     Reversal("failed_capture", CHARGE, request=NO_HOLDER, verdict="pending"),
     Reversal("dispute", CHARGE, request=NO_HOLDER, verdict="pending"),
     Reversal("redirect", CHARGE, response=('"GET"', '"POST"')),
@@ -111,7 +116,6 @@ def test_agrees_with_the_simulator(shop):
         assert field in last.row.transcript["charge"][0]["request"]
     credentials = [value for value in shop.provider().credentials().values() if len(value) > 8]
     private = [*BUYER.values(), "Tester", "Market", IP_ADDRESS, "127.0.0.1", "test_4", "Mozilla"]
-    __import__("pathlib").Path("/tmp/i65/probes-adyen.json").write_text(last.transcript)  # TMP
     assert [text for text in private + credentials if text in last.transcript] == []
     assert [text for text in private if text in str(vars(last.row))] == []
     assert_left_no_trace(shop)

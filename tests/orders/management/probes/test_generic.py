@@ -15,7 +15,7 @@ pytestmark = pytest.mark.slow
 NO_OPERATION = ("sarvex_operation", "other")
 UNKNOWN_CARD = ("pm_card_visa", "pm_unknown")
 REVERSALS = [
-    Reversal("charge", CHARGE, request=("shipping", "unknown")),
+    Reversal("charge", CHARGE, request=("shipping", "unknown"), verdict="not enabled"),
     Reversal("agent_charge", "error_on_requires_action", request=UNKNOWN_CARD),
     Reversal("replay", CHARGE, without_header="Idempotency-Key"),
     Reversal("look_up", r"GET /v1/payment_intents\?", response=EMPTY_LIST, verdict="pending"),

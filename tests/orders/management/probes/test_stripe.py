@@ -138,7 +138,6 @@ def test_agrees_with_the_simulator_in_three_stages(shop, person):
     assert [text for text in private if text in last.transcript] == []
     assert not re.findall(r"\b(?:sk|pk|whsec|pm|tok|cus)_\w+|_secret_|http:", last.transcript)
     assert '"decline_code": "insufficient_funds"' in last.transcript
-    __import__("pathlib").Path("/tmp/i65/probes-stripe.json").write_text(last.transcript)  # TMP
     assert_left_no_trace(shop)
     now, merchant = datetime.now(UTC), Merchant.objects.get(id=shop.id)
     period = now - timedelta(hours=1), now + timedelta(hours=1)
