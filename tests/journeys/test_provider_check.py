@@ -19,7 +19,6 @@ def test_the_printed_link_takes_a_card_and_a_challenge(buyer, settings, handler)
             buyer.go(ProbeRun.objects.get(merchant=shop.id).path)
             enter_card(buyer, GOOD)
             buyer.examine()
-            buyer.page.screenshot(path="/tmp/i65/probes-link.png")  # TMP
             buyer.press("Pay with the test card")
         else:
             buyer.see("Pass the test bank's challenge")
@@ -40,24 +39,26 @@ def test_setup_shows_the_last_result_before_going_live(acme, phone):
 
     phone.act_as(member_of(acme, "manager"))
     assert "Not checked yet" in show()
-    with Reversal("replay", without_header="Idempotency-Key").applied():
-        probe(
-            acme,
-            *(
-                f"--only={name}"
-                for name in ("charge", "agent_charge", "decline", "card_token", "replay")
-            ),
-        )
+    names = (
+        "charge",
+        "agent_charge",
+        "decline",
+        "card_token",
+        "replay",
+        "look_up",
+        "look_up_refund",
+    )
+    with Reversal("capture", "/capture", request=("=900", "=1000")).applied():
+        probe(acme, *(f"--only={name}" for name in (*names, "webhook", "capture")))
 
     text = show()
 
     assert (
         text.index("proves nothing about Stripe") < text.index("Do not use") < text.index("Go live")
     )
-    assert "is a second payment. Request ID: req_" in text
+    assert "10.00 USD captured. Request ID: req_" in text
     assert "Safe to use" not in text
     phone.examine()
-    phone.page.locator("#provider-check").screenshot(path="/tmp/i65/probes-setup.png")  # TMP
     ProbeRun.objects.filter(merchant=acme.id).update(is_simulated=False, account="another")
     assert "Safe to use" in show()
     phone.see("The credentials have changed")

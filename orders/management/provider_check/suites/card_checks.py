@@ -78,7 +78,8 @@ def dispute(run: Run, token: str) -> str:
 def failed_refund(run: Run, token: str) -> str:
     charge = run.given(run.charge("refund_fails", token))
     refund = run.modify("failing_refund", "refund", charge)
-    run.outcome(refund)
+    if not refund.outcome.reference:  # the provider has not accepted it yet
+        run.outcome(refund)
     found = wait_for_reversal(run, charge, "refund", "failed")
     expect(found.operation_id == refund.id, "The failed refund does not name its operation.")
     expect(not run.read(charge).refunded_amount, "The failed refund still counts as refunded.")
