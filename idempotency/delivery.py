@@ -23,6 +23,7 @@ from audit.masking import error_line
 from idempotency.backoff import next_pause
 from idempotency.fair_share import Turns
 from idempotency.models import URGENT, OutboxEvent
+from idempotency.relay import for_subscribers, has_relayed_topics
 from idempotency.traces import span
 
 log = structlog.get_logger(__name__)
@@ -79,6 +80,8 @@ def deliver_due(
     """
     deadline = time.monotonic() + at_most.total_seconds()
     delivered = failed = 0
+    if not apart and has_relayed_topics():
+        import_string(settings.OUTBOX_PUBLISH)()
     is_sweeping = bool(settings.OUTBOX_SWEEP) and not (only_one or one or apart)
     while time.monotonic() < deadline:
         if is_sweeping:
@@ -135,11 +138,14 @@ def redeliver(event_id: str) -> bool:
 
 def deliver_leased(event: OutboxEvent) -> bool:
     """Call the subscribers and record the result. Return whether the event was delivered."""
-    for path in settings.OUTBOX_SUBSCRIBERS.get(event.topic, []):
+    content = for_subscribers(event)
+    for path in settings.OUTBOX_SUBSCRIBERS.get(content.topic, []):
         subscriber: Subscriber = import_string(path)
         try:
-            with span(f"deliver {event.topic}", SpanKind.CONSUMER, traceparent=event.traceparent):
-                subscriber(event)
+            with span(
+                f"deliver {content.topic}", SpanKind.CONSUMER, traceparent=content.traceparent
+            ):
+                subscriber(content)
         except Exception as error:
             # A failure of any kind delays only this event, and the queue continues.
             log.exception("delivery_failed", topic=event.topic, event_id=event.event_id)
