@@ -17,6 +17,7 @@ class Feature(StrEnum):
     RECOVERY = "Recovery of lost responses"
     REQUEST_KEYS = "Optional idempotency keys"
     MANUAL_CAPTURE = "Manual capture"
+    ORDER_UPDATES = "Updates of approved orders"
     REFUNDS = "Refunds"
     WEBHOOKS = "Webhooks"
     BUYER_PAGE = "Buyer's page"
