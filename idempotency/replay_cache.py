@@ -28,6 +28,7 @@ log = structlog.get_logger(__name__)
 
 PREFIX = b"sarvex:replay:"
 _MAC_BYTES = 32
+_TOMBSTONE_LIFETIME = timedelta(hours=1)  # longer than any request
 _MAX_EARLIER_TIMELINES = 100  # more failovers than an entry can outlive
 
 
@@ -107,18 +108,20 @@ def is_up() -> bool:
 def forget(*, merchant: str, keys: Iterable[str]) -> bool:
     """Delete these keys' cached responses, those from before a failover too.
 
-    Returns whether they are known to be gone.
+    An empty entry takes their place, so that a request that has read the old response cannot cache
+    it again. Returns whether they are known to be gone.
     """
     if not (timeline_id := timeline()):
         return False
     earlier = range(1, int(timeline_id, 16))[-_MAX_EARLIER_TIMELINES:]
-    timeline_ids = [timeline_id, *(f"{number:08X}" for number in earlier)]
+    timeline_ids = [f"{number:08X}" for number in earlier]
     try:
         with redis_client().pipeline(transaction=False) as pipeline:
             for key in keys:
-                pipeline.unlink(
-                    *(_cache_key(merchant, key, timeline_id=each) for each in timeline_ids)
-                )
+                name = _cache_key(merchant, key, timeline_id=timeline_id)
+                pipeline.set(name, b"", px=_TOMBSTONE_LIFETIME)
+                if old := [_cache_key(merchant, key, timeline_id=each) for each in timeline_ids]:
+                    pipeline.unlink(*old)
             pipeline.execute()
     except redis.RedisError as error:
         log.warning("replay_cache_unavailable", error=type(error).__name__)
@@ -157,4 +160,4 @@ def keep(*, merchant: str, key: str, fingerprint: str, answer: Answer, now: date
     )
     name, content = _cache_key(merchant, key, timeline_id=timeline_id), head + b"\n" + answer.body
     milliseconds = int(remaining.total_seconds() * 1000) or 1
-    _try_command(b"SET", name, _mac(name, content) + content, b"PX", milliseconds)
+    _try_command(b"SET", name, _mac(name, content) + content, b"PX", milliseconds, b"NX")

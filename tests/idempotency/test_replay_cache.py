@@ -35,7 +35,7 @@ class TestForget:
         keep(other)
 
         assert replay_cache.forget(merchant=claim.merchant, keys=[claim.key])
-        assert server.exists(*names) == 0
+        assert server.mget(names) == [None, None, b""]
         assert find(other) is not None
 
 
