@@ -13,7 +13,8 @@ RUN python -m pip wheel --no-cache-dir --no-index --no-deps --no-build-isolation
  && python -m pip --python /opt/sarvex/bin/python install --no-cache-dir --no-index dist/sarvex-*.whl
 
 FROM base
-RUN useradd --uid 10001 --user-group --create-home --home-dir /var/lib/sarvex sarvex
+RUN useradd --uid 10001 --user-group --create-home --home-dir /var/lib/sarvex sarvex \
+ && install -d -o sarvex -g sarvex /var/lib/sarvex/revocations
 COPY --from=build /opt/sarvex /opt/sarvex
 ENV PATH=/opt/sarvex/bin:$PATH \
     PORT=8000 \

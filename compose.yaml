@@ -11,6 +11,7 @@ x-environment: &environment
   REDIS_URL: redis://redis:6379/0
   PORT: "8000"
   SARVEX_HOME: /var/lib/sarvex
+  SARVEX_REVOCATION_DIR: /var/lib/sarvex/revocations
   # .env has these too. With either, a process could alter the audit log.
   POSTGRES_PASSWORD: ""
   POSTGRES_OWNER_PASSWORD: ""
@@ -19,6 +20,7 @@ x-sarvex: &sarvex
   build: .
   env_file: .env
   environment: *environment
+  volumes: ["revocations:/var/lib/sarvex/revocations"]
   init: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
@@ -100,3 +102,4 @@ configs:
 volumes:
   postgres:
   redis:
+  revocations:

@@ -12,6 +12,7 @@ from django.utils import timezone
 from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.buyers import saved_methods
 from orders.cards.sync import sync_due
+from orders.core.revocation_log import copy_entries
 from orders.fulfilment.announce_holds import announce_holds
 from orders.merchants.go_live import update_modes
 from orders.order_requests.close_requests import close_overtaken
@@ -22,8 +23,10 @@ from orders.reconciliation.compare_providers import compare_what_is_due
 from orders.reconciliation.read_balances import read_what_is_due
 from orders.reconciliation.receive_event import take_up_due_events
 from orders.reconciliation.store_schedule import reconcile_due_stores
+from orders.reconciliation.unread_periods import read_skipped
 from orders.reports.attempt_rollups import roll_up_due
 from orders.reports.rollups import roll_up
+from orders.revocations.replay import apply_pending
 from orders.search.index_orders import index_orders
 from orders.search.unindexed import is_index_behind
 
@@ -92,6 +95,21 @@ def roll_up_attempts() -> None:
 def close_requests() -> None:
     """Close the buyers' requests that no longer apply to their orders."""
     close_overtaken(now=timezone.now())
+
+
+@shared_task(name="orders.copy_revocations", ignore_result=True)
+def copy_revocations() -> None:
+    """Add other processes' revocations to this host's log. An alert fires if that keeps failing."""
+    if not copy_entries():
+        raise Ignore("the revocation log cannot be written")
+
+
+@shared_task(name="orders.finish_restore", ignore_result=True)
+def finish_restore() -> None:
+    """Repeat the erasures that had to wait, and read the providers that were skipped."""
+    _, waiting = apply_pending()
+    for line in [*waiting, *read_skipped()]:
+        log.warning("finishing_restore", detail=line)
 
 
 @shared_task(name="orders.announce_holds", ignore_result=True)

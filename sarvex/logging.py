@@ -65,6 +65,7 @@ def configure(options: dict[str, Any]) -> None:
     )
     _be_the_only_handler(output)
     logging.getLogger().setLevel(options["level"])
+    logging.getLogger("sarvex.revocations").setLevel(logging.INFO)  # a restore needs them
     logging.getLogger("django.request").addFilter(_says_more_than_a_status)
     # Below these levels they write statements with their parameters, and bodies.
     logging.getLogger("django.db.backends").setLevel(logging.INFO)

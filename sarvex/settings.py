@@ -33,6 +33,9 @@ variables.load_file()
 # --- Paths and hosts ------------------------------------------------------------------------------
 
 SARVEX_HOME = home_folder()
+SARVEX_REVOCATION_DIR = Path(env.str("SARVEX_REVOCATION_DIR", default="").strip() or SARVEX_HOME)
+if not SARVEX_REVOCATION_DIR.is_absolute():
+    raise invalid("SARVEX_REVOCATION_DIR", "must be an absolute path")
 # The documentation that the back office serves.
 DOCS_DIR = RESOURCES / "docs"
 # The URLs default to the embedded servers that `make run` recorded in SARVEX_HOME. Without those
@@ -183,6 +186,8 @@ CELERY_BEAT_SCHEDULE = {
     "roll up payment attempts": {"task": "orders.roll_up_attempts", "schedule": 60.0},
     "reconcile stores": {"task": "orders.reconcile_stores", "schedule": 30.0},
     "close overtaken requests": {"task": "orders.close_requests", "schedule": 60.0},
+    "copy revocations": {"task": "orders.copy_revocations", "schedule": 30.0},
+    "finish a restore": {"task": "orders.finish_restore", "schedule": crontab(minute="*/5")},
     "announce shipping holds": {"task": "orders.announce_holds", "schedule": 30.0},
     "write down the anomalies": {
         "task": "orders.watch_anomalies",

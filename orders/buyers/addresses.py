@@ -9,6 +9,7 @@ from django.db import transaction
 from audit.record import record
 from orders.core.address_books import changing_book
 from orders.core.audit_lines import noted
+from orders.core.revocation_log import Kind, hints, log_revocation
 from orders.errors import NotFound
 from orders.models import Buyer
 
@@ -30,6 +31,8 @@ def remove_address(buyer: Buyer, address_id: str, *, now: datetime) -> None:
         if address_id in book.entries:
             book.remove(address_id, at=now)
             _audit("remove_address", buyer, now=now)
+            digits = hints(address_id, salt=buyer.id)[0]
+            log_revocation(Kind.REMOVE_ADDRESS, buyer.merchant_id, buyer=buyer.id, hint=digits)
 
 
 def _audit(action: str, buyer: Buyer, *, now: datetime) -> None:

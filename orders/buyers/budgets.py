@@ -13,7 +13,7 @@ from django.db.models import QuerySet
 from idempotency.responses import Claim
 from idempotency.rows import remembered
 from orders.core import locks
-from orders.core.budget_pauses import LIFTED_BY_BUYER, explain_pauses, pauses_of
+from orders.core.budget_pauses import LIFTED_BY_BUYER, can_lift, explain_pauses, pauses_of
 from orders.core.mandate_usage import read_usage
 from orders.errors import Invalid, NotFound
 from orders.mandates.change_limits import apply_limits, is_wider, why_ended
@@ -64,7 +64,7 @@ def pause_budget(connection_id: str, mandate_id: str, *, now: datetime) -> None:
 def resume_budget(connection_id: str, mandate_id: str, *, now: datetime) -> None:
     """Lift the buyer's pauses. Raises `NotFound`, and `Invalid` if it has only other ones."""
     mandate, claim = _lock_budget(connection_id, mandate_id, now=now)
-    if (pauses := pauses_of(mandate)) and not pauses & LIFTED_BY_BUYER:
+    if pauses_of(mandate) and not can_lift(mandate, LIFTED_BY_BUYER):
         raise Invalid(explain_pauses(mandate))
     apply_change(mandate, RESUME, claim, pauses=LIFTED_BY_BUYER, now=now)
 

@@ -9,6 +9,7 @@ from django.db import transaction
 from audit.record import record
 from orders.buyers.budgets import lock_connection, revoke_budgets
 from orders.core.audit_lines import noted
+from orders.core.revocation_log import Kind, log_revocation
 from orders.models import Buyer, Connection
 
 
@@ -36,6 +37,8 @@ def disconnect(connection_id: str, *, actor: str, now: datetime) -> None:
         connection.revoked_at = now
         connection.save(update_fields=["revoked_at"])
         _audit("disconnect_assistant", connection, actor=actor, now=now)
+        merchant_id = connection.buyer.merchant_id
+        log_revocation(Kind.DISCONNECT_ASSISTANT, merchant_id, connection=connection.id)
         revoke_budgets(connection, actor=actor, now=now)
 
 

@@ -23,9 +23,11 @@ from orders.core.budget_pauses import (
     LIFTED_BY_CONSENT,
     LIFTED_BY_MERCHANT,
     MERCHANT,
+    UNCOUNTED,
     pauses_of,
 )
 from orders.core.mandate_usage import read_usage
+from orders.core.revocation_log import Kind, log_revocation, muted
 from orders.currencies import format_amount
 from orders.handlers.modes import livemode_of
 from orders.handlers.payment_forms import Browser
@@ -125,7 +127,11 @@ def activate(consent: Consent, method: SavedMethod, *, now: datetime) -> None:
         consent.ended_at = consent.ended_at or now
         consent.save()
         return
-    others.filter(mandate__isnull=False, ended_at=None).update(ended_at=now, next_sync_at=now)
+    active = others.filter(mandate__isnull=False, ended_at=None)
+    for old in active:
+        merchant_id = connection.buyer.merchant_id
+        log_revocation(Kind.END_CONSENT, merchant_id, consent=old.id, mandate=old.mandate_id)
+    active.update(ended_at=now, next_sync_at=now)
     # An older consent that is still pending would bring the replaced budget back.
     pending = others.filter(connection=rival_id, ended_at=None, given_at__lt=consent.given_at)
     pending.update(ended_at=now)
@@ -175,6 +181,10 @@ def _grant(
             apply_change(mandate, RESUME, claim, pauses=LIFTED_BY_CONSENT, now=now)
     if used_up:
         apply_change(mandate, SUSPEND, claim_of(claim.merchant, ACTOR), pauses={MERCHANT}, now=now)
+    if any(UNCOUNTED in budget.pauses for budget in succession.budgets):
+        system = claim_of(claim.merchant, ACTOR)
+        with muted():  # it belongs to this restore only
+            apply_change(mandate, SUSPEND, system, pauses={UNCOUNTED}, now=now)
     _inherit_pauses(consent, mandate, paused, now=now)
     facts = {"mandate_id": mandate.id, "consent_id": consent.id, MONTHLY: limit}
     entry = noted(

@@ -16,6 +16,7 @@ from orders.cards.responses import (
     note_refusal,
 )
 from orders.core.confirmations import Confirmation, use_confirmation
+from orders.core.revocation_log import Kind, log_revocation
 from orders.core.rules.mandate_rules import usable_mandate
 from orders.errors import NotFound, Refusal
 from orders.mails.security_notices import spending_notice
@@ -115,6 +116,8 @@ class _Stop:
             raise CardNotAllowed(card, "frozen")
         else:
             card_status.freeze(card, Card.FrozenReason.REQUESTED)
+        kind = Kind.CLOSE_CARD if self.type == Type.CLOSE else Kind.FREEZE_CARD
+        log_revocation(kind, card.merchant_id, card=card.id)
         card.failures = 0  # a new request does not wait out an earlier one's backoff
         queued = self.respond_async or bool(card_status.open_writes(card.id))
         starting = Operation.Status.ACCEPTED if queued else Operation.Status.SUBMITTING

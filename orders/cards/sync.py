@@ -58,7 +58,8 @@ def sync_card(card_id: str, *, actor: str) -> None:
         issuer = issuer_for(handler_for(card.handler, card.merchant))
         connection.close()
         if _record(card, issuer.read_card(card.reference), actor=actor):
-            converge(card_id)
+            if not card.merchant.restored_since:  # a closed merchant sends nothing
+                converge(card_id)
             backstop.sync_limits(card_id, actor=actor)
             return
     raise ProviderUnreadable("The card changed during every read.")

@@ -8,12 +8,16 @@ from orders.models import Mandate
 BUYER, MERCHANT = "buyer", "merchant"
 # The buyer's own pause or revocation may have been lost in a restore.
 RESTORE = "restore"
+# The same for a merchant's own mandate, which was active or was suspended already.
+REVIEW, EARLIER = "review", "earlier"
+# Only Sarvex lifts it, once it has read the lost period from all the merchant's providers.
+UNCOUNTED = "uncounted"
 DECLINES, FINAL_DECLINE = "declines", "final_decline"
 # A fraud dispute needs both sides: the account may be a thief's, or the charge unwanted.
 DISPUTE_FOR_BUYER, DISPUTE_FOR_MERCHANT = "dispute_buyer", "dispute_merchant"
 
 DECLINE_PAUSES = frozenset({DECLINES, FINAL_DECLINE})
-LIFTED_BY_MERCHANT = frozenset({MERCHANT, DISPUTE_FOR_MERCHANT})
+LIFTED_BY_MERCHANT = frozenset({MERCHANT, DISPUTE_FOR_MERCHANT, REVIEW, EARLIER})
 LIFTED_BY_BUYER = frozenset({BUYER, RESTORE, DECLINES, DISPUTE_FOR_BUYER})
 LIFTED_BY_CONSENT = LIFTED_BY_BUYER | {FINAL_DECLINE}
 
@@ -21,7 +25,10 @@ _DISPUTED = "A payment was disputed as fraud or not recognised."
 # Each pause's cause, and its remedy as the buyer and as the merchant read it.
 _BY_BUYER = ("Resume the budget when you want to use it again.", "The buyer must resume it.")
 _BY_MERCHANT = ("Only the shop can lift its pause.", "A manager must resume it.")
+_RESTORED = "The shop's records were restored from a backup."
+_WAIT = "Later payments are not counted yet. Spending can resume once the provider reports them."
 _EXPLANATIONS = {
+    UNCOUNTED: (_RESTORED, _WAIT, _WAIT),
     DISPUTE_FOR_MERCHANT: (_DISPUTED, *_BY_MERCHANT),
     DISPUTE_FOR_BUYER: (_DISPUTED, *_BY_BUYER),
     MERCHANT: ("The shop paused this budget.", *_BY_MERCHANT),
@@ -31,7 +38,9 @@ _EXPLANATIONS = {
         "The buyer must save another.",
     ),
     DECLINES: ("The saved payment method was declined several times in a row.", *_BY_BUYER),
-    RESTORE: ("The shop's records were restored from a backup.", *_BY_BUYER),
+    RESTORE: (_RESTORED, *_BY_BUYER),
+    REVIEW: (_RESTORED, "", "Check that this mandate and its limits still apply, then resume it."),
+    EARLIER: ("This mandate was suspended before the records were restored from a backup.", "", ""),
     BUYER: ("", _BY_BUYER[0], "The buyer paused it, and must resume it."),
 }
 
@@ -42,14 +51,23 @@ def pause_by(actor: str) -> str:
 
 
 def pauses_of(budget: Mandate) -> set[str]:
-    """Return a budget's pauses. A revoked one keeps them until the next budget takes them over."""
-    if not budget.owner_id or budget.status == Mandate.Status.ACTIVE:
+    """Return a budget's pauses. A revoked one keeps them until the next budget takes them over.
+
+    Any other mandate has pauses only after a restore.
+    """
+    if budget.status == Mandate.Status.ACTIVE:
         return set()
-    if budget.pauses or budget.is_revoked:
+    if budget.pauses or budget.is_revoked or not budget.owner_id:
         return set(budget.pauses)
     # An earlier release suspended it. If its entry has been pruned, either side may have.
     side = side_that_did("suspend_mandate", budget)
     return {side} if side else {BUYER, MERCHANT}
+
+
+def can_lift(budget: Mandate, own: frozenset[str]) -> bool:
+    """Whether a side can lift one of the pauses now. It must see the true spending first."""
+    pauses = pauses_of(budget)
+    return bool(pauses & own) and UNCOUNTED not in pauses
 
 
 def side_that_did(mutation_type: str, budget: Mandate) -> str:

@@ -40,6 +40,9 @@ def lock_accounts(selection: Selection, checkout_ids: set[str]) -> Accounts:
     if selection.customer:
         consents = Consent.objects.filter(customer=selection.customer)
         selected |= Q(id__in=consents.values("connection__buyer"))
+    selected |= Q(id__in=selection.buyer_ids)
+    if selection.until:
+        selected &= Q(created_at__lte=selection.until)
     buyers = locked(Buyer.objects.filter(selected, merchant=selection.merchant_id))
     connections = locked(Connection.objects.filter(buyer__in=buyers))
     agents = [connection.agent for connection in connections]

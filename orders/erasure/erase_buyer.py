@@ -23,6 +23,7 @@ from orders.erasure.accounts import (
 )
 from orders.erasure.addresses import erase_addresses
 from orders.erasure.copies import Copies, erase_copies, lock_copies
+from orders.erasure.log_entries import log_erasure
 from orders.erasure.notes import erase_mentions, erase_notes
 from orders.erasure.obstacles import Obstacle
 from orders.erasure.originals import documents_of, erase_originals
@@ -133,7 +134,7 @@ def _erase(
     progress("Looking for purchases")
     merchant_id = selection.merchant_id
     accounts, own, shared = _lock(selection)
-    emails = selection.emails | accounts.emails
+    emails = selection.emails | accounts.emails | set(selection.account_emails)
     progress(f"Purchases found: {len(own.checkouts) + len(shared.checkouts)}. Looking for copies")
     own_copies, shared_copies = lock_copies(own), lock_copies(shared)
     values = {
@@ -179,6 +180,8 @@ def _erase(
     erasure.at_providers += queued_removals(accounts)
     if erasure.counts:
         _record(merchant_id, groups, accounts, claim=claim, actor=actor, now=now)
+        buyers = [buyer.id for buyer in accounts.buyers]
+        log_erasure(selection, buyers=buyers, own=own.checkout_ids, shared=shared.checkout_ids)
     return erasure
 
 
@@ -188,6 +191,9 @@ def _lock(selection: Selection) -> tuple[Accounts, Purchases, Purchases]:
     accounts = lock_accounts(selection, named)
     named |= purchases_of_assistants(selection.merchant_id, accounts)
     purchases = lock_purchases(selection.merchant_id, named | by_email(selection))
+    if until := selection.until:
+        older = {row.id for row in purchases.checkouts if row.created_at <= until}
+        purchases = purchases.only(older.union(selection.checkout_ids))
     # Read again under the locks: a cart may have been given another buyer meanwhile.
     matched = by_email(selection) - named
     shared = {

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import unicodedata
 from dataclasses import dataclass
+from datetime import datetime
 
 from django.db.models import Q, Value
 from django.db.models.functions import Lower
@@ -25,6 +26,11 @@ class Selection:
     customer: str = ""
     order_ids: tuple[str, ...] = ()
     checkout_ids: tuple[str, ...] = ()
+    buyer_ids: tuple[str, ...] = ()
+    # The addresses that those accounts had. They are erased, but select nothing.
+    account_emails: tuple[str, ...] = ()
+    # Newer accounts and checkouts are left alone.
+    until: datetime | None = None
 
     @property
     def emails(self) -> set[str]:

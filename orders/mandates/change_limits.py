@@ -22,6 +22,7 @@ from orders.core.api_objects.mandate_documents import mandate_document
 from orders.core.confirmations import Confirmation, use_confirmation
 from orders.core.mandate_usage import Usage, limits_of, read_usage
 from orders.core.responses import done
+from orders.core.revocation_log import Kind, log_revocation
 from orders.errors import NotFound, Refusal
 from orders.mails.security_notices import spending_notice
 from orders.models import LimitChange, Mandate
@@ -143,4 +144,6 @@ def apply_limits(
         events.MANDATE_UPDATED, mandate, lambda: document, traceparent=claim.traceparent
     )
     write([mandate, entry, event])
+    if lower := {name: new for name, new in changed.items() if is_wider(before[name], than=new)}:
+        log_revocation(Kind.LOWER_LIMITS, mandate.merchant_id, mandate=mandate.id, limits=lower)
     follow_limits(mandate, now=usage.at)

@@ -23,11 +23,18 @@ from orders.clock import database_now
 from orders.core import audit_lines, events, locks
 from orders.core.api_objects.documents import operation_document
 from orders.core.api_objects.mandate_documents import MandateChangeDocument, mandate_document
-from orders.core.budget_pauses import LIFTED_BY_MERCHANT, explain_pauses, pause_by, pauses_of
+from orders.core.budget_pauses import (
+    LIFTED_BY_MERCHANT,
+    can_lift,
+    explain_pauses,
+    pause_by,
+    pauses_of,
+)
 from orders.core.confirmations import Confirmation, use_confirmation
 from orders.core.mandate_usage import read_usage
 from orders.core.pending import WAITS_FOR_BUYER
 from orders.core.responses import done
+from orders.core.revocation_log import Kind, log_revocation
 from orders.core.rules.mandate_rules import why_unusable
 from orders.errors import NotFound, Refusal
 from orders.mails.security_notices import spending_notice
@@ -111,7 +118,7 @@ def _allow_resume(
 
 def why_only_buyer_resumes(mandate: Mandate) -> str:
     """Explain a paused budget of which the merchant can lift no pause; otherwise return ""."""
-    if pauses_of(mandate) & LIFTED_BY_MERCHANT:
+    if can_lift(mandate, LIFTED_BY_MERCHANT):
         return ""
     return explain_pauses(mandate, for_merchant=True)
 
@@ -162,6 +169,11 @@ def apply_change(
             events.MANDATE_UPDATED, mandate, lambda: document, traceparent=claim.traceparent
         )
         write([mandate, entry, event])
+    if action == REVOKE and is_changed:
+        log_revocation(Kind.REVOKE_MANDATE, mandate.merchant_id, mandate=mandate.id)
+    elif action == SUSPEND and not mandate.is_revoked:
+        added = sorted(pauses or {pause_by(claim.actor)})
+        log_revocation(Kind.SUSPEND_MANDATE, mandate.merchant_id, mandate=mandate.id, pauses=added)
     documents = {
         name: [operation_document(operation, for_merchant=True) for operation in rows]
         for name, rows in lists.items()
@@ -176,7 +188,7 @@ def _change_status(mandate: Mandate, action: str, pauses: AbstractSet[str], *, a
     before = after = pauses_of(mandate)
     if action == RESUME:
         after = before - (pauses or LIFTED_BY_MERCHANT)
-    elif action == SUSPEND and mandate.owner_id:
+    elif action == SUSPEND and (mandate.owner_id or pauses):
         after = before | (pauses or {pause_by(actor)})
     mandate.pauses = sorted(after)
     if mandate.status == TARGETS[action] or (action == RESUME and after):

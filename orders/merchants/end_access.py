@@ -13,6 +13,7 @@ from django_otp.plugins.otp_totp.models import TOTPDevice
 from audit.record import record
 from orders.core import locks
 from orders.core.audit_lines import noted
+from orders.core.revocation_log import Kind, log_for_user
 from orders.mails.security_notices import notify_managers
 from orders.merchants.accounts import actor_for
 from orders.merchants.invitations import revoke_pending
@@ -64,6 +65,7 @@ def close_account(username: str, *, keep_keys: bool, actor: str, now: datetime) 
     user.is_active = False
     user.set_unusable_password()
     user.save(update_fields=["is_active", "password"])
+    log_for_user(Kind.CLOSE_ACCOUNT, user)
     TOTPDevice.objects.filter(user=user).delete()
     StaticDevice.objects.filter(user=user).delete()
     revoke_pending(Invitation.objects.filter(invited_by=actor_for(user)), actor=actor, now=now)

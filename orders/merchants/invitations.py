@@ -13,6 +13,7 @@ from django.utils.crypto import salted_hmac
 
 from audit.record import record
 from orders.core.audit_lines import noted
+from orders.core.revocation_log import Kind, log_revocation, serial_key
 from orders.errors import Invalid
 from orders.mails.account_mails import can_mail_links, queue_invitation
 from orders.mails.security_notices import notify_managers
@@ -149,6 +150,9 @@ def revoke_pending(invitations: QuerySet[Invitation], *, actor: str, now: dateti
 def audit(invitation: Invitation, action: str, *, actor: str, now: datetime) -> None:
     facts = {"invitation": invitation.id, "email": invitation.email, "role": invitation.role}
     record([noted(action, actor=actor, now=now, facts=facts, merchant_id=invitation.merchant_id)])
+    if invitation.status != Status.PENDING:
+        key = serial_key(invitation)
+        log_revocation(Kind.END_INVITATION, invitation.merchant_id, invitation=key)
 
 
 def _hash(token: str) -> str:

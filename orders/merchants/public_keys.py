@@ -16,6 +16,7 @@ from django.db.models import QuerySet
 from audit.record import record
 from orders.base.public_keys import from_jwk, parse_public_key, thumbprint, to_jwk
 from orders.core.audit_lines import noted
+from orders.core.revocation_log import Kind, log_revocation, serial_key
 from orders.mails.security_notices import notify_managers
 from orders.merchants.lookup import find_merchant
 from orders.models import ApiKey, ClientPublicKey
@@ -115,6 +116,7 @@ def _keys_of_client(api_key: ApiKey) -> QuerySet[ApiKey]:
 def _revoke(row: ClientPublicKey, api_key: ApiKey, *, actor: str, now: datetime) -> None:
     row.revoked_at = now
     row.save(update_fields=["revoked_at"])
+    log_revocation(Kind.REVOKE_PUBLIC_KEY, row.merchant_id, key=serial_key(row))
     _audit("revoke_public_key", api_key, actor=actor, now=now, **_facts(row))
 
 

@@ -8,6 +8,7 @@ from django.db import transaction
 
 from audit.record import record
 from orders.core.audit_lines import noted
+from orders.core.revocation_log import Kind, log_for_user
 from orders.errors import Invalid
 from orders.mails.security_notices import notify_managers
 from orders.merchants.accounts import actor_for
@@ -44,6 +45,7 @@ def change_role(member: Member, *, role: str, actor: str, now: datetime) -> None
     notify_managers(merchant.id, change, actor=actor, now=now, copy_to=member.user.email)
     member.role = role
     member.save(update_fields=["role"])
+    log_for_user(Kind.LIMIT_ROLE, member.user, role=role)
     record([noted("change_role", actor=actor, now=now, facts=facts, merchant_id=merchant.id)])
     sent = merchant.invitations.filter(invited_by=actor_for(member.user))
     revoke_pending(sent, actor=actor, now=now)

@@ -15,6 +15,7 @@ from audit.record import record
 from orders.base.actor_names import has_unseen
 from orders.base.emails import validate_email
 from orders.core.audit_lines import noted
+from orders.core.revocation_log import Kind, log_for_user
 from orders.mails.security_notices import notify_managers
 from orders.merchants.accounts import username_of
 from orders.merchants.merchants import NoSuchMerchant
@@ -109,6 +110,7 @@ def set_email(user: User, email: str, *, actor: str, now: datetime, merchant_id:
         change = f"changed {address} to {email}" if email else f"removed {address}"
         _notify_account(user.username, change, actor=actor, now=now)  # at the old address
         User.objects.filter(pk=user.pk).update(email=email)
+        log_for_user(Kind.END_EMAIL, user)
         facts = {"email": "set" if email else "removed"}
         record([noted("set_email", actor=actor, now=now, facts=facts, merchant_id=merchant_id)])
 
@@ -116,11 +118,13 @@ def set_email(user: User, email: str, *, actor: str, now: datetime, merchant_id:
 def second_factor_changed(actor: str, *, now: datetime, to: str) -> None:
     """Record that somebody has `set up` or `given up` a second factor of their own."""
     record([noted("change_second_factor", actor=actor, now=now, facts={"second_factor": to})])
+    log_for_user(Kind.END_SECOND_FACTOR, User.objects.get(username=username_of(actor)))
     change = f"turned {'on' if to == 'set up' else 'off'} their two-factor authentication"
     _notify_account(username_of(actor), change, actor=actor, now=now)
 
 
 def recovery_codes_replaced(actor: str, *, now: datetime) -> None:
+    log_for_user(Kind.END_RECOVERY_CODES, User.objects.get(username=username_of(actor)))
     _notify_account(username_of(actor), "generated new recovery codes", actor=actor, now=now)
 
 

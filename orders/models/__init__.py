@@ -44,6 +44,7 @@ from orders.models.provider_credentials import ProviderCredential
 from orders.models.provider_events import ProviderEvent
 from orders.models.refund_requests import RefundRequest
 from orders.models.reservations import MandateDay, Reservation
+from orders.models.restores import LostSpend, Revocation, UnreadPeriod
 from orders.models.saved_views import SavedView
 from orders.models.search import NameWord
 from orders.models.shipments import ShipmentBatch, ShipmentLine, ShippingCorrection
@@ -79,6 +80,7 @@ __all__ = [
     "IntendedRepeat",
     "Invitation",
     "LimitChange",
+    "LostSpend",
     "Mail",
     "Mandate",
     "MandateDay",
@@ -111,6 +113,7 @@ __all__ = [
     "ProviderEvent",
     "RefundRequest",
     "Reservation",
+    "Revocation",
     "SavedView",
     "ShipmentBatch",
     "ShipmentLine",
@@ -122,6 +125,7 @@ __all__ = [
     "Store",
     "StoreOrder",
     "TaxRate",
+    "UnreadPeriod",
     "WebhookAttempt",
     "WebhookDelivery",
     "WebhookEndpoint",

@@ -83,7 +83,7 @@ class Reservation(QuickInit):
 class MandateDay(models.Model):
     """The sums of a mandate's reservations for one day, so a limit check reads few rows.
 
-    Only the trigger `reservations_are_summed` writes it. The trigger runs at commit, so this row
+    Only the triggers on reservations and `LostSpend` write it. They run at commit, so this row
     is always the last lock that a transaction takes.
     """
 

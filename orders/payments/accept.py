@@ -105,7 +105,7 @@ def accept(
 
     Waiting longer than `lock_timeout` for any one lock raises `ServiceUnavailable`.
     """
-    operation_id = new_operation_id()
+    operation_id = new_operation_id(request.mandate_id)
     read_unlocked: ReadUnlocked[Seen] | None = getattr(request, "read_unlocked", None)
     while True:
         begun_at, operation = Stopwatch.now(), None

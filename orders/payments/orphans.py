@@ -14,6 +14,7 @@ from idempotency.responses import Answer, Claim
 from orders.base.id_formats import ORDER_ID
 from orders.core.api_objects.documents import OrphanChargeDocument
 from orders.core.locks import CheckoutToPay
+from orders.core.lost_spends import release_lost
 from orders.core.responses import done
 from orders.core.rules.checkout_rules import CheckoutInProgress, paid_and_lost
 from orders.errors import Invalid, NotFound, Refusal, ServiceUnavailable
@@ -179,6 +180,7 @@ def release_orphan(*, orphan_id: int, claim: Claim, reason: str, now: datetime) 
                 f"The provider still holds funds for {orphan.reference}. Refund or void the"
                 " payment there first, or the buyer may be charged twice."
             )
+        release_lost(orphan.operation_name, orphan.reference, is_refund=payment.may_have_money)
     release = partial(_release, orphan_id, claim, reason, now=now)
     return keys.change_once(claim, release, now=now)
 

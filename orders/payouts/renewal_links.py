@@ -13,6 +13,7 @@ from django.conf import settings
 from django.core.signing import BadSignature, Signer
 
 from idempotency.rows import Rows
+from orders.core.revocation_log import Kind, log_revocation
 from orders.mails.account_mails import can_mail_links
 from orders.models import Beneficiary
 from orders.payouts.renewal_audit import ACTOR, audit_entries, audit_entry
@@ -62,6 +63,7 @@ def revoke_renewals(beneficiary: Beneficiary, *, now: datetime) -> Rows:
     """Return the audit entry that revokes a locked beneficiary's URLs, if it can have any."""
     if not renewal_email(beneficiary):
         return []
+    log_revocation(Kind.END_RENEWALS, beneficiary.merchant_id, beneficiary=beneficiary.id)
     return [audit_entry(REVOKED, beneficiary, f"{REVOKED}:{beneficiary.id}", ACTOR, now=now)]
 
 

@@ -12,7 +12,8 @@ from orders.base.id_formats import OPERATION_ID
 from orders.clock import database_now
 from orders.core import audit_lines, locks
 from orders.core.api_objects.payout_documents import payout_changed
-from orders.handlers.base import BY_HAND, KEYS_TAKEN, PROVIDER, Outcome, Result
+from orders.core.lost_spends import count_lost, hand_over, release_lost
+from orders.handlers.base import BY_HAND, CHECK_PREFIX, KEYS_TAKEN, PROVIDER, Outcome, Result
 from orders.handlers.modes import provider_mode
 from orders.handlers.payouts import PayoutState, ProviderPayout, provider_for
 from orders.handlers.registry import handler_for
@@ -133,7 +134,8 @@ def _record_return(paid: Operation, current: ProviderPayout, *, actor: str) -> b
 
 def _sync_lost(merchant: Merchant, handler: str, current: ProviderPayout, *, actor: str) -> Sync:
     """Hold the reference of a payout that this merchant made, and that the database has lost."""
-    if not OPERATION_ID.fullmatch(current.operation_id):
+    is_probe = current.operation_id.startswith(CHECK_PREFIX)
+    if is_probe or not OPERATION_ID.fullmatch(current.operation_id):
         return Sync.NOT_OURS
     if current.state is PayoutState.PENDING and not current.destination:
         return Sync.UNIDENTIFIED
@@ -143,10 +145,11 @@ def _sync_lost(merchant: Merchant, handler: str, current: ProviderPayout, *, act
         return sync_payout(merchant, handler, current, actor=actor)
     identity = {"merchant": merchant, "handler": handler, "provider_reference": current.reference}
     if current.state is PayoutState.FAILED:
+        release_lost(current.operation_id, current.reference)
         OrphanPayout.held().filter(**identity).delete()
         return Sync.UNCHANGED
     details = {"reference": current.note, "livemode": provider_mode(handler, merchant)}
-    _, is_new = OrphanPayout.objects.get_or_create(
+    orphan, is_new = OrphanPayout.objects.get_or_create(
         **identity,
         defaults={
             "operation_name": current.operation_id,
@@ -162,6 +165,9 @@ def _sync_lost(merchant: Merchant, handler: str, current: ProviderPayout, *, act
         log.error("orphan_payout", merchant=merchant.id, reference=current.reference)
     else:  # 0.3.0 stored only the digest
         OrphanPayout.objects.filter(**identity, reference="").update(**details)
+    if orphan.payout_id is None:
+        made_at = current.created_at or orphan.found_at
+        count_lost(orphan, amount=current.amount, returned=current.returned_amount, made_at=made_at)
     return Sync.ORPHANED
 
 
@@ -184,6 +190,7 @@ def _rename_retry(merchant: Merchant, handler: str, current: ProviderPayout) -> 
                 return False
             operation.root_id, operation.reference = current.operation_id, current.reference
             write([operation])
+            hand_over(operation)
             retry.payout.orphans().filter(provider_reference=current.reference).update(
                 payout=retry.payout
             )

@@ -10,6 +10,7 @@ from django.db import transaction
 
 from audit.record import record
 from orders.core.audit_lines import noted
+from orders.core.revocation_log import Kind, log_revocation, serial_key
 from orders.errors import Invalid, NotFound
 from orders.mails.security_notices import notify_managers
 from orders.merchants.lookup import find_merchant
@@ -44,6 +45,9 @@ def set_platform(
     _check(platform, url_changed=platform.profile_url != (before or {}).get("profile_url", ""))
     if (after := _settings_of(platform)) != before:
         platform.save()
+        if not platform.is_enabled:
+            key = serial_key(platform)
+            log_revocation(Kind.END_PLATFORM, merchant_id, platform=key, is_removed=False)
         facts = {"name": name, "before": before, "after": after}
         record([noted("set_platform", actor=actor, now=now, facts=facts, merchant_id=merchant_id)])
         if before is None or after != before | {"is_enabled": False}:
@@ -63,6 +67,7 @@ def remove_platform(*, merchant_id: str, name: str, actor: str, now: datetime) -
     if platform is None:
         raise NotFound(f"{merchant_id} has no platform named {name!r}.")
     facts = {"name": name, "before": _settings_of(platform)}
+    log_revocation(Kind.END_PLATFORM, merchant_id, platform=serial_key(platform), is_removed=True)
     platform.delete()
     notify_managers(merchant_id, f"removed the agent platform {name}", actor=actor, now=now)
     record([noted("remove_platform", actor=actor, now=now, facts=facts, merchant_id=merchant_id)])

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
+from uuid import uuid4
 
 from django.conf import settings
 from django.db import transaction
@@ -23,6 +24,7 @@ from orders.clock import database_now
 from orders.core import audit_lines, locks
 from orders.core.events import ORDER_INTENT
 from orders.core.order_numbers import skip_lost_numbers
+from orders.core.revocation_log import Kind
 from orders.handlers import look_up_request
 from orders.handlers.base import Outcome, ProviderUnreadable, Result
 from orders.handlers.registry import (
@@ -32,7 +34,15 @@ from orders.handlers.registry import (
     label_of,
     schema_of,
 )
-from orders.models import ExternalMovement, Merchant, MerchantEventStream, Operation, Order
+from orders.models import (
+    ExternalMovement,
+    Merchant,
+    MerchantEventStream,
+    Operation,
+    Order,
+    Revocation,
+    UnreadPeriod,
+)
 from orders.models.orphan_charges import CLOCK_SLACK
 from orders.payments.outcomes import absences
 from orders.payments.settle import settle_locked
@@ -40,7 +50,11 @@ from orders.reconciliation.check_mandates import check_mandates
 from orders.reconciliation.differences import Comparison, Difference
 from orders.reconciliation.reconcile_provider import compare_older
 from orders.reconciliation.record_comparison import record_comparison
-from orders.reconciliation.restored_mandates import review_mandates
+from orders.reconciliation.restored_mandates import (
+    mark_counted,
+    review_mandates,
+    uncounted_payments,
+)
 from orders.reconciliation.restored_stores import recheck_stores, search_before_creating
 
 # How much of the provider's list is compared before that is written down.
@@ -96,6 +110,9 @@ def close_merchants(since: datetime, *, actor: str, now: datetime) -> int:
             restored_since=Least("restored_since", Value(begins)),
             compared_until=Least("compared_until", Value(begins)),
             closed_at=Now(),
+        )
+        Revocation.objects.create(
+            id=uuid4(), kind=Kind.LOCK_DOWN, details={}, is_pending=True, is_copied=True
         )
         search_before_creating(ids)
         skip_lost_numbers(ids, since=begins, now=now)
@@ -156,9 +173,9 @@ def compare_merchant(
     """
     handlers = [name for name in _handlers_of(merchant) if name not in skip]
     # Where each provider's lists end; None if they are up to date.
-    listed = {name: _listed_until(merchant, name) for name in handlers}
+    listed = {name: listed_until(merchant, name) for name in handlers}
     for handler in handlers:
-        _check_account(merchant, handler)
+        check_account(merchant, handler)
     waiting = Operation.objects.filter(merchant=merchant, status=Operation.Status.ACCEPTED)
     # Freezing or closing a card is safe to repeat, and must still happen.
     waiting = waiting.exclude(type__in=[Operation.Type.FREEZE, Operation.Type.CLOSE])
@@ -170,7 +187,7 @@ def compare_merchant(
     while not is_last:
         until = begin + SLICE
         is_last = until >= now + CLOCK_SLACK
-        progress = _compare_slice(merchant, listed, begin, until, is_last=is_last, actor=actor)
+        progress = compare_slice(merchant, listed, begin, until, is_last=is_last, actor=actor)
         same = Merchant.objects.filter(id=merchant.id, closed_at=merchant.closed_at)
         if not same.update(compared_until=until):
             raise NotComparable(CLOSED_ANEW)
@@ -179,8 +196,24 @@ def compare_merchant(
     last = _follow_what_had_not_ended(merchant, handlers, until=begin, actor=actor)
     last.findings.extend(check_mandates(merchant))
     last.findings.extend(review_mandates(merchant, suspend=suspend_mandates, actor=actor))
+    last.findings.extend(uncounted_payments(merchant))
     yield last
+    _note_unread(merchant, skip, actor=actor)
     _open(merchant, skipped=sorted(skip), actor=actor)
+
+
+def _note_unread(merchant: Merchant, skip: Collection[str], *, actor: str) -> None:
+    """Let mandates resume only if every provider was read. Otherwise leave that for later."""
+    if merchant.mandates.exists():
+        for handler in set(_handlers_of(merchant)).intersection(skip):
+            UnreadPeriod.objects.get_or_create(
+                merchant=merchant,
+                handler=handler,
+                since=merchant.restored_since,
+                closed_at=merchant.closed_at,
+            )
+    if not UnreadPeriod.objects.filter(merchant=merchant).exists():
+        mark_counted(merchant, actor=actor)
 
 
 def _handlers_of(merchant: Merchant) -> list[str]:
@@ -197,7 +230,7 @@ def _handlers_of(merchant: Merchant) -> list[str]:
     ]
 
 
-def _listed_until(merchant: Merchant, handler: str) -> datetime | None:
+def listed_until(merchant: Merchant, handler: str) -> datetime | None:
     """Return where a lagging list ends. Raises `NotComparable` if that is in the lost period."""
     assert merchant.closed_at is not None, "only closed merchants are compared"
     now, label = database_now(), label_of(handler)
@@ -238,7 +271,7 @@ def _take_for_sent(operation_id: str, merchant: Merchant, *, actor: str) -> None
     settle_locked(operation, PERHAPS_SENT, actor=actor, now=database_now())
 
 
-def _compare_slice(
+def compare_slice(
     merchant: Merchant,
     listed: dict[str, datetime | None],
     begin: datetime,
@@ -251,8 +284,8 @@ def _compare_slice(
     slice_end = until + UNENDING if is_last else until
     counts = Comparison()
     findings: list[Difference] = []
-    for handler, listed_until in listed.items():
-        end = min(slice_end, listed_until or slice_end)
+    for handler, list_end in listed.items():
+        end = min(slice_end, list_end or slice_end)
         if end <= begin:
             continue
         try:
@@ -285,7 +318,7 @@ def _follow_what_had_not_ended(
     return Progress(until=until, read=read, findings=findings)
 
 
-def _check_account(merchant: Merchant, handler: str) -> None:
+def check_account(merchant: Merchant, handler: str) -> None:
     """Raise `NotComparable` unless the provider knows the newest payment that the merchant has.
 
     The list of another account would be read to its end as well, and prove nothing.

@@ -19,6 +19,8 @@ SELECT mandate_id, min(day), count(*) FROM (
             (is_purchase AND held + spent + late > 0)::int AS purchases
         FROM orders_reservation
         UNION ALL
+        SELECT mandate_id, day, 0, amount, (amount > 0)::int FROM orders_lostspend
+        UNION ALL
         SELECT mandate_id, day, -held, -spent, -purchases FROM orders_mandateday
     ) AS entries
     WHERE mandate_id IN (SELECT id FROM orders_mandate WHERE merchant_id = %s)

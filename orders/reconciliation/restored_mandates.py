@@ -1,60 +1,101 @@
-"""Report, and optionally suspend, the mandates that a database restore may have widened.
+"""Suspend and report the mandates that a database restore may have widened.
 
 No provider knows of a lost revocation, so only the merchant can confirm that a mandate is right.
 """
 
 from __future__ import annotations
 
-from django.db.models import Q
+from django.db import transaction
+from django.db.models import QuerySet
 
-from idempotency.fingerprints import fingerprint
-from idempotency.responses import Claim
+from idempotency.rows import write
+from orders.buyers.budgets import claim_of, lock_budgets
 from orders.clock import database_now
+from orders.core.budget_pauses import EARLIER, RESTORE, REVIEW, UNCOUNTED, pauses_of
+from orders.core.lost_spends import Orphan, mandate_of
 from orders.core.mandate_usage import read_usages
+from orders.core.revocation_log import muted
 from orders.currencies import format_amount
-from orders.mandates.change_mandate import SUSPEND, change_mandate
-from orders.models import Mandate, Merchant
+from orders.mandates.change_mandate import RESUME, SUSPEND, apply_change
+from orders.models import ConfirmationIntent, Consent, Mandate, Merchant, OrphanCharge, OrphanPayout
+from orders.models.operations import mandate_digits
 from orders.reconciliation.differences import Difference
 
-ACTIVE, SUSPENDED = "mandate_active", "mandate_suspended"
-ROUTE = "suspend_mandate"
+ACTOR = "system:after-restore"
+ACTIVE, SUSPENDED, NOT_COUNTED = "mandate_active", "mandate_suspended", "payment_not_counted"
+
+
+def suspend_mandates(merchant: Merchant, *, actor: str) -> None:
+    """Suspend each mandate until its lost payments are counted and its owner resumes it."""
+    now, claim = database_now(), claim_of(merchant.id, actor)
+    # These may have been withdrawn or used since.
+    consents = Consent.objects.filter(connection__buyer__merchant=merchant)
+    consents.filter(mandate=None, ended_at=None).update(ended_at=now)
+    approvals = merchant.confirmation_intents.filter(status=ConfirmationIntent.Status.APPROVED)
+    approvals.filter(expires_at__gt=now).update(expires_at=now)
+    for mandate_id in _unended(merchant).values_list("id", flat=True):
+        with muted(), transaction.atomic(durable=True):
+            [mandate] = lock_budgets(Mandate.objects.filter(id=mandate_id))
+            pauses = {UNCOUNTED} if merchant.restored_since else set()
+            if mandate.owner_id:
+                pauses.add(RESTORE)
+            elif not pauses_of(mandate):
+                pauses.add(REVIEW if mandate.status == Mandate.Status.ACTIVE else EARLIER)
+            apply_change(mandate, SUSPEND, claim, pauses=pauses, now=now)
+
+
+def mark_counted(merchant: Merchant, *, actor: str) -> None:
+    """Let the mandates be resumed. A budget whose buyer has consented again resumes now."""
+    uncounted = merchant.mandates.filter(pauses__contains=[UNCOUNTED])
+    claim = claim_of(merchant.id, actor)
+    while ids := list(uncounted.values_list("id", flat=True)):  # a new budget can inherit the pause
+        for mandate_id in ids:
+            with transaction.atomic(durable=True):
+                [mandate] = lock_budgets(Mandate.objects.filter(id=mandate_id))
+                if mandate.pauses == [UNCOUNTED]:
+                    apply_change(mandate, RESUME, claim, pauses={UNCOUNTED}, now=database_now())
+                mandate.pauses = sorted(set(mandate.pauses) - {UNCOUNTED})
+                write([mandate])
 
 
 def review_mandates(merchant: Merchant, *, suspend: bool, actor: str) -> list[Difference]:
-    """Return a line for each mandate that can still spend, after suspending it if asked to."""
-    now = database_now()
-    unexpired = Q(expires_at=None) | Q(expires_at__gt=now)
-    mandates = list(
-        merchant.mandates.filter(unexpired, status=Mandate.Status.ACTIVE).order_by("id")
-    )
-    usages = read_usages([mandate.id for mandate in mandates], now=now)
+    """Return a line for each mandate that has not ended, after suspending it if asked to."""
+    if suspend:
+        suspend_mandates(merchant, actor=actor)
+    mandates = list(_unended(merchant))
+    usages = read_usages([mandate.id for mandate in mandates], now=database_now())
     lines = []
     for mandate in mandates:
-        if suspend:
-            change_mandate(claim=_claim(mandate, actor), action=SUSPEND, now=database_now())
         held, spent = (
             format_amount(amount, mandate.currency) for amount in usages[mandate.id].total
         )
         detail = (
-            f"Agent {mandate.agent} has spent {spent} and holds {held}. Later spending, or a"
-            " lowered limit, suspension or revocation, may be lost."
+            f"Agent {mandate.agent} has spent {spent} and holds {held}. A lowered limit, suspension"
+            " or revocation that no log has is lost."
         )
-        lines.append(
-            Difference(kind=SUSPENDED if suspend else ACTIVE, reference=mandate.id, detail=detail)
-        )
+        kind = ACTIVE if mandate.status == Mandate.Status.ACTIVE else SUSPENDED
+        lines.append(Difference(kind=kind, reference=mandate.id, detail=detail))
     return lines
 
 
-def _claim(mandate: Mandate, actor: str) -> Claim:
-    """Return a claim without a key: suspending twice changes nothing."""
-    return Claim(
-        merchant=mandate.merchant_id,
-        key="",
-        actor=actor,
-        fingerprint=fingerprint(
-            method="POST", route=ROUTE, path={"subject": mandate.id}, actor=actor, body={}
-        ),
-        route=ROUTE,
-        subject=mandate.id,
-        request_id="",
-    )
+def uncounted_payments(merchant: Merchant) -> list[Difference]:
+    """Return a line for each lost payment that may have had a mandate, but counts towards none."""
+    if not merchant.mandates.exists():
+        return []
+    orphans: list[Orphan] = [
+        *OrphanCharge.held().filter(merchant=merchant),
+        *OrphanPayout.held().filter(merchant=merchant),
+    ]
+    lines = []
+    for orphan in orphans:
+        digits = mandate_digits(orphan.operation_name)
+        if digits != "" and mandate_of(orphan) is None:
+            cause = "its mandate was lost too" if digits else "an earlier release named none"
+            detail = f"No mandate counts {format_amount(orphan.amount, orphan.currency)}: {cause}."
+            lines.append(Difference(kind=NOT_COUNTED, reference=str(orphan), detail=detail))
+    return lines
+
+
+def _unended(merchant: Merchant) -> QuerySet[Mandate]:
+    mandates = merchant.mandates.exclude(status=Mandate.Status.REVOKED)
+    return mandates.exclude(expires_at__lte=database_now()).order_by("id")

@@ -17,6 +17,7 @@ from audit.record import record
 from orders.base.inline import Inline
 from orders.core import locks
 from orders.core.audit_lines import noted
+from orders.core.revocation_log import Kind, log_revocation
 from orders.errors import Invalid, NotFound
 from orders.mails.security_notices import notify_managers
 from orders.models import WebhookDelivery, WebhookEndpoint
@@ -87,6 +88,7 @@ def delete_endpoint(*, merchant_id: str, endpoint_id: str, actor: str, now: date
     endpoint = lock_endpoint(merchant_id, endpoint_id)
     endpoint.deleted_at = now
     endpoint.save(update_fields=["deleted_at"])
+    log_revocation(Kind.DELETE_ENDPOINT, merchant_id, endpoint=endpoint.id)
     note_endpoint("delete_webhook_endpoint", endpoint, actor=actor, now=now)
 
 
@@ -138,6 +140,7 @@ def disable_endpoint(
     if endpoint.disabled_at is None:
         endpoint.disabled_at, endpoint.disabled_reason = now, reason
         endpoint.save(update_fields=["disabled_at", "disabled_reason"])
+        log_revocation(Kind.DISABLE_ENDPOINT, merchant_id, endpoint=endpoint.id, reason=reason)
         note_endpoint(
             "disable_webhook_endpoint", endpoint, actor=actor, now=now, reason=reason.value
         )

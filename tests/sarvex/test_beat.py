@@ -51,6 +51,8 @@ class TestQueues:
             "orders.read_balances": "long",
             "orders.roll_up_attempts": "long",
             "orders.close_requests": "long",
+            "orders.copy_revocations": "long",
+            "orders.finish_restore": "long",
             "orders.announce_holds": "long",
             "orders.prune": "long",
         }

@@ -6,7 +6,7 @@ import html
 import json
 import re
 from base64 import urlsafe_b64encode
-from contextlib import closing
+from contextlib import ExitStack, closing
 from functools import partial
 from hashlib import sha256
 from urllib.parse import urlencode, urljoin
@@ -17,18 +17,22 @@ from orders.base.spreadsheet import MAX_FILE_SIZE
 from orders.sandbox.client import SandboxControl
 from sarvex.dev.burst import PAYMENT, SESSION
 from sarvex.home import read_env
+from tests.buyer import ADDRESS, Tab
 from tests.deployment_files import health_check
 from tests.dev.conftest import short_folder
 from tests.orders.api.oauth.flows import CALLBACK, METADATA, query_of
 from tests.orders.mails.servers import mail_server, text_of
 from tests.patience import PATIENCE, eventually
 from tests.protocols.mcp import tool_request
+from tests.shop import Reply, new_key
+from tests.stripe_fields import enter_card
 from tests.wheel.installations import run
 from tests.wheel.proxies import FILES, program
 from tests.wheel.server import Server, commands_under
 
 STRIPE_KEY = "sk_test_golive"
 MANAGER = {"username": "mia", "password": "a long password for tests"}
+MCP, ACCOUNT = "/merchants/acme/mcp", "/account/acme"
 IMPORT = "/orders/store/products/import"
 
 
@@ -67,6 +71,7 @@ class Client:
 
     def __init__(self, server, session, api_key):
         self.url, self.session, self.api_key = server.url, session, api_key
+        self.registered = self.access_token = None
 
     def request(self, method, path, **options):
         return self.session.request(method, urljoin(self.url, path), timeout=PATIENCE, **options)
@@ -92,6 +97,52 @@ class Client:
         url = urljoin(page.url, action[1] if action else "")
         data, headers = hidden | dict(fields), {"Origin": self.url}
         return self.request("POST", url, data=data, headers=headers, **options)
+
+    def connect(self, email, mails):
+        """Sign in as a buyer and connect an assistant. Return the authorisation code."""
+        mcp, verifier = self.url + MCP, "v" * 43
+        body, headers = tool_request("list_orders", {})
+        challenge = self.request("POST", mcp, json=body, headers=headers).headers[
+            "WWW-Authenticate"
+        ]
+        resource = self.request("GET", re.search('resource_metadata="(.*?)"', challenge)[1]).json()
+        assert resource["authorization_servers"] == [self.url]
+        issuer = self.request("GET", "/.well-known/oauth-authorization-server").json()
+        self.registered = (
+            self.registered
+            or self.request("POST", issuer["registration_endpoint"], json=METADATA).json()
+        )
+        common = {
+            "client_id": self.registered["client_id"],
+            "redirect_uri": CALLBACK,
+            "resource": mcp,
+        }
+        query = common | {
+            "response_type": "code",
+            "code_challenge": urlsafe_b64encode(sha256(verifier.encode()).digest()).rstrip(b"="),
+            "code_challenge_method": "S256",
+        }
+
+        page = self.request("GET", f"{issuer['authorization_endpoint']}?{urlencode(query)}")
+        seen = len(mails.received)
+        page = self.submit(page, "Email me a code", {"email": email})
+
+        def codes():
+            texts = [text_of(mail) for mail in mails.received[seen:] if mail["To"] == email]
+            return re.findall(r"\d{4} \d{4}", "".join(texts))
+
+        eventually(codes)
+        page = self.submit(page, "Sign in", {"code": codes()[0]})
+        redirect = self.submit(page, "Connect", {"decision": "allow"}, allow_redirects=False)
+        code = query_of(redirect.headers["Location"])["code"]
+        grant = {"grant_type": "authorization_code", "code": code, "code_verifier": verifier}
+        tokens = self.request("POST", issuer["token_endpoint"], data=common | grant).json()
+        self.access_token = tokens["access_token"]
+        return code
+
+    def tool(self, name, **arguments):
+        body, headers = tool_request(name, arguments)
+        return self.api(MCP, body, token=self.access_token, **headers)
 
     def open_import_page(self):
         return self.submit(self.request("GET", IMPORT), "Sign in", MANAGER)
@@ -202,61 +253,88 @@ class TestEachProxy:
         assert client.api("/checkout", SESSION).status_code == 201
 
     def test_connects_an_assistant_through_oauth(self, client, proxy, mails):
-        mcp, verifier, email = (
-            f"{proxy.url}/merchants/acme/mcp",
-            "v" * 43,
-            f"{proxy.name}@example.com",
-        )
-        body, headers = tool_request("list_orders", {})
-        challenge = client.request("POST", mcp, json=body, headers=headers).headers[
-            "WWW-Authenticate"
-        ]
-        resource = client.request(
-            "GET", re.search('resource_metadata="(.*?)"', challenge)[1]
-        ).json()
-        assert resource["authorization_servers"] == [proxy.url]
-        issuer = client.request("GET", "/.well-known/oauth-authorization-server").json()
-        registered = client.request("POST", issuer["registration_endpoint"], json=METADATA).json()
-        common = {"client_id": registered["client_id"], "redirect_uri": CALLBACK, "resource": mcp}
-        query = common | {
-            "response_type": "code",
-            "code_challenge": urlsafe_b64encode(sha256(verifier.encode()).digest()).rstrip(b"="),
-            "code_challenge_method": "S256",
-        }
+        code = client.connect(f"{proxy.name}@example.com", mails)
 
-        page = client.request("GET", f"{issuer['authorization_endpoint']}?{urlencode(query)}")
-        page = client.submit(page, "Email me a code", {"email": email})
-        eventually(lambda: any(mail["To"] == email for mail in mails.received))
-        [text] = [text_of(mail) for mail in mails.received if mail["To"] == email]
-        page = client.submit(page, "Sign in", {"code": re.search(r"\d{4} \d{4}", text)[0]})
-        redirect = client.submit(page, "Connect", {"decision": "allow"}, allow_redirects=False)
-        code = query_of(redirect.headers["Location"])["code"]
-        grant = {"grant_type": "authorization_code", "code": code, "code_verifier": verifier}
-        tokens = client.request("POST", issuer["token_endpoint"], data=common | grant).json()
-
-        response = client.api(mcp, body, token=tokens["access_token"], **headers)
-        assert response.json()["result"]["isError"] is False
+        assert client.tool("list_orders").json()["result"]["isError"] is False
         eventually(lambda: "/oauth/token" in proxy.logs)
         assert code not in proxy.logs
-        assert tokens["access_token"] not in proxy.logs
+        assert client.access_token not in proxy.logs
 
 
-def test_a_restore_reports_the_later_payment_and_its_retry_does_not_charge_again(
-    server, client, stripe_url
+class Buyer(Client, Tab):
+    """A buyer's browser, with their assistant."""
+
+    def send(self, method, url, body="", content_type="text/plain"):
+        headers = {"Content-Type": content_type, "Origin": self.url}
+        response = self.request(method, url, data=body, headers=headers)
+        return Reply(response.status_code, response.headers, response.content)
+
+    def cart(self, mugs):
+        items = [{"sku": "MUG", "quantity": mugs}]
+        response = self.tool("create_checkout", line_items=items, shipping_address=ADDRESS)
+        return response.json()["result"]["structuredContent"]
+
+    def grant_budget(self, stripe):
+        self.text = html.unescape(self.request("GET", self.cart(1)["buyer_url"]).text)
+        config = json.loads(re.search(r'id="config"[^>]*>(.*?)</script>', self.text)[1])
+        card = enter_card(stripe.base_url, config, "succeed")
+        paid = self.pay(card, budget="100.00", email=self.email)
+        for payment in stripe.provider("stripe", STRIPE_KEY).payments():
+            if payment.status == "pending":
+                stripe.authenticate(payment.reference)
+        self.request("GET", f"{paid['url']}/return")
+        eventually(lambda: "Pause budget" in self.request("GET", ACCOUNT).text)
+
+    def spend(self, mugs):
+        arguments = {"checkout_id": self.cart(mugs)["checkout_id"], "idempotency_key": new_key()}
+        return self.tool("complete_checkout", payment={"handler": "saved"}, **arguments).text
+
+    def press(self, button):
+        assert self.submit(self.request("GET", ACCOUNT), button).ok
+
+
+@pytest.fixture
+def buyers(server, client, mails, stripe_url):
+    """Three buyers, each with a budget of 100.00 for mugs at 15.00."""
+    public_key = STRIPE_KEY.replace("sk_", "pk_")
+    server.sarvex("set_agent_settings", "acme", f"--payment=stripe.publishable_key={public_key}")
+    mug = {"sku": "MUG", "name": "Mug", "unit_amount": 1500}
+    assert client.api("/merchants/acme/products", mug, **{"Idempotency-Key": "mug"}).ok
+    with ExitStack() as stack:
+        buyers = [Buyer(server, stack.enter_context(server.proxy.session()), "") for _ in range(3)]
+        for number, buyer in enumerate(buyers):
+            buyer.email = f"buyer{number}@example.com"
+            buyer.connect(buyer.email, mails)
+        for buyer in buyers:
+            buyer.grant_budget(SandboxControl(stripe_url))
+        yield buyers
+
+
+def test_a_restore_charges_nothing_again_and_revives_nothing(
+    server, client, buyers, mails, stripe_url
 ):
+    spender, erased, disconnected = buyers
+    created = server.sarvex("create_api_key", "acme", "--role=merchant")
+    leaked_key, prefix = re.search(r"((svx_merchant_\w{8})_[\w-]+)", created).groups()
     _, pay_earlier = client.new_payment()
     earlier = pay_earlier().json()
     checkout_id, pay_later = client.new_payment()
     server.follow("Back up")
     later = pay_later().json()
     later_order = client.api(f"/merchants/acme/orders/{later['order_id']}").json()
+    assert '"completed"' in spender.spend(6)
+    spender.press("Pause budget")
+    disconnected.press("Disconnect")
+    server.sarvex("revoke_api_key", prefix)
+    server.sarvex("erase_buyer", "acme", f"--email={erased.email}", "--force", "--yes")
+    assert "svxrev1." in (server.root / "sarvex-web.log").read_text()
 
     server.as_superuser("DROP DATABASE sarvex WITH (FORCE)")
     # By default, the restore waits a minute for requests that are still on their way.
     server.follow("Restore", SARVEX_PROVIDER_TIMEOUT="5", SARVEX_STALE_AFTER="5.1")
 
     assert later_order["payment"]["reference"] in server.output["restore"]
-    assert "1 charges without an operation" in server.output["restore"]
+    assert "2 charges without an operation" in server.output["restore"]
     assert client.api(f"/merchants/acme/orders/{later['order_id']}").status_code != 200
     assert pay_earlier().json() == earlier
     assert pay_later().json()["order_id"] == later["order_id"]
@@ -264,4 +342,19 @@ def test_a_restore_reports_the_later_payment_and_its_retry_does_not_charge_again
         STRIPE_KEY, metadata={"sarvex_checkout": checkout_id}
     )
     assert summary.charges == 1
+
+    refund = f"/merchants/acme/orders/{earlier['order_id']}/refund"
+    refunded = client.api(refund, {"amount": 1}, leaked_key, **{"Idempotency-Key": "refund"})
+    assert refunded.status_code == 401
+    for buyer in buyers:
+        assert buyer.tool("list_orders").status_code == 401
+        assert "Email me a code" in buyer.request("GET", ACCOUNT).text
+    orders = client.api("/merchants/acme/orders").text
+    assert (spender.email in orders, erased.email in orders) == (True, False)
+    budgets = client.api("/merchants/acme/mandates").json()["data"]
+    assert sorted(budget["status"] for budget in budgets) == ["revoked", "revoked", "suspended"]
+    spender.connect(spender.email, mails)
+    assert "mandate_suspended" in spender.spend(2)
+    spender.press("Resume budget")
+    assert "mandate_limit_exceeded" in spender.spend(6)
     server.type("sarvex doctor")

@@ -14,7 +14,8 @@ from django.utils.dateparse import parse_datetime
 from idempotency import replay_cache
 from orders.buyers.oauth_tokens import count_signed_in_assistants, sign_out_assistants
 from orders.handlers.registry import known_handlers
-from orders.models import Merchant
+from orders.management.restore_options import add_access_options, logs_at
+from orders.models import Merchant, UnreadPeriod
 from orders.reconciliation.after_restore import (
     NotComparable,
     close_merchants,
@@ -23,8 +24,12 @@ from orders.reconciliation.after_restore import (
     time_to_wait,
 )
 from orders.reconciliation.restored_mandates import ACTIVE, SUSPENDED
+from orders.reconciliation.restored_mandates import ACTOR as ACTOR
+from orders.reconciliation.unread_periods import end_period, read_skipped
+from orders.revocations.lock_down import secure
+from orders.revocations.replay import apply_pending, pending
 
-ACTOR = "system:after-restore"
+Handlers = defaultdict[str, set[str]]
 
 
 class Command(BaseCommand):
@@ -33,9 +38,12 @@ class Command(BaseCommand):
     help = (
         "Reconcile with the payment providers after a database restore or a failover that lost"
         " commits. Charges, captures, refunds and voids return 503 for each merchant until its"
-        " payments are reconciled. A charge whose operation was lost blocks its checkout. Run the"
-        " command again without --since to resume."
+        " payments are reconciled. A charge whose operation was lost blocks its checkout. Logged"
+        " revocations and erasures are applied again, mandates are suspended and sessions end. Run"
+        " the command again without --since to resume."
     )
+
+    stealth_options = ("is_secured",)  # by `restore`, before it let the services in
 
     def add_arguments(self, parser: CommandParser) -> None:
         """Take the time from which on commits may be lost."""
@@ -54,43 +62,29 @@ class Command(BaseCommand):
             metavar="MERCHANT:HANDLER",
             help=(
                 "reopen the merchant without reconciling this provider; a payment that was lost"
-                " there can then be charged again"
+                " there can then be charged again, and mandates cannot resume until it is read"
             ),
         )
         parser.add_argument(
-            "--suspend-mandates",
-            action="store_true",
-            help=(
-                "suspend each merchant's active mandates before it reopens; their revocations and"
-                " spending in the lost period may be missing"
-            ),
+            "--give-up",
+            action="append",
+            default=[],
+            metavar="MERCHANT:HANDLER",
+            help="let mandates resume without the lost payments of this skipped provider",
         )
-        parser.add_argument(
-            "--sign-out-assistants",
-            action="store_true",
-            help=(
-                "delete all OAuth tokens, so that buyers must connect their assistants again;"
-                " disconnections and token rotations in the lost period may be missing"
-            ),
-        )
+        add_access_options(parser)
 
     def handle(self, *args: Any, **options: Any) -> None:
         """Print how far each merchant has come, what was found, and who stays closed."""
-        skip = _handlers_to_skip(options["skip"])
-        if options["since"]:
-            since = _time(options["since"])
-            count = close_merchants(since, actor=ACTOR, now=timezone.now())
-            self.stdout.write(f"{count} merchants move no money until they are compared")
-            if not replay_cache.forget_all():
-                self.stdout.write(
-                    "Redis did not respond: flush it, or it may replay responses that the"
-                    " database lost"
-                )
-        elif not closed_merchants().exists():
-            raise CommandError(
-                "no merchant is closed; use --since to give the time from which commits were lost"
-            )
-        self._review_assistants(sign_out=options["sign_out_assistants"])
+        skip = _handlers(options["skip"], "--skip")
+        given_up = _handlers(options["give_up"], "--give-up")
+        if not options.get("is_secured"):
+            self._write(self._close(options))
+        if options["sign_out_assistants"]:
+            count = count_signed_in_assistants()
+            sign_out_assistants(actor=ACTOR, now=timezone.now())
+            self.stdout.write(f"{count} assistants are signed out until buyers connect them again")
+        self._write(read_skipped())
         if left := time_to_wait().total_seconds():
             self.stdout.write(f"waiting {left:.0f} s for requests that are still on their way")
             time.sleep(left)
@@ -108,24 +102,58 @@ class Command(BaseCommand):
         if active := differences.pop(ACTIVE, 0):
             self.stdout.write(f"{active} mandates are active and may allow too much: review them")
         if suspended := differences.pop(SUSPENDED, 0):
-            self.stdout.write(f"{suspended} mandates are suspended until merchants resume them")
+            self.stdout.write(f"{suspended} mandates are suspended until their owners resume them")
         self.stdout.write(
             f"{differences['orphan_charge']} charges without an operation hold their checkouts;"
             f" {differences.total()} differences in all"
         )
+        for lines in apply_pending():
+            self._write(lines)
+        unread = self._review_unread(skip=skip, given_up=given_up)
         if stay_closed:
             raise CommandError(f"still closed: {', '.join(stay_closed)}. Run after_restore again")
+        if unread:
+            raise CommandError(f"not counted: {', '.join(unread)}. Run after_restore again")
 
-    def _review_assistants(self, *, sign_out: bool) -> None:
-        count = count_signed_in_assistants()
-        if sign_out:
-            sign_out_assistants(actor=ACTOR, now=timezone.now())
-            self.stdout.write(f"{count} assistants are signed out until buyers connect them again")
-        elif count:
-            self.stdout.write(
-                f"{count} assistants are signed in, and buyers may have disconnected some of them:"
-                " see --sign-out-assistants"
+    def _close(self, options: dict[str, Any]) -> list[str]:
+        """Print nothing: the first line tells the operator that the services can start."""
+        logs, lines = logs_at(options["log"]), []
+        if options["since"]:
+            count = close_merchants(_time(options["since"]), actor=ACTOR, now=timezone.now())
+            lines.append(f"{count} merchants move no money until they are compared")
+            if not replay_cache.forget_all():
+                lines.append(
+                    "Redis did not respond: flush it, or it may replay responses that the"
+                    " database lost"
+                )
+        elif not (options["log"] or closed_merchants() or pending() or UnreadPeriod.objects.all()):
+            raise CommandError(
+                "no merchant is closed; use --since to give the time from which commits were lost"
             )
+        return lines + secure(
+            logs, keep_mandates=options["keep_mandates"], keep_sessions=options["keep_sessions"]
+        )
+
+    def _review_unread(self, *, skip: Handlers, given_up: Handlers) -> list[str]:
+        """Return the providers that are still unread, except those that this run was to skip."""
+        unread = []
+        for period in UnreadPeriod.objects.order_by("id"):
+            if period.handler in given_up[period.merchant_id]:
+                end_period(period, is_read=False)
+                self.stdout.write(f"{period}: given up; mandates may allow too much")
+            elif period.handler in skip[period.merchant_id]:
+                self.stdout.write(
+                    f"{period}: skipped. Until a worker has read it, suspended mandates cannot"
+                    " resume, and active ones may allow too much"
+                )
+            else:
+                unread.append(str(period))
+        return unread
+
+    def _write(self, lines: list[str]) -> None:
+        for line in lines:
+            self.stdout.write(line)
+        self.stdout.flush()
 
     def _compare(
         self,
@@ -152,13 +180,15 @@ class Command(BaseCommand):
         return True
 
 
-def _handlers_to_skip(pairs: list[str]) -> defaultdict[str, set[str]]:
-    """Return the handlers that `--skip` names, by merchant."""
-    handlers: defaultdict[str, set[str]] = defaultdict(set)
+def _handlers(pairs: list[str], option: str) -> Handlers:
+    """Return the handlers that an option names, by merchant."""
+    handlers: Handlers = defaultdict(set)
     for pair in pairs:
         merchant_id, _, handler = pair.partition(":")
         if handler not in known_handlers() or not Merchant.objects.filter(id=merchant_id).exists():
-            raise CommandError(f"--skip {pair}: name a merchant and a handler, such as acme:adyen")
+            raise CommandError(
+                f"{option} {pair}: name a merchant and a handler, such as acme:adyen"
+            )
         handlers[merchant_id].add(handler)
     return handlers
 

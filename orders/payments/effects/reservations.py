@@ -12,6 +12,7 @@ from typing import Any
 from django.db.models.functions import Now
 
 from idempotency.rows import Rows, later, remembered
+from orders.core.lost_spends import hand_over
 from orders.core.mandate_usage import Usage, day_of, read_usage, usage_within
 from orders.core.rules.mandate_rules import (
     Spend,
@@ -55,6 +56,8 @@ def reserve(
     )
     if earlier is None or not earlier.contradicted_by:
         return [reservation]
+    if earlier._state.adding:  # it stands for an orphan
+        hand_over(operation)
     return [reservation, *count_late(earlier, 0)]
 
 

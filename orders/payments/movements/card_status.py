@@ -93,7 +93,9 @@ def observe(card: Card, seen: ProviderCard, *, now: datetime) -> None:
         if not card.is_expired(now):
             card.target = Target.CLOSED
     elif seen.state == CardState.INACTIVE:
-        if previous_state == CardState.ACTIVE and card.target == Target.ACTIVE:
+        # A restore's own freeze is not sent while the merchant is closed, so this is another.
+        is_unsent = card.frozen_reason == Reason.MANDATE and card.merchant.restored_since
+        if previous_state == CardState.ACTIVE and (card.target == Target.ACTIVE or is_unsent):
             freeze(card, Reason.PROVIDER)
     elif (card.target, card.frozen_reason) == (Target.FROZEN, Reason.PROVIDER):
         # Any other card is frozen again: this may be a late unfreeze, and it had no confirmation.

@@ -11,6 +11,7 @@ from audit.record import line_at_once, record
 from idempotency.responses import Claim
 from idempotency.rows import write
 from orders.core import locks
+from orders.core.lost_spends import count_lost
 from orders.handlers.base import ProviderPayment
 from orders.models import CheckoutSession, Merchant, Operation, OrphanCharge
 from orders.payments.effects.merchant_orders import follow_money
@@ -54,6 +55,8 @@ def hold_orphan(
         orphan.save(update_fields=["released_at"])
     if (is_new or has_returned) and orphan.is_held:
         record([line_of(orphan, "held", actor=actor, now=now)])
+        amount = payment.captured_amount or payment.amount
+        count_lost(orphan, amount=amount, returned=payment.refunded_amount, made_at=orphan.made_at)
     if orphan.is_held and checkout and checkout.status == CheckoutSession.Status.OPEN:
         checkout.begin()
         write([checkout, *follow_money(checkout)])

@@ -20,6 +20,7 @@ from idempotency.rows import write
 from orders.base.id_formats import ORDER_ID
 from orders.clock import database_now
 from orders.core import locks
+from orders.core.lost_spends import hand_over
 from orders.handlers.base import (
     KEY_TAKEN,
     KEY_TAKEN_ELSEWHERE,
@@ -234,3 +235,4 @@ def _adopt_ids(operation_id: str, request: LostRequest) -> None:
         operation.planned_order_id = request.order_id
     write([operation])
     _orphans(operation).filter(reference=request.reference).update(operation=operation)
+    hand_over(operation)

@@ -17,7 +17,10 @@ from audit.chain import GRACE, database_time, seal_trail
 from audit.verify import unsealed_since
 from idempotency import replay_cache
 from orders.management.commands.after_restore import ACTOR
+from orders.management.restore_options import add_access_options, logs_at
 from orders.reconciliation.after_restore import close_merchants
+from orders.revocations.lock_down import secure
+from orders.revocations.log_files import Logs
 from sarvex.database import privileges
 from sarvex.database.address import address_of, parameters_of
 from sarvex.management.backups import target
@@ -48,14 +51,14 @@ class Command(BaseCommand):
             action="store_true",
             help="restore even if the configured keys cannot read the backup",
         )
-        for option in ("--suspend-mandates", "--sign-out-assistants"):
-            parser.add_argument(option, action="store_true", help="passed to after_restore")
+        add_access_options(parser)
         add_grant_option(parser)
 
     def handle(self, *args: Any, **options: Any) -> None:
         path: Path = options["file"].absolute()
         if not (os.access(path, os.R_OK) and path.is_file()):
             raise CommandError(f"{path} is not a file that this user can read.")
+        logs = logs_at(options["log"])
         default_role = connect_as_owner()
         app_role = options["grant_to"] or default_role
         database = parameters_of(connection.settings_dict)
@@ -82,7 +85,7 @@ class Command(BaseCommand):
         connection.close()
         load(archive, database=database, schema=schema, app_roles=app_roles, write=self._write)
         try:
-            paused = self._prepare(app_roles)
+            paused = self._prepare(app_roles, logs, options)
         except BaseException:
             self.stderr.write(
                 "The backup is loaded, but the restore is incomplete. Keep the services stopped,"
@@ -113,7 +116,7 @@ class Command(BaseCommand):
         if problems:
             self.stderr.write(f"Warning: {problems} See docs/backups.md#lost-keys.")
 
-    def _prepare(self, app_roles: list[str]) -> int:
+    def _prepare(self, app_roles: list[str], logs: Logs, options: dict[str, Any]) -> int:
         """Make the loaded data safe to serve, then let the services in. Count paused merchants."""
         with connection.cursor() as cursor:
             cursor.execute(f"SELECT {LAST_ACTIVITY}")
@@ -126,6 +129,9 @@ class Command(BaseCommand):
             self._write(f"Merchants are paused. Payments since {since:%F %T} UTC will be checked.")
         if not _forget_replays():
             raise CommandError("Redis does not respond.")
+        keep = {name: options[name] for name in ("keep_mandates", "keep_sessions")}
+        for line in secure(logs, **keep):
+            self._write(line)
         for role in app_roles:
             with connection.cursor() as cursor:
                 privileges.grant(cursor, role)
@@ -151,14 +157,16 @@ class Command(BaseCommand):
             self._write("Start a new digest file: see docs/security.md#export-digests.")
 
     def _reconcile(self, options: dict[str, Any]) -> None:
-        names = [name for name in ("suspend_mandates", "sign_out_assistants") if options[name]]
-        flags = [f"--{name.replace('_', '-')}" for name in names]
+        has_tokens = options["keep_sessions"] and options["sign_out_assistants"]
+        flags = ["--sign-out-assistants"] if has_tokens else []
         try:
-            call_command("after_restore", *flags, stdout=self.stdout, skip_checks=True)
+            call_command(
+                "after_restore", *flags, is_secured=True, stdout=self.stdout, skip_checks=True
+            )
         except BaseException:
             self.stderr.write(
                 "The data is restored, but some merchants are still paused. Do not restore again."
-                f" Continue with `{' '.join(['sarvex after_restore', *flags])}`."
+                " Continue with `sarvex after_restore`."
             )
             raise
         self._write(f"Any charge without an operation is a lost purchase: see {RUNBOOK}.")

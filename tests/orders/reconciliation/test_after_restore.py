@@ -160,7 +160,7 @@ class TestAnOrderThatWasRefundedInTheLostTime:
         assert (early.status, early.json()["code"]) == (503, "service_unavailable")
         assert "Do not ship the order yet: it may have been refunded." in page
         assert acme.ask(order_id, "ship").json()["code"] == "invalid_transition"
-        assert "Refunded: 35.00 USD" in manager.see(f"/orders/{order_id}")
+        assert "Refunded: 35.00 USD" in member_of(acme, "manager").see(f"/orders/{order_id}")
 
     def test_is_not_confirmed_before_that_is_known(self, stripe: SandboxControl) -> None:
         careful = open_shop("careful", confirm="manual")

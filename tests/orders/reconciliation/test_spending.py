@@ -169,7 +169,7 @@ class TestAfterARestore:
         purchase(acme, active)
         change_mandate(acme, revoked, "revoke")
 
-        output = restore(acme)
+        output = restore(acme, "--keep-mandates")
 
         assert f"LOOK mandate_active {active}: Agent default has spent 35.00 USD" in output
         assert revoked not in output

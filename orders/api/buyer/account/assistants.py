@@ -10,7 +10,7 @@ from zoneinfo import ZoneInfo
 
 from django.db.models import Q
 
-from orders.core.budget_pauses import LIFTED_BY_BUYER, explain_pauses, pauses_of
+from orders.core.budget_pauses import LIFTED_BY_BUYER, can_lift, explain_pauses
 from orders.core.mandate_usage import Usage, amount_left, read_usages
 from orders.core.operation_messages import saved_method_name
 from orders.currencies import format_amount
@@ -104,7 +104,7 @@ def _budget(mandate: Mandate, consent: Consent, usage: Usage, merchant: Merchant
         is_usable=provider_mode(consent.handler, merchant) == consent.livemode,
         is_paused=mandate.status == Mandate.Status.SUSPENDED,
         why_paused=explain_pauses(mandate),
-        can_resume=bool(pauses_of(mandate) & LIFTED_BY_BUYER),
+        can_resume=can_lift(mandate, LIFTED_BY_BUYER),
         limit=format_amount(mandate.max_per_month or 0, currency),
         spent=format_amount(spent, currency),
         held=format_amount(held, currency) if held else "",

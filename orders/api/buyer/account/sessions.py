@@ -11,6 +11,7 @@ from django.http import HttpRequest, HttpResponse
 from django.utils.crypto import constant_time_compare, salted_hmac
 
 from orders.core.buyer_links import account_path
+from orders.core.revocation_log import Kind, log_revocation
 from orders.models import Buyer
 from orders.models.buyer_accounts import new_session_key
 
@@ -41,6 +42,7 @@ def start_session(response: HttpResponse, buyer: Buyer) -> None:
 def end_sessions(response: HttpResponse, buyer: Buyer) -> None:
     """Sign the buyer out of every browser, so that a copy of the cookie ends too."""
     Buyer.objects.filter(id=buyer.id).update(session_key=new_session_key())
+    log_revocation(Kind.SIGN_OUT_BUYER, buyer.merchant_id, buyer=buyer.id)
     response.delete_cookie(cookie_name(buyer.merchant_id), samesite="Lax")
 
 

@@ -231,13 +231,14 @@ def test_pruning_keeps_the_client_of_a_connection(alone, flow):
     assert clients.get().client_id == flow.client_id
 
 
-def test_after_a_restore_assistants_are_reported_and_can_be_signed_out(alone, flow):
+@pytest.mark.parametrize("options", [(), ("--keep-sessions", "--sign-out-assistants")])
+def test_after_a_restore_assistants_are_signed_out_unless_kept(alone, flow, options):
     tokens = flow.connect()
     close_all()
-    assert "1 assistants are signed in" in after_restore()[0]
+    assert "1 assistants are signed in" in after_restore("--keep-sessions")[0]
     assert flow.is_accepted(tokens)
     close_all()
-    after_restore("--sign-out-assistants")
+    after_restore(*options)
     let_caches_expire()
 
     assert not flow.is_accepted(tokens)

@@ -1,0 +1,73 @@
+"""Restrict mandates and cards again. Each function yields a line for what it changed."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import datetime
+
+from idempotency.rows import write
+from orders.buyers.budgets import claim_of, lock_budgets
+from orders.core.budget_pauses import EARLIER
+from orders.core.mandate_usage import read_usage
+from orders.core.revocation_log import Kind
+from orders.mandates.change_limits import apply_limits, is_wider
+from orders.mandates.change_mandate import REVOKE, SUSPEND, apply_change
+from orders.models import Beneficiary, Card, Consent, Mandate, Revocation
+from orders.payments.movements import card_status
+from orders.payouts.renewal_links import revoke_renewals
+from orders.reconciliation.restored_mandates import ACTOR
+
+
+def suspend_mandate(entry: Revocation, now: datetime) -> Iterator[str]:
+    for mandate in _lock(entry):
+        pauses = set(entry.details["pauses"]) if mandate.owner_id else {EARLIER}
+        apply_change(mandate, SUSPEND, claim_of(entry.merchant_id, ACTOR), pauses=pauses, now=now)
+        yield f"suspended the mandate {mandate.id}"
+
+
+def revoke_mandate(entry: Revocation, now: datetime) -> Iterator[str]:
+    for mandate in _lock(entry):
+        apply_change(mandate, REVOKE, claim_of(entry.merchant_id, ACTOR), now=now)
+        yield f"revoked the mandate {mandate.id}"
+
+
+def end_consent(entry: Revocation, now: datetime) -> Iterator[str]:
+    """The method that replaced this one is lost, so the budget has none."""
+    if Consent.objects.filter(id=entry.details["consent"], ended_at=None).exists():
+        yield from revoke_mandate(entry, now)
+
+
+def lower_limits(entry: Revocation, now: datetime) -> Iterator[str]:
+    for mandate in _lock(entry):
+        lower = {
+            name: limit
+            for name, limit in entry.details["limits"].items()
+            if is_wider(getattr(mandate, name), than=limit)
+        }
+        if lower:
+            usage = read_usage(mandate.id, now=now)
+            apply_limits(mandate, lower, usage, claim_of(entry.merchant_id, ACTOR), now=now)
+            yield f"lowered {', '.join(lower)} of the mandate {mandate.id}"
+
+
+def stop_card(entry: Revocation, now: datetime) -> Iterator[str]:
+    cards = Card.objects.filter(id=entry.details["card"]).exclude(target=Card.Target.CLOSED)
+    for card in map(card_status.lock_card, cards.values_list("id", flat=True)):
+        if entry.kind == Kind.CLOSE_CARD:
+            card.target = Card.Target.CLOSED
+        else:
+            card_status.freeze(card, Card.FrozenReason.REQUESTED)
+        write(card_status.updated(card, now=now))
+        yield f"the card {card.id} is {card.target}"
+
+
+def end_renewals(entry: Revocation, now: datetime) -> Iterator[str]:
+    beneficiaries = Beneficiary.objects.select_for_update(no_key=True)
+    for beneficiary in beneficiaries.filter(id=entry.details["beneficiary"]):
+        write(revoke_renewals(beneficiary, now=now))
+        yield f"ended the onboarding links of {beneficiary.id}"
+
+
+def _lock(entry: Revocation) -> list[Mandate]:
+    mandates = Mandate.objects.filter(id=entry.details["mandate"])
+    return lock_budgets(mandates.exclude(status=Mandate.Status.REVOKED))

@@ -1,0 +1,46 @@
+import pytest
+
+from orders.api import authentication
+from orders.api.protocols import caches
+from tests.budgets import Assistant, stocked
+from tests.cleaning import Snapshot
+from tests.databases import forget_database, take_over
+from tests.restores import after_restore, close_all
+
+
+class Backup(Snapshot):
+    def __init__(self):
+        forget_database()
+        super().__init__()
+
+    def load(self):
+        self.restore()
+        take_over()
+        close_all()
+
+    def recover(self, *options):
+        """Go back to the backup, and return the output of `after_restore`."""
+        self.load()
+        output, error = after_restore(*options)
+        assert not error, output
+        authentication.forget()
+        caches.forget()
+        return output
+
+
+@pytest.fixture(scope="module")
+def no_rows(alone):
+    return Snapshot()
+
+
+@pytest.fixture
+def log_folder(no_rows, settings, tmp_path):
+    """Start with an empty database and log, because `after_restore` reads all of both."""
+    no_rows.restore()
+    settings.SARVEX_REVOCATION_DIR = tmp_path / "revocations"
+    return settings.SARVEX_REVOCATION_DIR
+
+
+@pytest.fixture
+def assistant(log_folder, acme):
+    return Assistant.of(stocked(acme))

@@ -1,0 +1,217 @@
+"""Mandates stop at a restore, and resume only with their lost payments counted."""
+
+from datetime import timedelta
+
+import pytest
+import uuid6
+from django.utils import timezone
+
+from orders import tasks
+from orders.buyers.budgets import claim_of
+from orders.checkouts.recover_charge import take_up_orphan
+from orders.models import Mandate, Merchant, OrphanCharge
+from orders.payments import accept
+from orders.payments.orphans import release_orphan
+from orders.reconciliation.check_mandates import check_mandates
+from orders.reconciliation.differences import Comparison
+from orders.reconciliation.record_comparison import record_comparison
+from tests.budgets import Assistant, sync_consents
+from tests.cards import new_card
+from tests.databases import take_over
+from tests.mandates import change_mandate, new_mandate, purchase, spent_and_held
+from tests.orders.buyers.test_budgets import code_of
+from tests.orders.buyers.test_pauses import PAID, PAUSED, buy, buyer
+from tests.orders.buyers.test_succession import account_page, grant, reconnect, remove
+from tests.orders.reconciliation.test_spending import new_payee, run_outbox
+from tests.orders.revocations.conftest import Backup
+from tests.people import member_of
+from tests.restores import after_restore
+from tests.shop import new_key, open_shop
+
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("log_folder")]
+
+HOUR = timedelta(hours=1)
+OVER_LIMIT = "mandate_limit_exceeded"
+
+
+@pytest.mark.fast
+def test_a_budget_does_not_spend_its_month_twice(assistant, acme):
+    budget, backup = grant(assistant), Backup()
+    assert code_of(assistant.pay_saved(assistant.cart(6))) == PAID
+
+    backup.recover()
+    assistant = Assistant.of(acme)
+
+    assert buy(assistant) == PAUSED
+    assert "restored from a backup" in account_page(assistant)
+    buyer("resume", assistant, budget)
+    assert buy(assistant) == OVER_LIMIT
+    assert spent_and_held(acme, budget) == (9000, 0)
+    assert check_mandates(Merchant.objects.get()) == []
+
+
+@pytest.mark.parametrize("handler", ["stripe", "paypal", "adyen", "braintree", "shop_pay"])
+def test_a_lost_payment_counts_once_towards_its_own_mandate(stripe, handler):
+    shop = open_shop("acme", handlers=(handler,))
+    mandate, other = new_mandate(shop), new_mandate(shop)
+    checkout, key, token, backup = shop.checkout(), new_key(), shop.token(), Backup()
+    assert shop.complete(checkout, key, token, mandate=mandate).status == 200
+    shop.buy()
+
+    backup.restore()
+    take_over()
+    shop.catch_up()
+    if handler in ("stripe", "braintree"):  # the others' lists lag, so only their events tell
+        period = {"begin": timezone.now() - HOUR, "end": timezone.now() + HOUR}
+        merchant = Merchant.objects.get()
+        list(
+            record_comparison(
+                merchant=merchant,
+                handler=handler,
+                actor="system:test",
+                counts=Comparison(),
+                **period,
+            )
+        )
+
+    assert (spent_and_held(shop, mandate), spent_and_held(shop, other)) == ((3500, 0), (0, 0))
+    assert shop.complete(checkout, key, token, mandate=mandate).status == 200
+    assert spent_and_held(shop, mandate) == (3500, 0)
+
+
+def test_a_retry_that_recovers_its_payment_under_a_suspended_mandate_counts_once(acme):
+    mandate, checkout, key, backup = new_mandate(acme), acme.checkout(), new_key(), Backup()
+    acme.complete(checkout, key, mandate=mandate)
+    backup.recover()
+
+    assert acme.complete(checkout, key, mandate=mandate).status == 200
+
+    assert spent_and_held(acme, mandate) == (3500, 0)
+
+
+def test_an_order_that_staff_recover_stays_counted(acme):
+    mandate, checkout, backup = new_mandate(acme), acme.checkout(), Backup()
+    acme.complete(checkout, new_key(), mandate=mandate)
+    backup.recover()
+
+    claim, orphan = claim_of(acme.id, "staff:sam"), OrphanCharge.objects.get()
+    assert take_up_orphan(orphan_id=orphan.id, claim=claim, now=timezone.now()).status == 200
+
+    assert spent_and_held(acme, mandate) == (3500, 0)
+
+
+@pytest.mark.parametrize(("refunds_restore", "spent"), [(True, 0), (False, 3500)])
+def test_a_refunded_lost_payment_follows_the_mandates_terms(acme, refunds_restore, spent):
+    mandate, backup = new_mandate(acme, refunds_restore=refunds_restore), Backup()
+    purchase(acme, mandate)
+    backup.recover()
+    claim, orphan = claim_of(acme.id, "staff:sam"), OrphanCharge.objects.get()
+    acme.provider().act("refund_outside", payment=orphan.reference, amount=3500)
+
+    release_orphan(orphan_id=orphan.id, claim=claim, reason="Refunded.", now=timezone.now())
+
+    assert spent_and_held(acme, mandate) == (spent, 0)
+
+
+def test_a_lost_payout_counts_once(acme):
+    payee, backup = new_payee(acme), Backup()
+    payee.pay()
+
+    backup.recover()
+
+    assert payee.spent_and_held() == (2500, 0)
+    assert change_mandate(acme, payee.mandate, "resume").status == 200
+    assert payee.pay().status == 200
+    assert payee.spent_and_held() == (2500, 0)
+
+
+def test_a_payment_of_an_earlier_release_is_reported_as_not_counted(acme, monkeypatch):
+    mandate, backup = new_mandate(acme), Backup()
+    acme.bought()
+    monkeypatch.setattr(accept, "new_operation_id", lambda *_: f"op_{uuid6.uuid7().hex}")
+    reference = purchase(acme, mandate).json()["payment"]["reference"]
+
+    output = backup.recover()
+
+    assert f"payment_not_counted {reference}" in output
+    assert output.count("payment_not_counted") == 1
+
+
+def test_a_consent_that_was_pending_grants_no_budget(assistant):
+    assistant.buyer_pays(assistant.cart(1), "challenge", budget="100")
+
+    Backup().recover()
+    sync_consents()
+
+    assert not Mandate.objects.filter(status="active").exists()
+
+
+def test_resuming_leaves_a_card_frozen_that_the_provider_has_frozen(acme, settings, tmp_path):
+    card, backup = new_card(acme), Backup()
+    card.post("freeze")
+    settings.SARVEX_REVOCATION_DIR = tmp_path / "lost"
+
+    backup.recover()
+    change_mandate(acme, card.mandate, "resume")
+    run_outbox(acme)
+
+    assert card.statuses == ("frozen", "inactive")
+
+
+class TestAnUnreadProvider:
+    @pytest.fixture
+    def skip(self, acme, stripe):
+        def recover(backup):
+            path = "/v1/payment_intents"
+            stripe.fault(
+                "error_before",
+                account=acme.account,
+                method="GET",
+                path=path,
+                status=403,
+                times=None,
+            )
+            backup.recover("--keep-sessions", f"--skip={acme.id}:stripe")
+
+        return recover
+
+    @pytest.mark.fast
+    def test_keeps_a_mandate_suspended_until_it_is_read(self, acme, stripe, skip):
+        mandate, backup = new_mandate(acme, max_total=5000), Backup()
+        purchase(acme, mandate)
+        skip(backup)
+
+        assert "not counted" in after_restore()[1]
+        assert change_mandate(acme, mandate, "resume").status == 409
+        assert "not counted yet" in member_of(acme, "manager").see(
+            f"/orders/spending/mandates/{mandate}"
+        )
+        stripe.clear_faults()
+        assert after_restore()[1] == ""
+        assert purchase(acme, mandate).json()["code"] == PAUSED
+        assert change_mandate(acme, mandate, "resume").status == 200
+        assert purchase(acme, mandate).json()["code"] == OVER_LIMIT
+
+    @pytest.mark.parametrize("end", [None, remove, reconnect])
+    def test_keeps_a_budget_paused_despite_a_new_consent(self, assistant, stripe, skip, end):
+        budget, backup = grant(assistant), Backup()
+        assistant.pay_saved(assistant.cart(6))
+        skip(backup)
+
+        buyer("resume", assistant, budget)
+        assert buy(assistant) == PAUSED
+        assistant = end(assistant, budget) if end else assistant
+        grant(assistant)
+        assert buy(assistant) == PAUSED
+        assert "not counted yet" in account_page(assistant)
+        stripe.clear_faults()
+        tasks.finish_restore()
+        assert buy(assistant) == OVER_LIMIT
+
+    def test_can_be_given_up(self, acme, skip):
+        mandate = new_mandate(acme)
+        skip(Backup())
+
+        assert after_restore(f"--give-up={acme.id}:stripe")[1] == ""
+
+        assert change_mandate(acme, mandate, "resume").status == 200
