@@ -18,6 +18,8 @@ from orders.models import Merchant
 from tests.budgets import Assistant, stocked
 from tests.conformance.test_adyen import HOST, load
 from tests.conformance.test_paypal import exchanges, schemas  # noqa: F401 (a fixture)
+from tests.orders.management.probes.probing import probe
+from tests.orders.management.probes.test_paypal import approve
 from tests.shop import open_shop
 
 
@@ -51,14 +53,18 @@ def without_stored_credential(entry):
     return entry | {"body": json.dumps(body)}
 
 
+def checked_routes(shop, documents):
+    entries = [entry for entry in exchanges(shop) if entry["path"].startswith("/v")]
+    for entry in entries:
+        entry |= {name: without_merchant_customer(entry[name]) for name in ("body", "response")}
+    return {documents.check_exchange(without_stored_credential(entry)) for entry in entries}
+
+
 @pytest.mark.usefixtures("stripe")
 def test_paypal(schemas):  # noqa: F811
     shop = use_saved_methods("paypal")
 
-    entries = [entry for entry in exchanges(shop) if entry["path"].startswith("/v")]
-    for entry in entries:
-        entry |= {name: without_merchant_customer(entry[name]) for name in ("body", "response")}
-    routes = {schemas.check_exchange(without_stored_credential(entry)) for entry in entries}
+    routes = checked_routes(shop, schemas)
 
     assert {route for route in routes if not route.startswith("GET")} == {
         "POST /v2/checkout/orders 201",
@@ -70,6 +76,17 @@ def test_paypal(schemas):  # noqa: F811
     }
     event = next(event for event in shop.provider().events() if event.type.startswith("VAULT."))
     schemas.check_event(json.loads(without_merchant_customer(event.body.decode())))
+
+
+@pytest.mark.usefixtures("stripe")
+def test_paypals_probes(schemas):  # noqa: F811
+    shop = open_shop("acme", handlers=("paypal",))
+    probe(shop, "--only=decline", "--only=find_wallet", person=approve)
+
+    assert checked_routes(shop, schemas) >= {
+        "POST /v2/checkout/orders/{id}/confirm-payment-source 200",
+        "GET /v3/vault/payment-tokens 200",
+    }
 
 
 @pytest.mark.usefixtures("stripe")

@@ -27,18 +27,23 @@ PAGE_SIZE = 100
 
 def batch_ids(client: Client, begin: datetime, end: datetime) -> list[str]:
     """Return the batches with an operation id and an event in the period. Raises `PayPalError`."""
-    now = client.now() or timezone.now()
-    begin, end = max(begin, now - MAX_AGE), min(end, now) + SECOND
-    if begin >= end:
-        return []
-    period = {"start_time": format_time(begin), "end_time": format_time(end)}
     found = {
         batches.id_of(batch)
-        for event_type in EVENT_TYPES
-        for batch in _resources(client, {**period, "event_type": event_type})
+        for batch in listed(client, begin, end)
         if batches.OPERATION_ID.fullmatch(batches.sender_id_of(batch))
     }
     return sorted(found)
+
+
+def listed(client: Client, begin: datetime, end: datetime) -> Iterator[Any]:
+    """Yield the batch of each event in the period. Raises `PayPalError`."""
+    now = client.now() or timezone.now()
+    begin, end = max(begin, now - MAX_AGE), min(end, now) + SECOND
+    if begin >= end:
+        return
+    period = {"start_time": format_time(begin), "end_time": format_time(end)}
+    for event_type in EVENT_TYPES:
+        yield from _resources(client, {**period, "event_type": event_type})
 
 
 def _resources(client: Client, filters: dict[str, str]) -> Iterator[Any]:

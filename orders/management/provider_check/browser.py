@@ -32,9 +32,11 @@ def pay_on_page(run: Run, name: str, instruction: str, **options: bool) -> Attem
         charge = run.charge(name)
     else:
         visit = run.visit(**options)
+        if visit.saves_method:
+            visit = replace(visit, customer=run.new_customer())
         token, browser = enter(run, visit, instruction)
         run.form.check_token(token, visit)
-        charge = run.charge(name, token, browser=browser, **options)
+        charge = run.charge(name, token, browser=browser, customer=visit.customer, **options)
     authenticate(run, name)
     return charge
 

@@ -9,6 +9,7 @@ from typing import Any
 from django.core.management import CommandError
 
 from orders.handlers.base import Handler, Outcome, Result
+from orders.handlers.vaults import REPORTED
 from orders.management.provider_check.attempts import Attempt
 from orders.models import ProbeRun
 
@@ -53,4 +54,5 @@ def load(row: ProbeRun, handler: Handler) -> dict[str, Attempt]:
 
 
 def _dump_outcome(outcome: Outcome) -> dict[str, Any]:
-    return asdict(outcome) | {"absent_at": None, "action_url": "", "details": {}}
+    details = {REPORTED: outcome.details.get(REPORTED, {})}
+    return asdict(outcome) | {"absent_at": None, "action_url": "", "details": details}

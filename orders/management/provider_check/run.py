@@ -105,9 +105,7 @@ class Run:
         if name in self.attempts:
             return self._recall(name)
         defaults = {
-            "customer": self.vault.create_customer(f"check_{secrets.token_hex(12)}")
-            if saves
-            else "",
+            "customer": self.new_customer() if saves and "customer" not in fields else "",
             "token": token() if callable(token) else token or self.token(),
             "amount": self.amount,
             "browser": sample_browser(self.suite.risk, wants_challenge=challenge or saves),
@@ -202,7 +200,7 @@ class Run:
                 reference=charge.outcome.reference,
                 token=charge.token,
                 prepared=charge.prepared,
-                reported=charge.outcome.details.get(REPORTED, {}),
+                reported=charge.response.details.get(REPORTED, {}),
             )
             if (method := self.vault.find(saving)) is None:
                 return None
@@ -230,6 +228,9 @@ class Run:
     def visit(self, *, capture: bool = True, challenge: bool = False, saves: bool = False) -> Visit:
         purchase = Purchase(self.amount, self.currency)
         return purchase.visit(self.merchant, capture=capture, challenge=challenge, saves=saves)
+
+    def new_customer(self) -> str:
+        return self.vault.create_customer(f"check_{secrets.token_hex(12)}")
 
     def new_return_url(self) -> str:
         return f"{base_url()}{self.row.path}/{secrets.token_hex(8)}/return"

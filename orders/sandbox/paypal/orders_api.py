@@ -87,6 +87,20 @@ def approve(
     }
 
 
+def confirm_card(account: Account, order_id: str, body: Record) -> Record:
+    """Approve an order with a card. As in PayPal's sandbox, its holder's name can decline it."""
+    order, card = retrieve(account, order_id), body.get("payment_source", {}).get("card", {})
+    if not card.keys() >= {"number", "expiry"}:
+        raise reject(400, "MISSING_REQUIRED_PARAMETER")
+    if not account.options.get("cards", True):
+        raise reject(422, "PAYEE_NOT_ENABLED_FOR_CARD_PROCESSING")
+    if order["source"]:
+        raise reject(422, "PAYMENT_ALREADY_APPROVED")
+    is_refused = card.get("name", "").startswith("CCREJECT-")
+    approve(order, "decline_in_response" if is_refused else "succeed", "card")
+    return order
+
+
 def update(account: Account, request: Request, order_id: str) -> None:
     order = retrieve(account, order_id)
     try:

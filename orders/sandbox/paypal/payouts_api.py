@@ -92,6 +92,10 @@ def _create(account: Account, request: Request) -> Record:
     amount, currency = _parse_amount(item.get("amount"))
     sender_id = sender_batch_id(request)
     _reject_duplicate(account, sender_id)
+    key = request.headers.get("PayPal-Request-Id")
+    first = account.keys.get(f"payout_requests/{key}")
+    if first and account.clock.now() < first["created"] + SENDER_ID_LIFE:
+        return dict(account["payouts"][first["id"]])
     _check_balance(account, amount, currency)
     record: Record = {
         "id": new_id()[:13],
@@ -105,6 +109,8 @@ def _create(account: Account, request: Request) -> Record:
         "created": account.clock.now(),
     }
     account["payouts"][record["id"]] = record
+    if key:
+        account.keys[f"payout_requests/{key}"] = {"id": record["id"], "created": record["created"]}
     if sender_id:
         account.keys[f"payouts/{sender_id}"] = {"id": record["id"], "created": record["created"]}
     _emit_batch_event(account, record)

@@ -19,7 +19,7 @@ from .formats import Record, find, reject
 
 ROUTE = re.compile(
     r"/(?:v2/checkout|v2/payments|v1/customer|v1/reporting|v1/notifications)"
-    r"/([a-z-]+)(?:/([^/]+))?(?:/([a-z]+))?"
+    r"/([a-z-]+)(?:/([^/]+))?(?:/([a-z-]+))?"
 )
 MONEY: dict[tuple[str, str], Kind] = {
     ("orders", "capture"): "charge",
@@ -59,9 +59,21 @@ def handle(account: Account, request: Request) -> Response:
     if (request.method, collection, verb) == ("PATCH", "orders", ""):
         orders_api.update(account, request, record_id)
         return Response(204)
-    if (request.method, collection, record_id) == ("POST", "orders", ""):
+    if request.method == "POST":
+        return _post(account, request)
+    raise reject(404)
+
+
+def _post(account: Account, request: Request) -> Response:
+    collection, record_id, verb = _split(request)
+    if forced := re.search(r'"([A-Z_]+)"', request.headers.get("PayPal-Mock-Response", "")):
+        raise reject(422, forced[1])
+    if (collection, record_id) == ("orders", ""):
         return _create_order(account, request)
-    if request.method == "POST" and (collection, verb) in MONEY:
+    if (collection, verb) == ("orders", "confirm-payment-source"):
+        order = orders_api.confirm_card(account, record_id, _body(request))
+        return _respond(account, request, 200, order)
+    if (collection, verb) in MONEY:
         return _move_money(account, request)
     raise reject(404)
 

@@ -51,6 +51,7 @@ class PayPalSimulator(Simulator):
         "intent_changes": True,
         "transaction_search": True,
         "disputes": True,
+        "cards": True,
         "vault": True,
         "vaults_late": False,
         "customer_ids": "accepted",  # a merchant's own ids; or "rejected" or "ignored"
@@ -98,7 +99,9 @@ class PayPalSimulator(Simulator):
         if request.path.startswith(approval_page.PATH):
             return approval_page.serve(account, request)
         oauth.check_token(account, request)
-        return routes.handle(account, request)
+        response = routes.handle(account, request)
+        response.headers["Paypal-Debug-Id"] = formats.new_id().lower()
+        return response
 
     def error(self, request: Request, status: int) -> Response:
         if status == HTTPStatus.UNAUTHORIZED and request.path == oauth.PATH:

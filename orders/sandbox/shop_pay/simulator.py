@@ -128,7 +128,9 @@ class ShopPaySimulator(Simulator):
             value = MUTATIONS[route][1](account, operation.arguments, request)
         else:
             return failure(f"Field '{operation.field}' doesn't exist", "undefinedField")
-        return Response.json(200, {"data": operation.select(value)})
+        response = Response.json(200, {"data": operation.select(value)})
+        response.headers["X-Request-Id"] = f"{new_number():x}"
+        return response
 
     def error(self, request: Request, status: int) -> Response:
         if request.path == OAUTH and status == 401:
