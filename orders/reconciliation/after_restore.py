@@ -204,6 +204,8 @@ def compare_merchant(
 
 def _note_unread(merchant: Merchant, skip: Collection[str], *, actor: str) -> None:
     """Let mandates resume only if every provider was read. Otherwise leave that for later."""
+    assert merchant.restored_since is not None, "only closed merchants are compared"
+    assert merchant.closed_at is not None
     if merchant.mandates.exists():
         for handler in set(_handlers_of(merchant)).intersection(skip):
             UnreadPeriod.objects.get_or_create(

@@ -101,12 +101,12 @@ def test_an_order_that_staff_recover_stays_counted(acme):
 
 
 @pytest.mark.parametrize(("refunds_restore", "spent"), [(True, 0), (False, 3500)])
-def test_a_refunded_lost_payment_follows_the_mandates_terms(acme, refunds_restore, spent):
+def test_a_refunded_lost_payment_follows_the_mandates_terms(acme, stripe, refunds_restore, spent):
     mandate, backup = new_mandate(acme, refunds_restore=refunds_restore), Backup()
     purchase(acme, mandate)
     backup.recover()
     claim, orphan = claim_of(acme.id, "staff:sam"), OrphanCharge.objects.get()
-    acme.provider().act("refund_outside", payment=orphan.reference, amount=3500)
+    stripe.dashboard_refund(orphan.reference, account=acme.account)
 
     release_orphan(orphan_id=orphan.id, claim=claim, reason="Refunded.", now=timezone.now())
 

@@ -22,6 +22,7 @@ from orders.models import (
     OAuthRefreshToken,
 )
 from orders.prune import prune
+from tests.buyer_accounts import sign_in
 from tests.orders.api.oauth.flows import ISSUER, Flow, error_of, let_caches_expire
 from tests.orders.models.mandates import a_mandate
 from tests.protocols.mcp import Mcp
@@ -243,5 +244,7 @@ def test_after_a_restore_assistants_are_signed_out_unless_kept(alone, flow, opti
 
     assert not flow.is_accepted(tokens)
     assert error_of(flow.refresh(tokens)) == INVALID_GRANT
+    flow.buyer.refresh_from_db()
+    sign_in(flow.browser, flow.buyer)
     assert flow.is_accepted(flow.connect())
     assert flow.buyer.connections.count() == 1
