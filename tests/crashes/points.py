@@ -170,7 +170,7 @@ def install() -> None:
     _after_pending("web: settle not committed", "worker: settle not committed")
     _after(accept, "submit", "web: settled, not answered")
     _after(submit, "submit_queued", "worker: settled, not marked delivered")
-    _before(delivery, "_deliver", "worker: leased, not worked on")
+    _before(delivery, "deliver_leased", "worker: leased, not worked on")
     # A hand-off's second request.
     _after(continue_charge, "write", "web: accept not committed")
     _after(continue_charge, "_begin", "web: accepted, not sent")
