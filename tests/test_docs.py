@@ -23,7 +23,7 @@ SETTINGS = "".join(
     for path in (CHECKOUT / "sarvex/settings.py", *CHECKOUT.glob("sarvex/config/*.py"))
 )
 VARIABLE = re.compile(
-    r"\b(?:(?:env|source)\.\w+|seconds|whole|switch|url|items|hosts)\(\s*\"([A-Z][A-Z_]+)\""
+    r"\b(?:(?:env|source)\.\w+|seconds|whole|integrity_hashes|switch|url|items|hosts)\(\s*\"([A-Z][A-Z_]+)\""
 )
 ROUTE = re.compile(r"(?:^### |\| `)([A-Z, ]+) (/[^\s`]*)", re.MULTILINE)
 ERROR = re.compile(r"^\| `(\w+)` \| (\d{3}) \| (yes|no) \|", re.MULTILINE)

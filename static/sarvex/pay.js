@@ -145,7 +145,10 @@ async function start(form) {
 const form = document.getElementById("pay");
 if (form instanceof HTMLFormElement) {
   form.addEventListener("submit", (event) => event.preventDefault());
-  start(form).catch(() => showError(NOT_LOADED));
+  start(form).catch((error) => {
+    console.info(error); // the provider's reason, for the merchant
+    showError(NOT_LOADED);
+  });
 }
 
 // The back button can restore a page whose purchase has been paid since.

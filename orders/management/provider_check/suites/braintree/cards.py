@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from functools import partial
+from typing import cast
 
 from django.utils import timezone
 
@@ -12,6 +13,7 @@ from orders.handlers.base import (
 from orders.handlers.braintree.nonces import read_card_nonce
 from orders.handlers.braintree.outcomes import charge_outcome
 from orders.handlers.braintree.vault import global_ids_of
+from orders.handlers.payment_forms import CardForm
 from orders.management.provider_check.attempts import Attempt
 from orders.management.provider_check.browser import pay_on_page
 from orders.management.provider_check.probes import (
@@ -35,7 +37,7 @@ suite = Suite()
 )
 def read_nonce(run: Run) -> str:
     visit = run.visit()
-    run.form.fields(visit)
+    cast("CardForm", run.form).fields(visit)
     run.form.check_token(sandbox.tokenize(run), visit)
     token = sandbox.page_nonce(run)
     run.form.check_token(token, visit)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from functools import partial
+from typing import Any
 
 from orders.handlers.base import (
     KEY_TAKEN,
@@ -79,8 +80,9 @@ def unsettled_refund(run: Run) -> str:
 )
 def replay(run: Run) -> str:
     _require_keys(run)
+    payers: dict[str, dict[str, Any]] = {"page": {}, "agent": {"browser": None}}
     for capture in (True, False):
-        for name, fields in (("page", {}), ("agent", {"browser": None})):
+        for name, fields in payers.items():
             first = run.given(run.charge(f"key_{name}_{capture}", capture=capture, **fields))
             if name == "page" and first.browser is None:  # it is not stored
                 raise NotCheckable("A resumed check cannot repeat a charge. Start a new check.")
