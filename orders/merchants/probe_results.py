@@ -21,6 +21,7 @@ class Feature(StrEnum):
     REFUNDS = "Refunds"
     WEBHOOKS = "Webhooks"
     BUYER_PAGE = "Buyer's page"
+    WALLETS = "Wallets and agents' tokens"
     THREE_D_SECURE = "3-D Secure"
     SAVED_METHODS = "Saved methods and budgets"
     DISPUTES = "Disputes"
@@ -81,12 +82,12 @@ def account_digest(handler: Handler) -> str:
 def features_of(run: ProbeRun) -> list[FeatureResult]:
     """Judge each feature that has probes. All but cards and payouts also depend on payments."""
     results = [ProbeResult(**result) for result in run.results]
-    payments = _safety([result for result in results if result.feature == Feature.PAYMENTS])
+    payments = _safety([result for result in results if _affects_payments(result)])
     passing = (Safety.SAFE, Safety.PARTLY_PROVEN)
     features = []
     for feature in Feature:
         own = [result for result in results if result.feature == feature]
-        safety = _safety(own)
+        safety = payments if feature is Feature.PAYMENTS else _safety(own)
         if safety in passing:
             if payments not in passing and feature not in (Feature.CARDS, Feature.PAYOUTS):
                 safety = Safety.NOT_PROVEN
@@ -95,6 +96,13 @@ def features_of(run: ProbeRun) -> list[FeatureResult]:
         if own:
             features.append(FeatureResult(feature, safety, own))
     return features
+
+
+def _affects_payments(result: ProbeResult) -> bool:
+    """Any payment can lose its response, so a fault in recovery can charge a buyer twice."""
+    if result.feature == Feature.RECOVERY:
+        return result.has_check and result.verdict != Verdict.NOT_ENABLED
+    return result.feature == Feature.PAYMENTS
 
 
 def _safety(results: Sequence[ProbeResult]) -> Safety:

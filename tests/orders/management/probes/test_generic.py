@@ -33,6 +33,13 @@ def test_notices_a_reversed_assumption(acme, reversal):
     assert reversal.probe in reversal.assert_noticed(acme).error
 
 
+def test_advises_against_payments_if_a_replay_charges_again(acme):
+    with Reversal("replay", CHARGE, without_header="Idempotency-Key").applied():
+        report = probe(acme, "--only=charge", "--only=replay")
+
+    assert "Payments do not use" in " ".join(report.output.split())
+
+
 def test_waits_for_a_webhook_that_does_not_arrive(acme):
     assert probe(acme, "--only=webhook", meanwhile=lambda: None).verdicts["webhook"] == "pending"
 

@@ -188,7 +188,7 @@ suite.not_checkable(
 )
 suite.not_checkable(
     "wallets",
-    Feature.PAYMENTS,
+    Feature.WALLETS,
     "Google Pay and Apple Pay tokens are charged as documented.",
     "Only a wallet issues them.",
 )

@@ -95,7 +95,7 @@ def funding(run: Run) -> Attempt:
 
 suite.not_checkable(
     "agent_tokens",
-    Feature.PAYMENTS,
+    Feature.WALLETS,
     "Google Pay, Apple Pay, Link and shared payment tokens are charged as documented.",
     "Only a wallet or an agent's platform issues them.",
 )

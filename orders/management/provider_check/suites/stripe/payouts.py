@@ -68,7 +68,7 @@ def transfer(run: Run) -> str:
         amount=run.amount,
         currency=run.currency,
         reference="Sarvex provider check",
-        metadata={"sarvex_operation": write.id},  # with the merchant, it would become an orphan
+        metadata=write.metadata,
         begin_within=settings.SARVEX_PROVIDER_TIMEOUT,
     )
     funding(run)
