@@ -25,9 +25,11 @@ def render() -> dict[Path, str]:
 
 
 def _table(block: re.Match[str]) -> str:
+    from orders.merchants.probe_results import Feature  # imports models
+
     lines = [block[1], "", "| Feature | Assumption | Probe |", "| --- | --- | --- |"]
     probes = import_module(f"{SUITES}.{block[2]}").suite.probes
-    for probe in sorted(probes, key=lambda probe: list(type(probe.feature)).index(probe.feature)):
+    for probe in sorted(probes, key=lambda probe: list(Feature).index(probe.feature)):
         check = (
             f"`{probe.name}`{STAGES[probe.stage.name]}" if probe.check else f"None. {probe.reason}"
         )

@@ -56,7 +56,7 @@ def test_setup_shows_the_last_result_before_going_live(acme, phone):
     assert (
         text.index("proves nothing about Stripe") < text.index("Do not use") < text.index("Go live")
     )
-    assert "10.00 USD captured. Request ID: req_" in text
+    assert "already_captured) Request ID: req_" in text
     assert "Safe to use" not in text
     phone.examine()
     ProbeRun.objects.filter(merchant=acme.id).update(is_simulated=False, account="another")

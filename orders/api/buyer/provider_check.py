@@ -43,6 +43,8 @@ def show_step(request: HttpRequest, secret: str) -> HttpResponse:
 
 @require_POST
 def submit_card(request: HttpRequest, secret: str, step: str) -> HttpResponse:
+    if not _open_runs(secret).exists():
+        return page("provider_check", status=404)
     try:
         attempt = validated(AttemptInput, read_body(request))
         payment = {name: attempt.get(name) for name in ("handler", "token")}

@@ -12,7 +12,7 @@ from django.db.models.functions import Now
 from django.urls import URLPattern, URLResolver, get_resolver
 
 from orders.api import authentication
-from orders.api.buyer.urls import VISIT
+from orders.api.buyer.urls import CHECK, CHECK_STEP, VISIT
 from orders.api.rest.order_requests import REQUEST, REQUESTS
 from orders.api.urls import WEBHOOK_DELIVERY, WEBHOOK_ENDPOINT
 from orders.models import ApiKey
@@ -146,6 +146,8 @@ OPEN_TO_ALL = {
     r"^buyer/(?P<link>\w+)/requests$",  # likewise
     r"^buyer/(?P<link>\w+)/receipt$",  # likewise
     r"^buyer/(?P<link>\w+)/end-authentication$",  # likewise
+    f"{CHECK}$",  # likewise
+    *(f"{CHECK_STEP}/{action}$" for action in ("card", "return", "skip")),  # likewise
     f"{VISIT}/cancel$",  # likewise
     *(f"{VISIT}{action}$" for action in ("", "/attempts", "/return")),  # likewise
     "healthz",

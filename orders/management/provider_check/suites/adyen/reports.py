@@ -64,7 +64,7 @@ def listed(run: Run) -> str:
     zone = _reports(run).zone
     first = charge.sent_at.astimezone(zone).strftime(FILE_NAME)
     last = (refund.sent_at + 2 * DAY).astimezone(zone).strftime(FILE_NAME)
-    rows = {}
+    rows: dict[str, Record] = {}
     for announcement in _announced(run):
         if first <= announcement.reference <= last:
             with _parsing():
