@@ -234,6 +234,7 @@ def test_pruning_keeps_the_client_of_a_connection(alone, flow):
 
 @pytest.mark.parametrize("options", [(), ("--keep-sessions", "--sign-out-assistants")])
 def test_after_a_restore_assistants_are_signed_out_unless_kept(alone, flow, options):
+    OAuthRefreshToken.objects.all().delete()  # those of the other case
     tokens = flow.connect()
     close_all()
     assert "1 assistants are signed in" in after_restore("--keep-sessions")[0]
