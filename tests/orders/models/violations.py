@@ -9,7 +9,7 @@ from typing import Any
 from django.contrib.auth import get_user_model
 from django.utils import timezone
 
-from orders.models import Member
+from orders.models import Member, ProbeRun
 from tests.audit.rules import Violation
 from tests.orders.models import (
     balances,
@@ -149,6 +149,12 @@ def unknown_without_a_look() -> None:
     operation.save(update_fields=["status"])
 
 
+def two_probe_runs() -> None:
+    fields = {"merchant": a_merchant(), "handler": "stripe", "amount": 1000, "currency": "usd"}
+    for _ in range(2):
+        ProbeRun.objects.create(**fields, is_simulated=True, started_at=NOW)
+
+
 def a_member_of_an_unknown_role() -> None:
     user = get_user_model()(username=a_name("ann"))
     user.save(force_insert=True)
@@ -188,6 +194,7 @@ VIOLATIONS = [
         "two rows for one handler",
         twice(a_provider_credential, "merchant"),
     ),
+    Violation("one_probe_run_per_merchant_and_handler", "two runs for one handler", two_probe_runs),
     Violation("one_operation_per_handler_key_and_try", "the same try again", the_same_try_again),
     Violation(
         "one_live_operation_per_handler_key",
