@@ -25,8 +25,9 @@ def charged_prices(order: Order, *, with_rates: bool = False) -> PriceRows:
 
     `with_rates` lists the rates below the total, if there are several.
     """
-    prices, account = price_rows(order.checkout), account_of(order)
-    if account.uncaptured:
+    prices = price_rows(order.checkout)
+    account = account_of(order) if order.amount_captured < order.amount_total else None
+    if account and account.uncaptured:
         prices = _captured(order, prices, account, account.uncaptured.parts)
     # Only a store's quote has rates.
     if with_rates and order.checkout.pricing and len(rates := charged_rates(order)) > 1:

@@ -8,7 +8,7 @@ from typing import Any
 from urllib.parse import urljoin, urlsplit
 
 from django.conf import settings
-from django.template.loader import render_to_string
+from django.template import Context, Engine
 
 from idempotency.models import URGENT, OutboxEvent, new_event_id
 from idempotency.rows import Rows, later
@@ -59,9 +59,9 @@ def write_mail(
         "merchant": merchant,
         "is_test": letter.is_test,
     }
-    text, html = (
-        render_to_string(f"mails/{letter.template}.{ending}", context) for ending in ("txt", "html")
-    )
+    engine, values = Engine.get_default(), Context(context, use_l10n=False)
+    text = engine.get_template(f"mails/{letter.template}.txt").render(values)
+    html = engine.get_template(f"mails/{letter.template}.html").render(values)
     rows: Rows = []
     for recipient in recipients:
         mail_id = _derived_id(once_for, recipient) if once_for else new_mail_id()

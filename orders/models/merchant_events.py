@@ -8,6 +8,7 @@ from django.db import models
 from django.db.models import Q
 from django.db.models.functions import Now
 
+from idempotency.quick_init import QuickInit
 from orders.models.merchants import Merchant
 
 # The retention period of events and their delivery history.
@@ -30,7 +31,7 @@ class MerchantEventStream(models.Model):
         return f"{self.merchant_id}: {self.last_sequence}"
 
 
-class MerchantEvent(models.Model):
+class MerchantEvent(QuickInit):
     """An event published to a merchant. `body` is the exact payload that is signed and sent.
 
     `event_id` is the outbox event's id and the `webhook-id` of every delivery. Rows are immutable

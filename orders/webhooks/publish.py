@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from dataclasses import dataclass
+from typing import Any
 
 import orjson
 import structlog
@@ -23,14 +24,12 @@ from idempotency.relay import relay
 from orders.base.json_documents import time_text
 from orders.core.compiled import next_object
 from orders.models import (
-    Merchant,
     MerchantEvent,
     MerchantEventStream,
     StoreOrder,
     WebhookDelivery,
     WebhookEndpoint,
 )
-from orders.search.merchant_scope import is_among
 from orders.webhooks.platform_events import platform_deliveries
 
 log = structlog.get_logger(__name__)
@@ -47,8 +46,31 @@ SELECT {COLUMNS} FROM unnest(%(merchants)s::text[]) AS waiting (name) CROSS JOIN
     ORDER BY id LIMIT %(each)s
 ) AS next ORDER BY id
 """  # noqa: S608 (only our own column names are put in)
-_MARK_DELIVERED = """
-UPDATE idempotency_outboxevent SET delivered_at = statement_timestamp() WHERE id = ANY(%s::bigint[])
+# Rounds run twice a second or more, and the ORM would spend most of one on compiling these.
+_WAITING = """
+SELECT id, EXISTS (SELECT FROM orders_merchanteventstream WHERE merchant_id = merchant.id)
+FROM orders_merchant AS merchant WHERE id = ANY(ARRAY(
+    SELECT DISTINCT event.merchant FROM idempotency_outboxevent AS event
+    WHERE topic LIKE 'sync.%%' AND delivered_at IS NULL
+))
+"""
+_LOCK_STREAMS = """
+SELECT merchant_id, last_sequence FROM orders_merchanteventstream
+WHERE merchant_id = ANY(%(merchants)s::text[]) FOR UPDATE SKIP LOCKED
+"""
+_INSERTED = ("merchant_id", "sequence", "event_id", "type", "body", "traceparent")
+_WRITE = """
+WITH delivered AS (
+    UPDATE idempotency_outboxevent SET delivered_at = statement_timestamp()
+    WHERE id = ANY(%(ids)s::bigint[])
+)
+INSERT INTO orders_merchantevent ({0})
+SELECT {0} FROM json_populate_recordset(NULL::orders_merchantevent, %(events)s::text::json)
+RETURNING event_id, id, created_at
+""".format(", ".join(_INSERTED))  # noqa: S608 (only our own column names are put in)
+_HAS_READERS = """
+SELECT EXISTS (SELECT FROM orders_webhookendpoint WHERE merchant_id = ANY(%(merchants)s::text[])),
+    ARRAY(SELECT order_id FROM orders_storeorder WHERE order_id = ANY(%(subjects)s::text[]))
 """
 
 
@@ -69,13 +91,11 @@ def publish_events() -> int:
 
 def publish_round() -> Round:
     """Like `publish_events`, but also say whether a backlog remains."""
-    waiting = OutboxEvent.objects.filter(FOR_MERCHANTS, delivered_at=None)
-    names = set(waiting.values_list("merchant", flat=True).distinct())
-    if not names:
+    has_stream = dict(_rows(_WAITING))
+    if not has_stream:
         return Round()
-    stream_of = dict(Merchant.objects.filter(id__in=names).values_list("id", "event_stream"))
-    merchant_ids = list(stream_of)
-    streams = [MerchantEventStream(merchant_id=name) for name in stream_of if not stream_of[name]]
+    merchant_ids = list(has_stream)
+    streams = [MerchantEventStream(merchant_id=name) for name in has_stream if not has_stream[name]]
     MerchantEventStream.objects.bulk_create(streams, ignore_conflicts=True)
     try:
         return _publish_next(merchant_ids)
@@ -96,29 +116,42 @@ def _publish_or_log(merchant_id: str) -> Round:
 @transaction.atomic(durable=True)
 def _publish_next(merchant_ids: list[str]) -> Round:
     """Number the merchants' next events, except where somebody else is about it."""
-    streams = MerchantEventStream.objects.select_for_update(skip_locked=True)
-    locked = streams.filter(merchant__in=merchant_ids)
-    last = dict(locked.values_list("merchant_id", "last_sequence"))
+    last = dict(_rows(_LOCK_STREAMS, merchants=merchant_ids))
     if not last:
         return Round()
     # Read after the locks were taken: what the last sequencer has numbered is seen as numbered.
     each = max(BATCH // len(last), 1)
-    with connection.cursor() as cursor:
-        cursor.execute(_NEXT, {"merchants": list(last), "each": each})
-        waiting = [next_object(OutboxEvent, iter(row)) for row in cursor.fetchall()]
+    rows = _rows(_NEXT, merchants=list(last), each=each)
+    waiting = [next_object(OutboxEvent, iter(row)) for row in rows]
+    if not waiting:
+        return Round()
     events = []
     for event in waiting:
         last[event.merchant] += 1
         events.append(_numbered(event, last[event.merchant]))
-    MerchantEvent.objects.bulk_create(events)
-    WebhookDelivery.objects.bulk_create(_deliveries(events, [event.subject for event in waiting]))
+    _write(events, delivered=waiting)
+    subjects = [event.subject for event in waiting]
+    [(has_endpoints, in_stores)] = _rows(_HAS_READERS, merchants=list(last), subjects=subjects)
+    if has_endpoints:
+        WebhookDelivery.objects.bulk_create(_deliveries(events, subjects))
     relay(waiting)
-    copies = StoreOrder.objects.filter(is_among("order", {event.subject for event in waiting}))
-    if order_ids := list(copies.values_list("order", flat=True)):
-        StoreOrder.follow_changes(order_ids)
-    with connection.cursor() as cursor:
-        cursor.execute(_MARK_DELIVERED, [[event.id for event in waiting]])
+    if in_stores:
+        StoreOrder.follow_changes(in_stores)
     return Round(len(events), each in Counter(event.merchant for event in waiting).values())
+
+
+def _write(events: list[MerchantEvent], *, delivered: list[OutboxEvent]) -> None:
+    values = [{name: getattr(event, name) for name in _INSERTED} for event in events]
+    by_id = {event.event_id: event for event in events}
+    ids = [event.id for event in delivered]
+    for event_id, pk, created_at in _rows(_WRITE, events=orjson.dumps(values).decode(), ids=ids):
+        by_id[event_id].id, by_id[event_id].created_at = pk, created_at
+
+
+def _rows(sql: str, **parameters: Any) -> list[Any]:
+    with connection.cursor() as cursor:
+        cursor.execute(sql, parameters)
+        return cursor.fetchall()
 
 
 def _numbered(event: OutboxEvent, sequence: int) -> MerchantEvent:

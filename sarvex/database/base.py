@@ -28,6 +28,7 @@ from sarvex.database.connection import Connection
 from sarvex.database.cursors import Cursor, RawCursor
 from sarvex.database.pool import Pool
 from sarvex.database.read_only import WriteProbe
+from sarvex.database.timestamps import UtcLoader
 
 # Psycopg counts them among PostgreSQL's own mistakes; all others of the kind it tells as we do.
 CANNOT_SERVE = (ReadOnlySqlTransaction, IdleInTransactionSessionTimeout, TransactionTimeout)
@@ -69,7 +70,9 @@ class DatabaseWrapper(base.DatabaseWrapper):
         return _Errors(self)
 
     def get_connection_params(self) -> dict[str, Any]:
-        return super().get_connection_params() | {"cursor_factory": Cursor}
+        parameters = super().get_connection_params()
+        parameters["context"].register_loader("timestamptz", UtcLoader)
+        return parameters | {"cursor_factory": Cursor}
 
     def get_new_connection(self, conn_params: dict[str, Any]) -> Connection:
         connection: Connection = super().get_new_connection(conn_params)

@@ -186,6 +186,15 @@ class TestABacklog:
         assert list(mails.by_connection.values()) == [3, 3, 1]
         assert {mail.status for mail in rows} == {"sent"}
 
+    def test_is_left_queued_when_the_mailer_stops(self, acme, mails):
+        rows = queue(acme, 2)
+        mailer = Postman(stop=mails.has_received, once=True)
+
+        mailer.start()
+        mailer.finish()
+
+        assert sorted(mail.status for mail in rows) == ["queued", "sent"]
+
     def test_is_sent_once_by_several_mailers(self, acme, mails):
         for number in range(6):
             acme.bought(buyer={"email": f"{number}@example.com"})
