@@ -1,5 +1,7 @@
 """The mailer against an SMTP server: rejections, lost connections, backlogs and encoding."""
 
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from datetime import timedelta
 from threading import Event
 
@@ -230,12 +232,15 @@ class TestABacklog:
     def test_passes_a_locked_order_and_returns_to_it(self, acme, mails):
         orders = [acme.bought(buyer={"email": f"{number}@example.com"}) for number in range(3)]
 
-        with transaction.atomic():
+        def write_one_batch():
+            with closing(connection):
+                deliver_due(at_most=timedelta(minutes=1), only_one=True, apart=True)
+
+        with ThreadPoolExecutor() as threads, transaction.atomic():
             locks.order(orders[1])
-            mailers = [start_mailer(), start_mailer()]
-            assert mails.has_received.wait(PATIENCE)
-        for mailer in mailers:
-            mailer.finish()
+            threads.submit(write_one_batch).result(PATIENCE)
+        assert Mail.objects.filter(merchant=acme.id).count() == 2
+        run_mailer()
 
         assert sorted(mail["To"][0] for mail in mails.received) == ["0", "1", "2"]
 
