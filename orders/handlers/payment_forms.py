@@ -86,6 +86,7 @@ class CardFields:
     policy: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     # The page asks for a billing address, and passes it to the module.
     needs_billing_address: bool = False
+    integrity: Mapping[str, str] = field(default_factory=dict)  # the files' hashes, by URL
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -13,7 +13,7 @@ from orders.handlers.payment_forms import CardFields
 
 
 def fields_context(fields: CardFields, shipping: Mapping[str, str]) -> dict[str, Any]:
-    hashes = settings.SARVEX_SCRIPT_INTEGRITY
+    hashes = {**fields.integrity, **settings.SARVEX_SCRIPT_INTEGRITY}
     files = [
         {"url": url, "isStyle": url in fields.styles, "integrity": hashes.get(url, "")}
         for url in (*fields.styles, *fields.scripts)

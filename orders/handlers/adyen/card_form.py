@@ -19,7 +19,12 @@ from orders.handlers.payment_forms import (
     origin_of,
 )
 
-WEB_VERSION = "6.48.0"  # keep equal to `@adyen/adyen-web` in requirements/scripts
+WEB_VERSION = "6.44.0"  # keep equal to `@adyen/adyen-web` in requirements/scripts
+# Adyen's release notes list these for each version. They hold at all its hosts.
+HASHES = {
+    "adyen.js": "sha384-eFpi7m7SawN2cMRhljHMUvdeYR9Hi6dWhw40OEHv5HNavDq6Gdhsnch9FcdU3+JZ",
+    "adyen.css": "sha384-PWrMXiOTu6vDvUL+llWHVeWnBIxMTJ6PxGu6f8gKPGpoklzxJxRmeuOgVHE8Xk5U",
+}
 DIRECTIVES = ("script-src", "style-src", "img-src", "frame-src", "connect-src")
 
 
@@ -57,6 +62,9 @@ class AdyenCardForm(CardForm):
             scripts=(f"{folder}/adyen.js",),
             styles=(f"{folder}/adyen.css",),
             policy=policy,
+            integrity={}
+            if self.api_base
+            else {f"{folder}/{name}": HASHES[name] for name in HASHES},
             # Adyen's own address fields demand a postal code in every country.
             needs_billing_address=True,
         )

@@ -7,6 +7,7 @@ import json
 import pytest
 from django.utils import timezone
 
+from orders.api.buyer.card_fields import fields_context
 from orders.handlers.adyen.tokens import TEST_CARD
 from orders.handlers.payment_forms import FormUnavailable, OrderDetails, TokenRejected, Visit
 from tests.orders.handlers.adyen.support import change_credentials, handler_of
@@ -52,6 +53,8 @@ def test_a_form_needs_a_client_key_of_the_accounts_mode_and_uses_its_region(shop
 
     assert fields.config["environment"] == "live-us"
     assert fields.scripts[0].startswith("https://checkoutshopper-live-us.cdn.adyen.com/")
+    files = fields_context(fields, {})["provider_files"]
+    assert [file["integrity"][:7] for file in files] == ["sha384-"] * 2
 
 
 def test_only_a_whole_encrypted_card_is_accepted(shop):
