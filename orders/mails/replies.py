@@ -23,6 +23,7 @@ _MESSAGE = re.compile(r"^5\.(2\.3|3\.4|6\.\d+)\b|message (is )?too (big|large|lo
 _ACCOUNT = re.compile(
     r"^5\.(7\.\d+|4\.[56])\b|sender|sending|authenticat|\bauth\b|authori[sz]|relay|tls"
     r"|quota|limit|exceeded|too many|credits|try again later|rcpthosts|client host"
+    r"|\b(helo|ehlo)\b|outgoing mail"
 )
 
 
