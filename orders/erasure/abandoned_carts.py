@@ -6,12 +6,12 @@ from collections.abc import Iterator
 from datetime import datetime, timedelta
 
 from django.db import transaction
-from django.db.models import Exists, ForeignObjectRel, OuterRef, Q, QuerySet
+from django.db.models import Exists, Expression, ForeignObjectRel, OuterRef, Q, QuerySet
 
 from idempotency.models import IdempotencyRecord
 from orders.base.actor_names import GUESTS
 from orders.erasure.search_terms import delete_unused_names
-from orders.models import CheckoutSession, OrphanCharge
+from orders.models import CheckoutSession, OrphanCharge, UnreadPeriod
 
 # Long enough for reconciliation to find a payment whose attempt was lost in a failover.
 KEPT_AFTER_EXPIRY = timedelta(days=30)
@@ -37,13 +37,16 @@ def prune_guest_carts(*, include_legacy: bool, now: datetime) -> int:
     return deleted
 
 
-def _is_unused(now: datetime) -> Iterator[Exists]:
+def _is_unused(now: datetime) -> Iterator[Expression]:
     """Any row that refers to a cart keeps it, such as an operation, a consent or a comment."""
     for relation in CheckoutSession._meta.get_fields(include_hidden=True):
         if isinstance(relation, ForeignObjectRel):
             rows = relation.field.model._base_manager
             yield ~Exists(rows.filter(**{relation.field.name: OuterRef("pk")}))
     yield ~Exists(OrphanCharge.objects.filter(checkout_session_id=OuterRef("pk")))
+    # A provider that was skipped after a restore may have a payment for it.
+    unread = UnreadPeriod.objects.filter(merchant=OuterRef("merchant"))
+    yield ~Exists(unread.filter(closed_at__gte=OuterRef("created_at")))
     keys = IdempotencyRecord.objects.filter(merchant=OuterRef("merchant"), subject=OuterRef("pk"))
     yield ~Exists(keys.exclude(expires_at__lt=now))
 

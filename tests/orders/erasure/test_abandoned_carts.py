@@ -9,7 +9,7 @@ from django.db import IntegrityError, connection, transaction
 from django.utils import timezone
 
 from orders.core import locks
-from orders.models import CheckoutSession, Merchant, NameWord, Operation, OrphanCharge
+from orders.models import CheckoutSession, Merchant, NameWord, Operation, OrphanCharge, UnreadPeriod
 from orders.search.index_orders import index_orders
 from tests.budgets import Assistant, pay_at_stripe, stocked
 from tests.buyer import ADDRESS
@@ -59,7 +59,8 @@ def test_deletes_abandoned_carts_with_the_buyers_name(acme, guest, monkeypatch):
 
     assert (rows.exists(), name.exists()) == (False, False)
     assert code_of(guest.call("get_checkout", checkout_id=cart["id"])) == "not_found"
-    assert tab.client.get(tab.url, follow=True).status_code == 404
+    tab.go(tab.url)
+    assert tab.response.status == 404
 
 
 def test_keeps_recent_carts_and_those_of_accounts_and_api_keys(acme, guest):
@@ -121,6 +122,19 @@ def test_keeps_a_cart_whose_payment_a_restore_may_have_lost(acme, guest):
 
     orphan.delete()
     assert rows.exists()
+
+
+def test_keeps_a_cart_until_a_skipped_provider_is_read(acme, guest):
+    earlier, later = expired(new_cart(guest), days=40), expired(new_cart(guest))
+    then = timezone.now() - timedelta(days=39)
+    period = UnreadPeriod.objects.create(
+        merchant_id=acme.id, handler="stripe", since=then - timedelta(days=1), closed_at=then
+    )
+
+    run("prune")
+
+    period.delete()
+    assert (earlier.exists(), later.exists()) == (True, False)
 
 
 def test_skips_a_cart_that_a_payment_has_locked(acme, guest):
