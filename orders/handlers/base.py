@@ -217,6 +217,8 @@ class ProviderPayment(Storable):
     # A capture that was reported as successful has failed since. `captured_amount` excludes it.
     capture_failed: bool = False
     has_expired: bool = False  # of a voided payment: the provider says the authorisation expired
+    # What the provider calls a refund but `reversals` omits, such as a chargeback's debit.
+    omitted_refunds: tuple[str, ...] = ()
 
     def is_made_for(self, merchant_id: str) -> bool:
         """Whether Sarvex created it for this merchant. Merchants can share a provider account."""

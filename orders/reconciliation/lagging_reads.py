@@ -17,6 +17,8 @@ def require_reversal(notice: ProviderEventData, payment: ProviderPayment) -> Non
     # A provider can call the release of an authorisation a refund.
     if notice.reversal_status not in PROGRESS or payment.status == "voided":
         return
+    if notice.reference in payment.omitted_refunds:
+        return
     is_unnamed = notice.reference == notice.payment  # Adyen's later stages name no dispute
     if not any(
         (reversal.reference == notice.reference or (is_unnamed and reversal.kind == "dispute"))

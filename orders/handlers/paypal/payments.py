@@ -93,7 +93,8 @@ def to_payment(order: Order, order_disputes: list[Reversal], merchant_id: str) -
             operation_id="",
         )
     chargebacks = [dispute for dispute in order_disputes if dispute.status in ("open", "lost")]
-    refunds = [_to_reversal(refund) for refund in _without_chargebacks(order.refunds, chargebacks)]
+    counted = _without_chargebacks(order.refunds, chargebacks)
+    refunds = [_to_reversal(refund) for refund in counted]
     refunded = sum(refund.amount for refund in refunds if refund.status != "failed")
     # PayPal can reverse a capture without listing a refund or a dispute for it.
     returned = sum(capture.amount for capture in order.captures if capture.status in RETURNED)
@@ -117,6 +118,7 @@ def to_payment(order: Order, order_disputes: list[Reversal], merchant_id: str) -
         is_undecided=status == "other" and attempt is not None and attempt.status == PENDING,
         refunded_amount=refunded,
         reversals=(*refunds, *order_disputes),
+        omitted_refunds=tuple(refund.id for refund in order.refunds if refund not in counted),
         capture_failed=has_failed or unexplained > 0,
         has_expired=attempt is not None and attempt.status == "EXPIRED",
     )

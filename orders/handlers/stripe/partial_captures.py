@@ -22,9 +22,16 @@ def released_amount(intent: dict[str, Any]) -> int:
 
 def real_refunds(client: stripe.StripeClient, intent: dict[str, Any]) -> list[dict[str, Any]]:
     """Return the refunds of a payment's captured money, newest first."""
+    return split_refunds(client, intent)[0]
+
+
+def split_refunds(
+    client: stripe.StripeClient, intent: dict[str, Any]
+) -> tuple[list[dict[str, Any]], tuple[str, ...]]:
+    """Return the real refunds, and the id of any that only releases the remainder."""
     refunds = refunds_of(client, id_of(intent))
     if not any(_may_be_release(refund, intent) for refund in refunds):
-        return refunds
+        return refunds, ()
     # A dashboard refund can have the same amount; only the balance transaction differs.
     expanded = Listing(
         lambda params: client.v1.refunds.list(params),
@@ -33,7 +40,8 @@ def real_refunds(client: stripe.StripeClient, intent: dict[str, Any]) -> list[di
     )
     refunds = list(expanded)
     release = next((refund for refund in reversed(refunds) if _is_release(refund, intent)), None)
-    return [refund for refund in refunds if refund is not release]
+    real = [refund for refund in refunds if refund is not release]
+    return real, (id_of(release),) if release else ()
 
 
 def _may_be_release(refund: dict[str, Any], intent: dict[str, Any]) -> bool:

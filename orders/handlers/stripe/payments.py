@@ -25,7 +25,7 @@ from orders.handlers.stripe.documents import (
 from orders.handlers.stripe.events import DISPUTE_STATUSES, REFUND_STATUSES, payment_of
 from orders.handlers.stripe.lists import Listing, readable
 from orders.handlers.stripe.look_ups import read_intent
-from orders.handlers.stripe.partial_captures import real_refunds, released_amount
+from orders.handlers.stripe.partial_captures import real_refunds, released_amount, split_refunds
 from orders.handlers.stripe.radar import fraud_warning
 
 log = structlog.get_logger(__name__)
@@ -52,7 +52,8 @@ def read_payment(client: stripe.StripeClient, reference: str) -> ProviderPayment
         intent, _ = read_intent(client, reference, expand=["latest_charge"])
         status = _status(intent)
         # Stripe may also call it a refund when reserved money is released: nothing came back.
-        refunds = _refunds(client, intent) if status == "captured" else []
+        real, releases = split_refunds(client, intent) if status == "captured" else ([], ())
+        refunds = [_refund(refund) for refund in real]
         listed_disputes = Listing(
             lambda params: client.v1.disputes.list(params), payment_intent=reference
         )
@@ -60,6 +61,7 @@ def read_payment(client: stripe.StripeClient, reference: str) -> ProviderPayment
         return replace(
             _seen(intent, refunds),
             reversals=(*refunds, *disputes),
+            omitted_refunds=releases,
             fraud_warning=fraud_warning(client, intent),
         )
     except stripe.StripeError as error:

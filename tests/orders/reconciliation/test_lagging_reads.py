@@ -69,6 +69,16 @@ def test_each_change_is_applied_once_the_provider_shows_it(handler):
     assert status_after_retry(shop, dispute) == "won"
 
 
+def test_the_remainder_of_a_partial_capture_leaves_no_event_waiting(acme, stripe):
+    stripe.configure_account(acme.account, legacy_partial_capture=True)
+    acme.ask(acme.bought(capture="manual"), "capture", {"amount": 1000})
+
+    acme.hear_all(stripe)
+
+    assert ProviderEvent.objects.filter(merchant=acme.id, type="refund.created").exists()
+    assert not pending(acme).exists()
+
+
 def anomalies_of(shop):
     return shop.call("GET", f"/merchants/{shop.id}/anomalies", role="merchant").json()["data"]
 

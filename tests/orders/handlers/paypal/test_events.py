@@ -211,6 +211,7 @@ class TestChangeAtPayPal:
 
         order = shop.order(order_id)
         assert (order["amount_disputed"], order["amount_refunded"]) == (3500, 0)
+        assert not stored(shop).filter(processed_at=None).exists()
 
     def test_a_payment_outside_sarvex_is_ignored(self, shop, paypal):
         token = shop.token()
