@@ -189,7 +189,8 @@ def compare_merchant(
         is_last = until >= now + CLOCK_SLACK
         progress = compare_slice(merchant, listed, begin, until, is_last=is_last, actor=actor)
         same = Merchant.objects.filter(id=merchant.id, closed_at=merchant.closed_at)
-        if not same.update(compared_until=until):
+        # A later run may skip nothing, so only a slice of every provider counts as compared.
+        if not (same.exists() if skip else same.update(compared_until=until)):
             raise NotComparable(CLOSED_ANEW)
         yield progress
         begin = until

@@ -12,6 +12,7 @@ from orders.checkouts.recover_charge import take_up_orphan
 from orders.models import Mandate, Merchant, OrphanCharge
 from orders.payments import accept
 from orders.payments.orphans import release_orphan
+from orders.reconciliation.after_restore import compare_merchant
 from orders.reconciliation.check_mandates import check_mandates
 from orders.reconciliation.differences import Comparison
 from orders.reconciliation.record_comparison import record_comparison
@@ -207,6 +208,17 @@ class TestAnUnreadProvider:
         stripe.clear_faults()
         tasks.finish_restore()
         assert buy(assistant) == OVER_LIMIT
+
+    def test_is_read_from_the_start_if_the_run_that_skipped_it_stopped(self, acme):
+        mandate, checkout, backup = new_mandate(acme), acme.checkout(), Backup()
+        acme.complete(checkout, new_key(), mandate=mandate)
+        backup.load()
+        next(compare_merchant(Merchant.objects.get(), actor="system:test", skip={"stripe"}))
+
+        assert after_restore()[1] == ""
+
+        assert acme.complete(checkout, new_key()).status == 409
+        assert spent_and_held(acme, mandate) == (3500, 0)
 
     def test_can_be_given_up(self, acme, skip):
         mandate = new_mandate(acme)
