@@ -64,7 +64,9 @@ def pending() -> QuerySet[Revocation]:
 def apply_pending() -> tuple[list[str], list[str]]:
     """Return a line for each change, and one for each entry that must wait."""
     changes, waiting = [], []
-    for entry in pending():
+    # END_CONSENT revokes a budget that lived on. Its later pauses and limits must reach it first,
+    # so that the next budget inherits them.
+    for entry in sorted(pending(), key=lambda row: row.kind == Kind.END_CONSENT):
         scope = entry.merchant_id or "users"
         if entry.kind not in ACTIONS:
             waiting.append(f"{scope}: {entry} needs a newer version of Sarvex")

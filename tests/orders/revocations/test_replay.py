@@ -127,6 +127,17 @@ class TestWithTheLog:
 
         assert buy(assistant) == "mandate_revoked"
 
+    def test_a_merchants_restrictions_outlast_a_replaced_method(self, assistant, acme):
+        budget, backup = grant(assistant), Backup()
+        grant(assistant)
+        set_limits(acme, budget, max_per_day=2000)
+        merchant("suspend", assistant, budget)
+
+        backup.recover("--keep-sessions")
+
+        successor = models.Mandate.objects.get(id=grant(assistant))
+        assert (buy(assistant), successor.max_per_day) == (PAUSED, 2000)
+
     @pytest.mark.parametrize(("side", "other"), [(buyer, merchant), (merchant, buyer)])
     def test_a_pause_stays_until_its_own_side_lifts_it(self, assistant, log_folder, side, other):
         budget, backup = grant(assistant), Backup()
