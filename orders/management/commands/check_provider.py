@@ -161,9 +161,10 @@ class Command(BaseCommand):
                 self.stdout.write("\n".join(report.result_lines(result)))
                 results.append(result)
         finally:
+            real_payments = runner.return_real_payments(run)
             is_clean = self._clean_up(run)
         self.stdout.write("\n".join(report.summary_lines(run.row)))
-        problems = report.problems(results)
+        problems = [*real_payments, *report.problems(results)]
         if not is_clean:
             problems.append("A saved method may remain. --resume tries to remove it again.")
         path = transcript or Path(f"check-{run.merchant.id}-{run.handler.name}.json")

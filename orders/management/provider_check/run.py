@@ -80,6 +80,15 @@ class Run:
             return found
         raise Pending(f"Still waiting for {subject}.")
 
+    @property
+    def real_charges(self) -> list[Attempt]:
+        """The charges that the provider reports as live, despite the credentials' label."""
+        return [a for a in self.attempts.values() if a.type == "charge" and a.outcome.livemode]
+
+    def require_test_money(self) -> None:
+        if self.real_charges:
+            raise NotCheckable("The account takes real payments, so nothing more was charged.")
+
     def token(self) -> str:
         """Return a token for the run's amount that should be approved."""
         if self.tokens:
@@ -104,6 +113,7 @@ class Run:
         """Send a charge as the buyer's page does. `fields` replace those of the `Attempt`."""
         if name in self.attempts:
             return self._recall(name)
+        self.require_test_money()
         defaults = {
             "customer": self.new_customer() if saves and "customer" not in fields else "",
             "token": token() if callable(token) else token or self.token(),
@@ -125,6 +135,8 @@ class Run:
         """Send a capture, void or refund, by default of the whole amount."""
         if name in self.attempts:
             return self._recall(name)
+        if operation_type == "capture":
+            self.require_test_money()
         payment, amount = charge.outcome.reference, amount or charge.amount
         return self._send(name, type=operation_type, payment=payment, amount=amount)
 

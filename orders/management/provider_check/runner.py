@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import secrets
 from collections.abc import Collection, Iterator
+from contextlib import suppress
 from dataclasses import asdict
 from http import HTTPStatus
 from urllib.parse import urlsplit
@@ -90,6 +91,27 @@ def clean_up(run: Run) -> list[str]:
             run.cancel(attempt)
     saving = [attempt for attempt in run.attempts.values() if attempt.saves_method]
     return [charge.customer for charge in saving if not _remove_saved(run, charge)]
+
+
+def return_real_payments(run: Run) -> list[str]:
+    """Refund or void each real payment once, and describe the results."""
+    problems = []
+    for charge in run.real_charges:
+        if charge.outcome.result is Result.DECLINED:
+            continue
+        advice = "Its return is not confirmed, so check it at the provider."
+        with suppress(Unconfirmed):
+            kind = "refund" if run.outcome(charge).captured_amount else "void"
+            # The probes use the same names, so neither repeats the other's request.
+            run.succeeded(run.modify(_name_of_return(run, charge, kind), kind, charge))
+            advice = "It has been returned."
+        problems.append(f"{charge.outcome.reference} was a real payment. {advice}")
+    return problems
+
+
+def _name_of_return(run: Run, charge: Attempt, kind: str) -> str:
+    other = run.attempts.get(kind)
+    return f"{kind}:{charge.id}" if other and other.payment != charge.outcome.reference else kind
 
 
 def _remove_saved(run: Run, charge: Attempt) -> bool:

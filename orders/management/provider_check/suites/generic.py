@@ -82,6 +82,7 @@ def replay(run: Run) -> str:
     first = run.given(_first_charge(run))
     if first.browser is None:  # it is not stored, so the request would differ
         raise NotCheckable("Only the command that sent a charge can repeat it. Start a new check.")
+    run.require_test_money()
     second = first.submit()
     # Some providers reject a used key instead of replaying the response.
     is_answered = any(

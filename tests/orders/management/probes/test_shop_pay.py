@@ -44,6 +44,31 @@ def test_a_live_shop_is_noticed_and_keeps_no_money(shop):
     assert all(paid.captured == paid.refunded for paid in shop.provider().payments())
 
 
+@pytest.mark.parametrize("only", [[], ["--only=charge"]], ids=["all", "charge"])
+@pytest.mark.parametrize("is_manual", [False, True], ids=["automatic", "manual"])
+def test_a_real_payment_is_the_last_one_and_is_returned(shop, is_manual, only):
+    if is_manual:
+        capture_manually(shop)
+    shop.provider().configure(test_mode=False)
+
+    for report in (probe(shop, *only), probe(shop, "--resume", *only)):
+        kinds = ("charge", "capture", "void", "refund")
+        sent = [kind for kind in kinds for _ in shop.provider().requests(kind=kind)]
+        assert sent == ["charge", "void" if is_manual else "refund"]
+        assert "was a real payment. It has been returned." in report.error
+
+
+def test_a_lost_refund_of_a_real_payment_is_reported_and_not_resent(shop):
+    shop.provider().configure(test_mode=False)
+    shop.provider().fault("drop_before", kind="refund")
+    probe(shop, "--only=charge")
+
+    report = probe(shop, "--resume")
+
+    assert "Its return is not confirmed" in report.error
+    assert len(shop.provider().requests(kind="refund")) == 1
+
+
 def denied(name, field):
     return Reversal(name, prepare=option(denied_fields=[field]), verdict="not enabled")
 
