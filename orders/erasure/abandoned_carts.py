@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 
@@ -35,6 +36,12 @@ def prune_guest_carts(*, include_legacy: bool, now: datetime) -> int:
         if ids := list(carts.filter(id_range).values_list("id", flat=True)):
             deleted += _delete(unused.filter(id__in=ids))
     return deleted
+
+
+def may_be_pruned(checkout_id: str, *, now: datetime) -> bool:
+    """Whether a missing checkout is old enough. Its UUIDv7 begins with its time in milliseconds."""
+    match = re.fullmatch(r"cs_([0-9a-f]{12})7[0-9a-f]{19}", checkout_id)
+    return match is not None and int(match[1], 16) / 1000 < (now - KEPT_AFTER_EXPIRY).timestamp()
 
 
 def _is_unused(now: datetime) -> Iterator[Expression]:

@@ -22,6 +22,7 @@ from orders.base.actor_names import connection_id_of
 from orders.checkouts.delivery import destinations
 from orders.core.buyer_links import BuyerLink, account_path, read_link
 from orders.core.shipments import removed_names
+from orders.erasure.abandoned_carts import may_be_pruned
 from orders.mails.receipts import receipt
 from orders.models import CheckoutSession, Order
 from orders.printing.contents import Dates, parcel_rows, refund_rows
@@ -62,10 +63,17 @@ def buyer_receipt(request: HttpRequest, link: str) -> HttpResponse:
         return failure_page(error, request)
 
 
+def _missing_page(link: BuyerLink) -> HttpResponse:
+    """The signature proves that the checkout existed, so it was pruned or a restore has lost it."""
+    if may_be_pruned(link.checkout_id, now=timezone.now()):
+        return page("not_found", status=404)
+    return page("unavailable", status=503)
+
+
 def _receipt_page(link: BuyerLink) -> HttpResponse:
     checkout = CheckoutSession.objects.filter(id=link.checkout_id).first()
     if checkout is None:
-        return page("unavailable", status=503)
+        return _missing_page(link)
     order = buyer_status(checkout, link, now=timezone.now()).order
     if order is None:
         return page("not_found", status=404)
@@ -76,8 +84,8 @@ def _receipt_page(link: BuyerLink) -> HttpResponse:
 def _purchase_page(link: BuyerLink) -> HttpResponse:
     checkouts = CheckoutSession.objects.select_related("merchant")
     checkout = checkouts.filter(id=link.checkout_id).first()
-    if checkout is None:  # the signature proves that it existed, so a restore has lost it
-        return page("unavailable", status=503)
+    if checkout is None:
+        return _missing_page(link)
     status = buyer_status(checkout, link, now=timezone.now())
     messages = checkout.pricing["messages"] if checkout.pricing and status.is_open else []
     context = {

@@ -59,8 +59,11 @@ def test_deletes_abandoned_carts_with_the_buyers_name(acme, guest, monkeypatch):
 
     assert (rows.exists(), name.exists()) == (False, False)
     assert code_of(guest.call("get_checkout", checkout_id=cart["id"])) == "not_found"
-    tab.go(tab.url)
-    assert tab.response.status == 404
+    link = tab.client.get(tab.url)["Location"]
+    assert tab.client.get(link).status_code == 503  # its id is recent, as after a restore
+    later = timezone.now() + timedelta(days=31)
+    monkeypatch.setattr(timezone, "now", lambda: later)
+    assert tab.client.get(link).status_code == 404
 
 
 def test_keeps_recent_carts_and_those_of_accounts_and_api_keys(acme, guest):
