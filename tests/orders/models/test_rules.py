@@ -46,6 +46,7 @@ COPYING_TRIGGERS = {
     "changed_stripe_keys_are_copied",
     "stripe_keys_are_copied_back",
     "reservations_are_summed",
+    "lost_spends_are_summed",
     "reservations_say_when_spent",
     "new_products_are_searchable",
     "changed_products_are_searchable",

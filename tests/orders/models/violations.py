@@ -9,7 +9,7 @@ from typing import Any
 from django.contrib.auth import get_user_model
 from django.utils import timezone
 
-from orders.models import Member, ProbeRun
+from orders.models import LostSpend, Member, ProbeRun
 from tests.audit.rules import Violation
 from tests.orders.models import (
     balances,
@@ -155,6 +155,12 @@ def two_probe_runs() -> None:
         ProbeRun.objects.create(**fields, is_simulated=True, started_at=NOW)
 
 
+def a_lost_payment_counted_twice() -> None:
+    fields = {"operation_name": a_name("op"), "reference": "pi_1", "day": NOW.date(), "amount": 1}
+    for _ in range(2):
+        LostSpend.objects.create(mandate=mandates.a_mandate(), **fields)
+
+
 def a_member_of_an_unknown_role() -> None:
     user = get_user_model()(username=a_name("ann"))
     user.save(force_insert=True)
@@ -194,6 +200,7 @@ VIOLATIONS = [
         "two rows for one handler",
         twice(a_provider_credential, "merchant"),
     ),
+    Violation("lost_spends_count_once", "one payment twice", a_lost_payment_counted_twice),
     Violation("one_probe_run_per_merchant_and_handler", "two runs for one handler", two_probe_runs),
     Violation("one_operation_per_handler_key_and_try", "the same try again", the_same_try_again),
     Violation(
