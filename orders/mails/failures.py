@@ -12,6 +12,7 @@ from orders.mails.send import GAVE_UP
 from orders.models import Mail
 
 RECENT = timedelta(days=1)
+STREAK = 3
 
 Status = Mail.Status
 
@@ -31,6 +32,13 @@ def unconfirmed() -> QuerySet[Mail]:
 def rejected() -> QuerySet[Mail]:
     """Return those with a permanent failure, usually a wrong address."""
     return _ended(Status.REFUSED).exclude(error__startswith=GAVE_UP)
+
+
+def rejected_in_a_row() -> QuerySet[Mail]:
+    """Return the latest emails if all were rejected, which wrong addresses hardly explain."""
+    latest = Mail.objects.exclude(ended_at=None).order_by("-id").values("id")[:STREAK]
+    rows = rejected().filter(id__in=latest)
+    return rows if rows.count() == STREAK else rows.none()
 
 
 def _ended(status: Mail.Status) -> QuerySet[Mail]:

@@ -40,6 +40,7 @@ def check_failed_mails() -> list[Finding]:
         (problem, failures.retrying(), "emails failed and will be retried"),
         (warning, failures.given_up(), "emails were given up in the last day"),
         (warning, failures.unconfirmed(), "emails of the last day may not have been sent"),
+        (warning, failures.rejected_in_a_row(), "the last emails were all rejected"),
     ):
         if error := rows.order_by("created_at").values_list("error", flat=True).last():
             text = f"{label} ({rows.count()}); the latest: {error}"

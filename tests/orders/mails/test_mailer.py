@@ -135,6 +135,14 @@ class TestMonitoring:
 
         assert (status, "530 5.7.0" in text) == ("PROBLEM", True)
 
+    def test_warns_if_the_latest_emails_were_all_rejected(self, acme, mails, doctor):
+        for reply, count, status in (("550 5.1.1 No such user", 3, "WARNING"), (TAKES, 1, "OK")):
+            mails.answer = reply
+            queue(acme, count)
+            run_mailer()
+
+            assert doctor()[0] == status
+
     def test_names_a_spent_quota_until_the_email_is_sent(self, acme, mails, doctor):
         mails.answer = QUOTA
         queue(acme)
