@@ -172,6 +172,10 @@ def _grant(
             predecessors=predecessors,
             now=now,
         )
+        if predecessors:
+            log_revocation(
+                Kind.CONTINUE_BUDGET, claim.merchant, mandate=mandate.id, predecessors=predecessors
+            )
     else:
         mandate.predecessors = predecessors
         write([mandate])

@@ -76,7 +76,7 @@ def _lost_cards(
 def _changed_cards(cards: list[Card], *, actor: str) -> Iterator[CardDiscrepancy]:
     for card in cards:
         before = card.status
-        sync_card(card.id, actor=actor)
+        sync_card(card.id, actor=actor, read_only=True)  # this may be a trial restore
         card.refresh_from_db()
         if card.status != before:
             detail = f"{card.id} was {before} here, and is now {card.status}."

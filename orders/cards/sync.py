@@ -42,10 +42,11 @@ def converge(card_id: str) -> None:
         start_write(card, needed, now=database_now())
 
 
-def sync_card(card_id: str, *, actor: str) -> None:
+def sync_card(card_id: str, *, actor: str, read_only: bool = False) -> None:
     """Read a card, follow changes at the provider, and undo those that Sarvex does not allow.
 
     A card with an open write is left alone: it is read after that write has ended.
+    `read_only` leaves all writes at the provider to a worker.
 
     Raises:
         ProviderUnreadable
@@ -58,6 +59,10 @@ def sync_card(card_id: str, *, actor: str) -> None:
         issuer = issuer_for(handler_for(card.handler, card.merchant))
         connection.close()
         if _record(card, issuer.read_card(card.reference), actor=actor):
+            if read_only:
+                scheduled = Card.objects.filter(id=card_id).exclude(next_sync_at=None)
+                scheduled.update(next_sync_at=database_now())
+                return
             if not card.merchant.restored_since:  # a closed merchant sends nothing
                 converge(card_id)
             backstop.sync_limits(card_id, actor=actor)

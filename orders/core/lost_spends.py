@@ -7,24 +7,36 @@ from datetime import datetime
 from django.db.models import QuerySet
 
 from orders.core.mandate_usage import day_of
+from orders.core.revocation_log import Kind
 from orders.handlers.modes import provider_mode
-from orders.models import LostSpend, Mandate, Operation, OrphanCharge, OrphanPayout
+from orders.models import LostSpend, Mandate, Operation, OrphanCharge, OrphanPayout, Revocation
 from orders.models.operations import mandate_digits
 
 Orphan = OrphanCharge | OrphanPayout
 
 
 def mandate_of(orphan: Orphan) -> Mandate | None:
-    """Return the mandate that the lost operation's id names, if the database has it."""
+    """Return the mandate that the lost operation's id names, or else its predecessor."""
     if not (digits := mandate_digits(orphan.operation_name)):
         return None
-    return orphan.merchant.mandates.filter(id__endswith=digits, currency=orphan.currency).first()
+    mandates = orphan.merchant.mandates.filter(currency=orphan.currency)
+    named = mandates.filter(id__endswith=digits).first()
+    return named or predecessor_of_lost(digits, among=mandates)
+
+
+def predecessor_of_lost(id_ending: str, *, among: QuerySet[Mandate]) -> Mandate | None:
+    """Return the newest surviving budget that a lost one continued, according to the log."""
+    entries = Revocation.objects.filter(
+        kind=Kind.CONTINUE_BUDGET, details__mandate__endswith=id_ending
+    )
+    ids = [mandate_id for entry in entries for mandate_id in entry.details["predecessors"]]
+    return among.filter(id__in=ids).order_by("id").last()
 
 
 def count_lost(orphan: Orphan, *, amount: int, returned: int, made_at: datetime) -> None:
     """Count an orphan once, as its reservation would have."""
     mandate, merchant = mandate_of(orphan), orphan.merchant
-    if mandate is None or merchant.excludes(provider_mode(orphan.handler, merchant)):
+    if mandate is None or merchant.excludes(livemode := provider_mode(orphan.handler, merchant)):
         return
     spent = max(amount - returned, 0) if mandate.refunds_restore else amount
     # A charge is held again if its refund fails. No lock orders a payout with its adoption.
@@ -33,7 +45,12 @@ def count_lost(orphan: Orphan, *, amount: int, returned: int, made_at: datetime)
     store(
         operation_name=orphan.operation_name,
         reference=str(orphan),
-        defaults={"mandate": mandate, "day": day_of(made_at, mandate.time_zone), "amount": spent},
+        defaults={
+            "mandate": mandate,
+            "day": day_of(made_at, mandate.time_zone),
+            "amount": spent,
+            "livemode": livemode,
+        },
     )
 
 

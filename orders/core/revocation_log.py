@@ -57,6 +57,7 @@ class Kind(StrEnum):
     CLOSE_CARD = auto()
     END_RENEWALS = auto()
     END_CONSENT = auto()
+    CONTINUE_BUDGET = auto()
     DISCONNECT_ASSISTANT = auto()
     SIGN_OUT_BUYER = auto()
     REMOVE_ADDRESS = auto()

@@ -12,6 +12,7 @@ from orders.handlers.registry import schema_of
 from orders.merchants.lookup import find_merchant
 from orders.models import (
     CheckoutSession,
+    LostSpend,
     Merchant,
     Operation,
     Order,
@@ -76,6 +77,7 @@ def _release_test_orders(merchant: Merchant) -> None:
     StockHold.objects.filter(checkout__in=unresolved).delete()
     reservations = Reservation.objects.filter(mandate__merchant=merchant, operation__livemode=False)
     reservations.update(held=0, spent=0, late=0, updated_at=Now())
+    LostSpend.objects.filter(mandate__merchant=merchant, livemode=False).update(amount=0)
 
 
 def _disable_test_providers(merchant: Merchant, *, keep: str) -> None:

@@ -53,6 +53,7 @@ class LostSpend(models.Model):
     reference = models.CharField(max_length=255)
     day = models.DateField()
     amount = models.BigIntegerField()
+    livemode = models.BooleanField(null=True)  # null if the provider's mode is unknown
 
     class Meta:
         constraints = [

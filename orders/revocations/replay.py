@@ -40,6 +40,7 @@ ACTIONS: dict[str, Callable[[Revocation, datetime], Iterator[str]]] = {
     Kind.CLOSE_CARD: spending.stop_card,
     Kind.END_RENEWALS: spending.end_renewals,
     Kind.END_CONSENT: spending.end_consent,
+    Kind.CONTINUE_BUDGET: spending.count_lost_budget,
     Kind.DISCONNECT_ASSISTANT: buyers.disconnect_assistant,
     Kind.SIGN_OUT_BUYER: buyers.sign_out,
     Kind.REMOVE_ADDRESS: buyers.remove_address,

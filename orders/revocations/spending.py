@@ -6,21 +6,28 @@ from collections.abc import Iterator
 from datetime import datetime
 
 from idempotency.rows import write
-from orders.buyers.budgets import claim_of, lock_budgets
+from orders.buyers.budgets import claim_of, lock_budgets, lock_owned
 from orders.core.budget_pauses import EARLIER
+from orders.core.lost_spends import count_lost, mandate_of, predecessor_of_lost
 from orders.core.mandate_usage import read_usage
 from orders.core.revocation_log import Kind
 from orders.mandates.change_limits import apply_limits, is_wider
 from orders.mandates.change_mandate import REVOKE, SUSPEND, apply_change
-from orders.models import Beneficiary, Card, Consent, Mandate, Revocation
+from orders.models import Beneficiary, Card, Consent, LostSpend, Mandate, OrphanCharge, Revocation
+from orders.models.operations import mandate_digits
 from orders.payments.movements import card_status
 from orders.payouts.renewal_links import revoke_renewals
 from orders.reconciliation.restored_mandates import ACTOR
 
 
 def suspend_mandate(entry: Revocation, now: datetime) -> Iterator[str]:
-    for mandate in _lock(entry):
+    for mandate in _lock(entry) or _lock_substitute(entry):
         pauses = set(entry.details["pauses"]) if mandate.owner_id else {EARLIER}
+        if mandate.is_revoked:
+            mandate.pauses = sorted(pauses.union(mandate.pauses))
+            write([mandate])
+            yield f"kept a lost budget's pause on its predecessor {mandate.id}"
+            continue
         apply_change(mandate, SUSPEND, claim_of(entry.merchant_id, ACTOR), pauses=pauses, now=now)
         yield f"suspended the mandate {mandate.id}"
 
@@ -37,8 +44,20 @@ def end_consent(entry: Revocation, now: datetime) -> Iterator[str]:
         yield from revoke_mandate(entry, now)
 
 
+def count_lost_budget(entry: Revocation, now: datetime) -> Iterator[str]:
+    """Count the payments that were found before this entry. Partial refunds are not deducted."""
+    orphans = OrphanCharge.objects.filter(
+        merchant=entry.merchant_id, released_at=None, operation__mandate=None
+    )
+    for orphan in orphans.exclude(operation_name__in=LostSpend.objects.values("operation_name")):
+        digits = mandate_digits(orphan.operation_name)
+        if digits and entry.details["mandate"].endswith(digits) and (budget := mandate_of(orphan)):
+            count_lost(orphan, amount=orphan.amount, returned=0, made_at=orphan.made_at)
+            yield f"the payment {orphan} belongs to the mandate {budget.id}"
+
+
 def lower_limits(entry: Revocation, now: datetime) -> Iterator[str]:
-    for mandate in _lock(entry):
+    for mandate in _lock(entry) or _lock_substitute(entry):
         lower = {
             name: limit
             for name, limit in entry.details["limits"].items()
@@ -71,3 +90,15 @@ def end_renewals(entry: Revocation, now: datetime) -> Iterator[str]:
 def _lock(entry: Revocation) -> list[Mandate]:
     mandates = Mandate.objects.filter(id=entry.details["mandate"])
     return lock_budgets(mandates.exclude(status=Mandate.Status.REVOKED))
+
+
+def _lock_substitute(entry: Revocation) -> list[Mandate]:
+    """Lock the last budget in a lost one's line. If revoked, it passes its restrictions on."""
+    mandates, lost_id = Mandate.objects.filter(merchant=entry.merchant_id), entry.details["mandate"]
+    if mandates.filter(id=lost_id).exists():
+        return []
+    earlier = predecessor_of_lost(lost_id, among=mandates)
+    if earlier is None or earlier.owner is None:
+        return []
+    owned = lock_owned(earlier.owner)
+    return [row for row in owned if earlier.id in (row.id, *row.predecessors)][-1:]

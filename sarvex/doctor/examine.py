@@ -11,10 +11,11 @@ from django.db import Error, connection
 
 from audit.masking import error_line
 from orders.reconciliation.after_restore import closed_merchants
+from orders.revocations.replay import pending
 from sarvex import checks, health
 from sarvex.doctor.background import check_backlog, check_heartbeats
 from sarvex.doctor.clock import check_clock
-from sarvex.doctor.findings import Finding, Status, from_checks, not_checked, ok, problem
+from sarvex.doctor.findings import Finding, Status, from_checks, not_checked, ok, problem, warning
 from sarvex.doctor.mail import check_failed_mails, check_mail
 from sarvex.doctor.public_url import PublicUrl
 from sarvex.management.execute import database_error_message
@@ -123,7 +124,11 @@ def _check_restore() -> list[Finding]:
         text = f"merchants take no payments until a restore is reconciled (paused: {paused})"
         fix = "Run `sarvex after_restore` (docs/runbook.md#database-restored-or-failed-over)."
         return [problem(text, fix)]
-    return [ok("no merchant is paused")]
+    fix = "Run `sarvex after_restore` to see why (docs/backups.md#access-after-a-restore)."
+    return [
+        warning(f"{entry.merchant_id or 'users'}: {entry} was lost, and waits to be repeated", fix)
+        for entry in pending()
+    ] or [ok("no merchant is paused")]
 
 
 def _check_backlog() -> list[Finding]:

@@ -80,9 +80,9 @@ def must_cancel(operation: Operation, outcome: Outcome, *, now: datetime) -> boo
     """Whether a look-up found a failed or expired hand-off, or a charge that it cannot resolve."""
     if operation.type != Operation.Type.CHARGE or outcome.result is not Result.UNKNOWN:
         return False
-    is_hand_off = operation.action_expires_at or outcome.waiting_for == BUYER
-    if operation.merchant.restored_since and (operation.action_url_sealed or not is_hand_off):
-        return False  # the restore may have lost its second request, its webhook and its order
+    if operation.merchant.restored_since:
+        # The restore may be a trial, or have lost the charge's second request, webhook and order.
+        return False
     is_due = outcome.needs_cancel or _is_expired(operation, outcome, now=now)
     return is_due and can_cancel(operation)
 

@@ -35,7 +35,7 @@ class TestReconciliation:
 
         output = compare()
 
-        assert "pi_" not in output
+        assert "pi_" not in output.replace("revoke_api_key", "")
         assert acme.get("{m}/anomalies").json()["data"] == []
         assert acme.complete(checkout, new_key()).json()["code"] == "checkout_in_progress"
         stripe.authenticate(intent)

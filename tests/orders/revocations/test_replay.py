@@ -25,6 +25,7 @@ from orders.merchants.invitations import revoke_pending
 from orders.platforms.registration import remove_platform, set_platform
 from orders.revocations import log_files
 from orders.webhooks.webhook_endpoints import delete_endpoint, disable_endpoint
+from sarvex.doctor.examine import _check_restore
 from tests.buyer import ADDRESS, EMAIL
 from tests.cards import new_card
 from tests.mandates import change_mandate, new_mandate, read_mandate, set_limits
@@ -89,9 +90,11 @@ class TestWithTheLog:
         assert "A payment holds" in backup.recover()
 
         assert models.Buyer.objects.get().email == ""
+        assert f"{acme.id}: erase_buyer of" in _check_restore()[0].text
         lost = acme.complete(checkout, key).json()["order_id"]
         newer = acme.bought(buyer={"email": EMAIL})
         tasks.finish_restore()
+        assert [finding.status for finding in _check_restore()] == ["ok"]
         assert EMAIL not in str(acme.order(lost))
         assert EMAIL in str(acme.order(newer))
         assert "orders_revocation.emails" not in tables_with(EMAIL)

@@ -8,21 +8,25 @@ from django.utils import timezone
 
 from orders import tasks
 from orders.buyers.budgets import claim_of
+from orders.cards.sync import sync_due
 from orders.checkouts.recover_charge import take_up_orphan
-from orders.models import Mandate, Merchant, OrphanCharge
+from orders.models import Mandate, Merchant, Operation, OrphanCharge
 from orders.payments import accept
+from orders.payments.look_up import look_up
 from orders.payments.orphans import release_orphan
 from orders.reconciliation.after_restore import compare_merchant
 from orders.reconciliation.check_mandates import check_mandates
 from orders.reconciliation.differences import Comparison
 from orders.reconciliation.record_comparison import record_comparison
 from tests.budgets import Assistant, sync_consents
-from tests.cards import new_card
+from tests.cards import new_card, run_periodic_sync
 from tests.databases import take_over
-from tests.mandates import change_mandate, new_mandate, purchase, spent_and_held
+from tests.mandates import change_mandate, new_mandate, purchase, set_limits, spent_and_held
+from tests.modes import go_live
 from tests.orders.buyers.test_budgets import code_of
 from tests.orders.buyers.test_pauses import PAID, PAUSED, buy, buyer
 from tests.orders.buyers.test_succession import account_page, grant, reconnect, remove
+from tests.orders.payments.outcomes.test_hand_offs import PAYMENT
 from tests.orders.reconciliation.test_spending import new_payee, run_outbox
 from tests.orders.revocations.conftest import Backup
 from tests.people import member_of
@@ -157,6 +161,96 @@ def test_resuming_leaves_a_card_frozen_that_the_provider_has_frozen(acme, settin
     run_outbox(acme)
 
     assert card.statuses == ("frozen", "inactive")
+
+
+@pytest.mark.parametrize("options", [(), ("--keep-mandates",)])
+def test_only_workers_write_to_the_provider(assistant, acme, stripe, options):
+    budget, card, backup = grant(assistant), new_card(acme, max_total=5000), Backup()
+    limits = card.issuing.card(card.reference)["spending_controls"]
+    buy(assistant)
+    remove(assistant, budget)
+    card.change_limits(max_total=9000)
+    run_periodic_sync(acme)
+    before = len(stripe.requests(account=acme.account))
+
+    backup.recover(*options)
+
+    assert {row["method"] for row in stripe.requests(account=acme.account)[before:]} == {"GET"}
+    sync_due(at_most=HOUR)
+    run_outbox(acme)
+    assert card.issuing.card(card.reference)["spending_controls"] == limits
+
+
+def test_only_workers_cancel_a_hand_off(acme, stripe):
+    acme.complete(acme.checkout(), new_key(), payment=PAYMENT, mandate=new_mandate(acme))
+    before = stripe.requests(account=acme.account, method="POST")
+
+    Backup().recover()
+
+    assert stripe.requests(account=acme.account, method="POST") == before
+    look_up(Operation.objects.get().id, actor="system:test", now=timezone.now())
+    assert Operation.objects.get().status == "failed"
+
+
+def test_going_live_frees_a_lost_test_payment(acme):
+    mandate, backup = new_mandate(acme), Backup()
+    purchase(acme, mandate)
+    backup.recover()
+
+    go_live(acme)
+
+    assert spent_and_held(acme, mandate) == (0, 0)
+
+
+class TestALostBudget:
+    @pytest.fixture(params=["log at once", "log found later"])
+    def recover_and_grant(self, request, acme, settings, log_folder, tmp_path):
+        def recover(backup):
+            if request.param == "log found later":
+                settings.SARVEX_REVOCATION_DIR = tmp_path / "empty"
+            backup.recover()
+            assistant = Assistant.of(acme)
+            budget = grant(assistant)
+            if request.param == "log found later":
+                assert after_restore(f"--log={log_folder}")[1] == ""
+            return assistant, Mandate.objects.get(id=budget)
+
+        return recover
+
+    def test_counts_towards_the_next(self, assistant, recover_and_grant):
+        remove(assistant, grant(assistant))
+        backup = Backup()
+        remove(assistant, grant(assistant))
+        grant(assistant)
+        assert code_of(assistant.pay_saved(assistant.cart(6))) == PAID
+
+        assistant, _ = recover_and_grant(backup)
+
+        assert buy(assistant) == OVER_LIMIT
+        assert check_mandates(Merchant.objects.get()) == []
+
+    @pytest.mark.parametrize("end", [remove, reconnect])
+    def test_counts_if_its_predecessor_ended_after_the_backup(self, assistant, acme, end):
+        budget, backup = grant(assistant), Backup()
+        assistant = end(assistant, budget)
+        grant(assistant)
+        assert code_of(assistant.pay_saved(assistant.cart(6))) == PAID
+
+        assert "payment_not_counted" not in backup.recover()
+
+        assistant = Assistant.of(acme)
+        grant(assistant)
+        assert buy(assistant) == OVER_LIMIT
+
+    def test_passes_on_the_merchants_restrictions(self, assistant, acme, recover_and_grant):
+        remove(assistant, grant(assistant))
+        backup, lost = Backup(), grant(assistant)
+        set_limits(acme, lost, max_per_day=2000)
+        change_mandate(acme, lost, "suspend")
+
+        assistant, budget = recover_and_grant(backup)
+
+        assert (buy(assistant), budget.max_per_day) == (PAUSED, 2000)
 
 
 class TestAnUnreadProvider:
