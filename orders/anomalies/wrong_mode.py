@@ -23,12 +23,24 @@ REAL_PAYMENT = (
     "{provider} is set up for tests, but took a real payment. Deliver or refund the order. Then"
     " turn on test mode at the provider, or mark the credentials as live under Setup."
 )
+# The mode is reported once, so these must stay true however the payment ends.
+TEST_ATTEMPT = (
+    "{provider} is set up as live, but started a test payment. If it becomes an order, cancel it"
+    " and tell the buyer. Turn off test mode at the provider, or disable it under Setup."
+)
+REAL_ATTEMPT = (
+    "{provider} is set up for tests, but started a real payment. If it becomes an order, deliver or"
+    " refund it. Turn on test mode at the provider, or mark the credentials as live under Setup."
+)
 
 
 @transaction.atomic(durable=True)
 def report_wrong_mode(event: OutboxEvent) -> None:
     charge, now = Operation.objects.get(id=event.payload["operation_id"]), database_now()
-    template = REAL_PAYMENT if charge.livemode else TEST_PAYMENT
+    if charge.order_id:
+        template = REAL_PAYMENT if charge.livemode else TEST_PAYMENT
+    else:
+        template = REAL_ATTEMPT if charge.livemode else TEST_ATTEMPT
     finding = Finding(
         merchant_id=charge.merchant_id,
         kind=WRONG_MODE,

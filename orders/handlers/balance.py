@@ -63,3 +63,5 @@ class BalanceCoverage:
     is_exact: bool = True
     # Whether an unknown fee of a charge or refund can still come. Its UTC day is then read again.
     has_late_fees: bool = False
+    # Why no late fee can come with these credentials. No day is read again while it is set.
+    fee_error: str = ""

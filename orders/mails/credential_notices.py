@@ -37,7 +37,8 @@ def mode_differs(charge: Operation, detail: str) -> Rows:
         f"To find the purchase, search your orders for {charge.id}.",
         "Later purchases may be affected too. This email is sent at most once a day per provider.",
     ]
-    subject = f"{label_of(charge.handler)} took a {kind} payment: check your setup"
+    verb = "took" if charge.order_id else "started"
+    subject = f"{label_of(charge.handler)} {verb} a {kind} payment: check your setup"
     cause = f"{kind}:{charge.merchant_id}:{charge.handler}"
     return _daily(charge.merchant, cause, subject, paragraphs)
 

@@ -199,6 +199,7 @@ def _settle_failure(operation: Operation, outcome: Outcome, *, actor: str, now: 
     key, is_declined = operation.record, outcome.result is Result.DECLINED
     if is_declined and operation.uses_saved_method:
         outcome = saved_methods.check_account(operation, outcome)
+    if operation.type == Operation.Type.CHARGE:
         operation.misconfigured = outcome.misconfigured
     operation.error_code, operation.error_message = outcome.code, outcome.message
     if is_declined:

@@ -1,7 +1,8 @@
 """Read days again whose sales or refunds were stored without fees.
 
-A cursor goes through those days from the newest to the oldest, and then starts again. Some accounts
-never get their fees, so a run ends after a few days without any.
+Each run reads the newest of those days, whose fees are the most likely to come. A cursor then
+continues through the older ones. Some accounts never get their fees, so both passes end after a
+few days without any.
 """
 
 from __future__ import annotations
@@ -30,8 +31,24 @@ def add_late_fees(
     """Read the next days if they are due, and store why fees are still missing."""
     if reading.fees_due_at and now < reading.fees_due_at <= now + schedule.MAX_DELAY:
         return
-    started, misses, reason = Stopwatch.now(), 0, ""
-    day = _next_day(reading, before=reading.fees_before) or _next_day(reading, before=None)
+    reading.fee_error = handler.balance_coverage.fee_error[:500]
+    reading.fees_due_at = now + schedule.BALANCE_PERIOD
+    if not reading.fee_error:
+        day, has_more = _read_days(reading, handler, _next_day(reading, before=None), to_row)
+        if day and not has_more:
+            day = min(day, _next_day(reading, before=reading.fees_before) or day)
+            day, has_more = _read_days(reading, handler, day, to_row)
+        reading.fees_before = day + DAY if day else None
+        if has_more:
+            reading.due_at = reading.fees_due_at = now
+    reading.save(update_fields=["fees_before", "fees_due_at", "fee_error", "due_at"])
+
+
+def _read_days(
+    reading: BalanceReading, handler: Handler, day: datetime | None, to_row: ToRow
+) -> tuple[datetime | None, bool]:
+    """Read backwards from a day. Return the next one, and whether to continue at once."""
+    started, misses, reason = Stopwatch.now(), 0, reading.fee_error
     while day and misses < MAX_DAYS_WITHOUT_FEES and started.ago() < schedule.BATCH_DURATION:
         connection.close()  # the provider can be slow
         try:
@@ -41,12 +58,8 @@ def add_late_fees(
         reason = reason or next((entry.fee_error for entry in entries if entry.fee_error), "")
         misses += not _update_day(reading, day, {e.reference: to_row(e) for e in entries})
         day = _next_day(reading, before=day)
-    reading.fees_before = day + DAY if day else None
-    reading.fees_due_at = now + schedule.BALANCE_PERIOD
     reading.fee_error = reason[:500]
-    if day and not misses:
-        reading.due_at = reading.fees_due_at = now
-    reading.save(update_fields=["fees_before", "fees_due_at", "fee_error", "due_at"])
+    return day, bool(day and not misses)
 
 
 def _rows(reading: BalanceReading) -> QuerySet[BalanceTransaction]:

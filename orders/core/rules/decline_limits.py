@@ -48,7 +48,9 @@ def is_decline(outcome: Outcome | None) -> bool:
 
 def count_decline(charge: Operation, outcome: Outcome | None, *, now: datetime) -> None:
     """Count a failed charge if it was declined. The caller writes its locked checkout."""
-    if charge.misconfigured or not is_decline(outcome):
+    # A processor's decline can cost a fee, even if the setup caused it. A missing method cannot.
+    is_missing = charge.misconfigured and charge.decline_code == "payment_method_removed"
+    if is_missing or not is_decline(outcome):
         return
     checkout = charge.purchase
     checkout.declines, checkout.declined_at = checkout.declines + 1, now

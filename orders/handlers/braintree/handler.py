@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime, timedelta
 from urllib.parse import quote
 
@@ -17,7 +18,7 @@ from orders.handlers.base import (
     ProviderPayment,
 )
 from orders.handlers.braintree import charges, events, key_check, lists, modifications, queries
-from orders.handlers.braintree.balance import COVERAGE, Disbursements
+from orders.handlers.braintree.balance import COVERAGE, TURNED_OFF, Disbursements
 from orders.handlers.braintree.client import Client
 from orders.handlers.braintree.credentials import SCHEMA, merchant_accounts
 from orders.handlers.braintree.errors import READ_ERRORS, failed_look_up
@@ -70,6 +71,8 @@ class BraintreeHandler(HttpHandler):
 
     def __init__(self, merchant: Merchant) -> None:
         super().__init__(merchant)
+        if self.secrets.get("fee_report") == "false":
+            self.balance_coverage = replace(COVERAGE, fee_error=TURNED_OFF)
         self._search_delay = SEARCH_DELAY
         if self.secrets.get("api_request_key") == "true":
             self.key_window = KEY_WINDOW

@@ -40,6 +40,8 @@ class PayPalVault(Vault):
         try:
             return _wallet(**charge.reported) or self.announced(charge) or self.read(charge)
         except PayPalError as error:
+            if error.status == HTTPStatus.FORBIDDEN:  # only a webhook can still name the wallet
+                return None
             raise VaultUnavailable(str(error)) from error
 
     def announced(self, charge: SavingCharge) -> SavedMethod | None:

@@ -198,6 +198,7 @@ def wait_for_outcome(
         result=Result.UNKNOWN,
         reference=outcome.reference or reference,
         needs_cancel=outcome.needs_cancel,
+        livemode=outcome.livemode,
         message=f"No outcome after {timeout.total_seconds():.0f} s. {detail}".strip(),
     )
 

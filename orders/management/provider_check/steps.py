@@ -43,13 +43,23 @@ class ProviderCheck:
 
     def run(self, charge_token: str, authorization_token: str) -> Iterator[Step]:
         """Yield each step when it ends."""
-        yield from self._charge_and_refund(charge_token)
-        yield from self._authorize_and_void(authorization_token)
-
-    def _charge_and_refund(self, token: str) -> Iterator[Step]:
-        charge = self._attempt("charge", token=token, capture=self.capture_mode != "manual")
+        charge = self._attempt("charge", token=charge_token, capture=self.capture_mode != "manual")
         step = self._step("charge", charge, charge.send())
         yield step
+        if charge.outcome.livemode:
+            yield from self._return_real_payment(charge.outcome)
+            return
+        yield from self._replay_and_refund(charge, step)
+        yield from self._authorize_and_void(authorization_token)
+
+    def _return_real_payment(self, outcome: Outcome) -> Iterator[Step]:
+        payment = outcome.reference
+        detail = "The account takes real payments, so the check stops. Check this one's status."
+        yield Step("mode", Status.FAILED, payment, detail)
+        if outcome.result is Result.SUCCEEDED:
+            yield self._refund(payment) if outcome.captured_amount else self._void(payment)
+
+    def _replay_and_refund(self, charge: Attempt, step: Step) -> Iterator[Step]:
         if step.status is not Status.PASSED:
             yield from (Step(name, Status.NOT_RUN) for name in ("replay", "look-up", "refund"))
             return
@@ -101,11 +111,16 @@ class ProviderCheck:
         charge = self._attempt("charge", token=token, capture=False)
         authorized = self._step("authorise", charge, charge.send())
         yield authorized
-        if authorized.status is not Status.PASSED:
+        if charge.outcome.livemode:
+            yield from self._return_real_payment(charge.outcome)
+        elif authorized.status is Status.PASSED:
+            yield self._void(authorized.reference)
+        else:
             yield Step("void", Status.NOT_RUN)
-            return
-        void = self._attempt("void", payment=authorized.reference)
-        yield self._step("void", void, void.send())
+
+    def _void(self, payment: str) -> Step:
+        void = self._attempt("void", payment=payment)
+        return self._step("void", void, void.send())
 
     def _attempt(
         self, operation_type: str, *, token: str = "", capture: bool = True, payment: str = ""
@@ -128,6 +143,7 @@ class ProviderCheck:
     def _step(self, name: str, attempt: Attempt, outcome: Outcome) -> Step:
         if outcome.result is Result.UNKNOWN:
             outcome = self._wait(attempt, outcome.reference)
+        attempt.outcome = outcome
         return self._judge(name, attempt, outcome)
 
     def _judge(self, name: str, attempt: Attempt, outcome: Outcome) -> Step:

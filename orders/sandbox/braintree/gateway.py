@@ -53,8 +53,8 @@ def sale(
         move(account, transaction, "PROCESSOR_DECLINED", code="2099")
     elif behaviour == "fraud":
         move(account, transaction, "GATEWAY_REJECTED", reason="FRAUD")
-    elif behaviour in DECLINE_CODES:
-        move(account, transaction, "PROCESSOR_DECLINED", code=DECLINE_CODES[behaviour])
+    elif code := account.options.get("decline_code") or DECLINE_CODES.get(behaviour):
+        move(account, transaction, "PROCESSOR_DECLINED", code=code)
     elif card.get("declines_by_amount") and 2000 <= Decimal(details["amount"]) < 3000:
         move(account, transaction, "PROCESSOR_DECLINED", code=details["amount"][:4])
     elif behaviour == "retried":

@@ -64,6 +64,7 @@ class BraintreeSimulator(Simulator):
         "search_lags": False,
         # Braintree sends these for bank payments, but not for cards.
         "settlement_webhooks": False,
+        "decline_code": None,  # the processor declines every sale with it
         "fee_report": True,
         "fee_report_days": 3,  # after a disbursement, until its report exists
         "fee_report_omits": None,  # the id of a transaction

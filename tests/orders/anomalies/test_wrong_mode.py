@@ -69,3 +69,14 @@ def test_real_payments_at_a_test_provider_share_one_mail(shop):
     found, [subject] = reported(shop)
     assert len(found) == 2
     assert "Shop Pay took a real payment" in subject
+
+
+def test_an_unfinished_payment_is_not_reported_as_taken(shop):
+    shop.provider().configure(test_mode=False)
+    shop.complete(shop.checkout(), new_key(), shop.token("pending_transaction"))
+
+    [anomaly], [subject] = reported(shop)
+
+    assert not Order.objects.filter(merchant=shop.id).exists()
+    assert "Shop Pay started a real payment" in subject
+    assert "took" not in anomaly.detail

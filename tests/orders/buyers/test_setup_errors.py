@@ -12,7 +12,7 @@ from orders.payments.outcomes.accounts import account_of
 from tests.budgets import PAY_ON_PAGE
 from tests.orders.buyers.test_pauses import PAID, assistant, budget, buy  # noqa: F401 (fixtures)
 from tests.orders.handlers.adyen.support import last_operation
-from tests.shop import open_shop
+from tests.shop import new_key, open_shop
 
 pytestmark = pytest.mark.slow
 
@@ -67,3 +67,29 @@ def test_another_account_does_not_prove_a_method_gone(assistant, budget, handler
     buy(assistant)
 
     assert_blames_the_setup(shop, budget)
+
+
+@pytest.mark.parametrize("handler", ["braintree"])
+def test_a_processors_setup_declines_are_limited(assistant, budget, settings):  # noqa: F811
+    settings.SARVEX_AGENT_DECLINE_LIMIT = 4
+    provider = assistant.shop.provider()
+    provider.configure(decline_code="2024")
+
+    for _ in range(6):
+        buy(assistant)
+
+    assert [payment.status for payment in provider.payments()].count("declined") == 4
+    assert Mandate.objects.get(id=budget).status == "active"
+
+
+def test_an_unsaved_cards_setup_decline_is_reported(stripe, settings):
+    settings.SENDS_MAIL = True
+    shop = open_shop("acme", handlers=("braintree",))
+    shop.provider().configure(decline_code="2024")
+
+    assert shop.complete(shop.checkout(), new_key(), shop.token()).status == 402
+
+    charge = last_operation(shop)
+    notices = OutboxEvent.objects.filter(payload__kind="missing_credentials")
+    assert notices.filter(payload__operation_id=charge.id).exists()
+    assert charge.checkout.declines == 1

@@ -193,3 +193,27 @@ def test_needs_a_merchant_with_credentials(stripe):
 
     assert "has no Stripe credentials" in check(shop, handler="stripe").error
     assert "does not exist" in check(replace(shop, id="nobody"), handler="stripe").error
+
+
+@pytest.mark.parametrize(("mode", "undo"), [("automatic", "refund"), ("manual", "void")])
+def test_a_real_payment_fails_the_check_and_is_returned(stripe, mode, undo):
+    shop = open_shop("acme", handlers=("shop_pay",))
+    shop.set_capture_mode(mode)
+    shop.provider().configure(test_mode=False)
+
+    run = check(shop)
+
+    assert run.error == "Failed: mode."
+    assert run.results == {"charge": "passed", "mode": "FAILED", undo: "passed"}
+    kinds = ("charge", "capture", "void", "refund")
+    sent = [kind for kind in kinds for _ in shop.provider().requests(kind=kind)]
+    assert sent == ["charge", undo]
+
+
+def test_a_real_payment_that_stays_pending_is_the_last_one(stripe):
+    shop = open_shop("acme", handlers=("shop_pay",))
+    shop.set_capture_mode("manual")
+    shop.provider().configure(test_mode=False)
+    tokens = [f"--token={shop.token('pending_transaction', amount=1000)}" for _ in range(2)]
+
+    assert check(shop, "--wait=0", *tokens).results == {"charge": "UNCONFIRMED", "mode": "FAILED"}

@@ -195,3 +195,30 @@ def test_an_account_without_disbursement_details_is_not_complete(stripe, shop, b
 )
 def test_recognises_braintrees_hosts(url, origin):
     assert own_origin(url, api_base="") == origin
+
+
+def test_a_new_fee_does_not_wait_for_the_cursor(stripe, shop, braintree):
+    stripe.shift_clock(-(DAYS + 1) * DAY)
+    for _ in range(2):
+        sell(shop)
+        braintree.act("pay_out")
+        stripe.shift_clock(DAY)
+    stripe.right_clock()
+    braintree.configure(fee_report=False)
+    read(shop, days_ago=DAYS + 2)
+    newest = rows(shop, kind="charge").latest("made_at").made_at
+    BalanceReading.objects.filter(merchant=shop.id).update(fees_before=newest)
+
+    braintree.configure(fee_report=True)
+    read_later(shop)
+
+    assert fees(shop) == {(131, True)}
+
+
+def test_no_day_is_read_again_with_the_fee_report_off(shop, braintree, disbursed):
+    reconfigure(shop, fee_report=False)
+    read(shop, days_ago=DAYS + 1)
+    sent = len(braintree.requests(kind="read"))
+
+    assert "fee_report is false" in read_later(shop).fee_error
+    assert len(braintree.requests(kind="read")) == sent

@@ -1,9 +1,11 @@
 """Finding the wallet that a payment saved, and never another buyer's."""
 
 import json
+from datetime import timedelta
 
 import pytest
 
+from orders.buyers import saved_methods
 from orders.models import Consent
 from tests.budgets import Assistant, stocked, sync_consents
 from tests.orders.handlers.adyen.support import look_up
@@ -84,3 +86,15 @@ def test_paypals_own_customer_needs_one_token_of_the_payer(shop, paypal, tokens,
     paypal.fault("error_before", path="/v3/vault/payment-tokens", status=200, body=body)
 
     assert token_of(consent) == expected
+
+
+def test_a_consent_ends_if_tokens_may_not_be_listed(shop, paypal, monkeypatch):
+    paypal.configure(vaults_late=True, lists_tokens=False)
+    consent = pay_and_save(stocked(shop))
+    sync_consents()
+    assert not Consent.objects.get(id=consent.id).ended_at
+
+    monkeypatch.setattr(saved_methods, "PATIENCE", timedelta(0))
+    sync_consents()
+
+    assert Consent.objects.get(id=consent.id).ended_at
