@@ -323,6 +323,7 @@ ALIASES: dict[str, str] = {
     "orders.answers": "orders.core.responses",
     "orders.api.ucp.addresses:COUNTRIES": "orders.base.countries:COUNTRY_ALIASES",
     "orders.api.ucp.fulfillment:MAX_ESTIMATES": "orders.retired:MAX_ESTIMATES",
+    "orders.reconciliation.restored_mandates:ROUTE": "orders.retired:SUSPEND_ROUTE",
     "orders.api.ucp.fulfillment:estimate_options": "orders.retired:estimate_options",
     "orders.api.urls:CheckoutId": "orders.api.path_ids:CheckoutId",
     "orders.api.urls:MerchantId": "orders.api.path_ids:MerchantId",

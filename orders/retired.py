@@ -32,6 +32,7 @@ ADDRESS = ("name", "line1", "line2", "postal_code", "city", "state", "country")
 BEING_REFUNDED = str(HOLDS[Code.REFUND_PENDING])
 DO_NOT_SHIP, GOING_BACK = "disputed: do not ship", "being refunded: do not ship"
 SHIPPABLE = (Sign.TO_SHIP,)
+SUSPEND_ROUTE = "suspend_mandate"
 MAX_ESTIMATES = 20
 PRECISION = Decimal("0.0001")
 NULLABLE = ("shipping_address", "shipping_option")
