@@ -61,4 +61,4 @@ def test_keys_last_as_long_as_the_protocol_asks(acme, settings, protocol, hours)
 
     records = IdempotencyRecord.objects.filter(merchant=acme.id)
     windows = [record.expires_at - record.answered_at for record in records]
-    assert windows == [timedelta(hours=hours)] * 2
+    assert windows == [timedelta(hours=hours)] * 3  # creation, completion and its stored response
