@@ -4,6 +4,7 @@ from __future__ import annotations
 
 GENERIC_CODE = "generic_decline"
 GENERIC_MESSAGE = "Your card was declined."
+UNSUPPORTED_CARD = "card_not_supported"
 # Each would tell a thief that the card is known to be compromised.
 CONFIDENTIAL_CODES = frozenset(
     {

@@ -197,8 +197,8 @@ def _record_metrics(operation_type: str, *, new_orders: int) -> None:
 def _settle_failure(operation: Operation, outcome: Outcome, *, actor: str, now: datetime) -> Answer:
     """Fail an operation. A decline is final; "not sent" releases the key for a retry."""
     key, is_declined = operation.record, outcome.result is Result.DECLINED
-    if is_declined and operation.uses_saved_method:
-        outcome = saved_methods.check_account(operation, outcome)
+    if is_declined:
+        outcome = saved_methods.attribute_decline(operation, outcome)
     if operation.type == Operation.Type.CHARGE:
         operation.misconfigured = outcome.misconfigured
     operation.error_code, operation.error_message = outcome.code, outcome.message

@@ -6,7 +6,7 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Any
 
-from orders.base.decline_codes import FINAL_ADVICE, GENERIC_CODE, GENERIC_MESSAGE
+from orders.base.decline_codes import FINAL_ADVICE, GENERIC_CODE, GENERIC_MESSAGE, UNSUPPORTED_CARD
 from orders.handlers.base import (
     ALREADY_CAPTURED,
     AUTHORIZATION_GONE,
@@ -36,6 +36,7 @@ _DECLINE_CODES = {
     "2013": "stolen_card",
     "2014": "fraudulent",
     "2015": "transaction_not_allowed",
+    "2024": UNSUPPORTED_CARD,
     "2047": "pickup_card",
     "2053": "stolen_card",
     "2057": "restricted_card",
@@ -140,6 +141,8 @@ def _decline(transaction: Transaction) -> Outcome:
     message = GENERIC_MESSAGE
     if is_setup := str(reason) in _SETUP_REASONS:
         message = f"The shop's Braintree account is not set up for this payment ({reason})."
+    if code == UNSUPPORTED_CARD:
+        message = "The shop does not accept this type of card. Try another card."
     if needs_buyer:
         verb = "did not pass" if _authentication(transaction) else "requires"
         message = f"The card {verb} 3D Secure authentication."

@@ -7,6 +7,7 @@ from dataclasses import replace
 
 from django.db import InterfaceError, OperationalError
 
+from orders.base.decline_codes import UNSUPPORTED_CARD
 from orders.handlers.base import PAYMENT_METHOD_UNKNOWN, PAYMENT_METHOD_UNUSABLE, Outcome
 from orders.handlers.vaults import REPORTED
 from orders.models import Consent, Operation, ProviderAccount
@@ -26,7 +27,16 @@ def keep_reported(charge: Operation, outcome: Outcome) -> None:
             Consent.objects.filter(id=charge.handler_request["consent"]).update(reported=reported)
 
 
-def check_account(charge: Operation, outcome: Outcome) -> Outcome:
+def attribute_decline(charge: Operation, outcome: Outcome) -> Outcome:
+    """Decide whether the shop's setup caused a decline."""
+    if charge.uses_saved_method:
+        return _check_account(charge, outcome)
+    if outcome.decline_code == UNSUPPORTED_CARD:  # a shop need not take every type of card
+        return replace(outcome, misconfigured=False)
+    return outcome
+
+
+def _check_account(charge: Operation, outcome: Outcome) -> Outcome:
     """Blame the setup for a missing method if another account saved it."""
     if not GONE_CODES & {outcome.code, outcome.decline_code}:
         return outcome

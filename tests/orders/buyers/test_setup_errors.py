@@ -85,7 +85,7 @@ def test_a_processors_setup_declines_are_limited(assistant, budget, settings):  
 def test_an_unsaved_cards_setup_decline_is_reported(stripe, settings):
     settings.SENDS_MAIL = True
     shop = open_shop("acme", handlers=("braintree",))
-    shop.provider().configure(decline_code="2024")
+    shop.provider().configure(decline_code="2025")
 
     assert shop.complete(shop.checkout(), new_key(), shop.token()).status == 402
 
@@ -93,3 +93,14 @@ def test_an_unsaved_cards_setup_decline_is_reported(stripe, settings):
     notices = OutboxEvent.objects.filter(payload__kind="missing_credentials")
     assert notices.filter(payload__operation_id=charge.id).exists()
     assert charge.checkout.declines == 1
+
+
+def test_a_new_card_of_a_type_that_the_shop_does_not_take_is_a_plain_decline(stripe):
+    shop = open_shop("acme", handlers=("braintree",))
+    shop.provider().configure(decline_code="2024")
+
+    error = shop.complete(shop.checkout(), new_key(), shop.token()).json()
+
+    assert error["decline_code"] == "card_not_supported"
+    assert "another card" in error["detail"]
+    assert not last_operation(shop).misconfigured
