@@ -1,4 +1,4 @@
-# The production image. See docs/deployment.md#docker-compose.
+# The production image. See docs/operators/deployment.md#docker-compose.
 FROM python:3.14-slim AS base
 
 FROM base AS build

@@ -1,4 +1,4 @@
-# Sarvex on one machine. It needs a .env file: see docs/deployment.md#docker-compose.
+# Sarvex on one machine. It needs a .env file: see docs/operators/deployment.md#docker-compose.
 name: sarvex
 
 x-environment: &environment

@@ -51,5 +51,5 @@ def _require_secret_key() -> None:
         )
     raise ImproperlyConfigured(
         f"SECRET_KEY is not set, and DATABASE_URL is not the embedded development server. {advice}"
-        " (docs/configuration.md#the-development-key)"
+        " (docs/operators/configuration.md#the-development-key)"
     )

@@ -87,7 +87,7 @@ def production_has_its_secrets(
     """Find settings that are fine for development and not for money."""
     errors: list[CheckMessage] = []
     if settings.SECRET_KEY_IS_OURS:
-        hint = "Set it: see docs/configuration.md#the-development-key."
+        hint = "Set it: see docs/operators/configuration.md#the-development-key."
         errors.append(Error("SECRET_KEY is not set in the environment", hint, id="sarvex.E003"))
     errors += [
         Error(f"{setting} is set: charges would go to a simulator", "Unset it.", id="sarvex.E004")
@@ -203,7 +203,8 @@ def statements_end_in_time(
             if cursor.fetchone():
                 message = (
                     "no lock_timeout: through a pooler, set SARVEX_DATABASE_POOLER=transaction,"
-                    " and the time-outs on the database's role (docs/deployment.md#pgbouncer)"
+                    " and the time-outs on the database's role"
+                    " (docs/operators/deployment.md#pgbouncer)"
                 )
                 errors.append(Error(message, id="sarvex.E006"))
     return errors
@@ -274,7 +275,7 @@ def role_has_the_right_privileges(
         return []
     hint = (
         "Use the app role in DATABASE_URL, and run `sarvex migrate` to reset its privileges on the"
-        " tables (docs/security.md#database-roles)."
+        " tables (docs/operators/security.md#database-roles)."
     )
     with connections["default"].cursor() as cursor:
         problems = privileges.problems(cursor)

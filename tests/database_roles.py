@@ -1,4 +1,4 @@
-"""The two database roles, made by the SQL in docs/security.md."""
+"""The two database roles, made by the SQL in docs/operators/security.md."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ PASSWORD = "only-for-tests"
 
 def documented_sql() -> list[str]:
     """Return the page's scripts. The first one creates the roles and the database."""
-    page = (CHECKOUT / "docs" / "security.md").read_text("utf-8")
+    page = (CHECKOUT / "docs/operators/security.md").read_text("utf-8")
     section = page.partition("\n## Database roles\n")[2].partition("\n## ")[0]
     return re.findall(r"```sql\n(.*?)```", section, re.DOTALL)
 

@@ -55,12 +55,12 @@ def variables() -> set[str]:
 
 
 class TestApiDocument:
-    """docs/api.md."""
+    """docs/agents/api.md."""
 
     def test_has_every_route_of_the_api_and_no_other(self) -> None:
         documented = {
             (method, path)
-            for methods, path in ROUTE.findall(read("docs", "api.md"))
+            for methods, path in ROUTE.findall(read("docs/agents/api.md"))
             for method in methods.split(", ")
         }
         html_pages = {"/pay/…", "/buyer/…", "/onboarding/return"}
@@ -75,7 +75,7 @@ class TestApiDocument:
     def test_has_every_error_with_its_status_and_advice(self) -> None:
         documented = {
             code: (int(status), retryable == "yes")
-            for code, status, retryable in ERROR.findall(read("docs", "api.md"))
+            for code, status, retryable in ERROR.findall(read("docs/agents/api.md"))
         }
         assert documented == {
             code: (kind.status, kind.retryable) for code, kind in REFUSALS.items()
@@ -85,7 +85,7 @@ class TestApiDocument:
 class TestOperatorReference:
     def test_has_every_variable_that_the_settings_read_and_no_other(self) -> None:
         listed = re.findall(
-            r"^\| `([A-Z][A-Z_]+)` \|", read("docs", "configuration.md"), re.MULTILINE
+            r"^\| `([A-Z][A-Z_]+)` \|", read("docs/operators/configuration.md"), re.MULTILINE
         )
         assert set(listed) == variables()
 
@@ -158,7 +158,7 @@ class TestEnvExample:
 class TestContributingAndChangelog:
     def test_lists_every_make_command(self) -> None:
         commands = re.findall(r"^([\w-]+):.*?## ", read("Makefile"), re.MULTILINE)
-        page = read("docs", "contributing.md")
+        page = read("docs/contributors/contributing.md")
         assert commands
         assert [name for name in commands if not re.search(f"`make {name}[` ]", page)] == []
 

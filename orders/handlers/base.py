@@ -1,6 +1,6 @@
 """The contract between Sarvex and a payment handler.
 
-The reference in docs/writing-a-handler.md is generated from this file: after a change, run
+docs/providers/writing-a-handler.md has a reference generated from this file. After a change, run
 `python -m sarvex.dev.handler_reference`. Third-party handlers depend on every name here, so new
 fields and members need defaults (see `defaults.py`). All amounts are in minor units.
 """

@@ -278,7 +278,7 @@ class Stack:
     def _show_details(self, demonstration: demo.Demo) -> None:
         show(f"\n  catalogue      TEE-M and more, discount code {demo.DISCOUNT_CODE}")
         show(f"  simulators     {', '.join(self.simulated) or 'none'}")
-        show(f"  test cards     {self.address}/admin/docs/sandbox.md\n")
+        show(f"  test cards     {self.address}/admin/docs/start/sandbox.md\n")
         demo.show_mcp(demonstration, self.address)
         if "stripe" in self.simulated and demonstration.woo.credentials:
             demo.show_woo(demonstration.woo)

@@ -1,7 +1,7 @@
 """The demo merchant's shop at `make run`: it hands out buyer links and prints webhooks.
 
 `python -m sarvex.dev.shop PORT`. At each start it has events sent to itself, and to none of its
-former addresses. docs/webhooks.md says how a real shop does it.
+former addresses. docs/merchants/webhooks.md says how a real shop does it.
 """
 
 from __future__ import annotations

@@ -191,7 +191,7 @@ def main() -> None:
     for kind, counts in zip(KINDS, outcomes, strict=True):
         for outcome in sorted(counts.keys() - {SPENT, LIMIT_EXCEEDED}):
             say(f"{kind}: {counts[outcome]} ended with {outcome}")
-    show(f"  spending guide {service}/admin/docs/spending.md")
+    show(f"  spending guide {service}/admin/docs/merchants/spending.md")
     show(f"    cardholder   {known.cardholder}")
     for handler, beneficiary in beneficiaries.items():
         show(f"    beneficiary  {beneficiary}   ({handler}: {recipients[handler]})")

@@ -66,7 +66,7 @@ def check_backlog() -> list[Finding]:
                 problem(
                     f"the {name} queue is {minutes} minutes behind (length: {queue.count})",
                     "Read the log of the background processes. If it shows no error, add workers"
-                    " (docs/deployment.md#processes).",
+                    " (docs/operators/deployment.md#processes).",
                 )
             )
     return findings

@@ -85,7 +85,8 @@ def _check_database() -> list[Finding]:
     except Error as error:
         connection.close()
         fix = (
-            "Start PostgreSQL, or correct DATABASE_URL (docs/configuration.md#database-and-redis)."
+            "Start PostgreSQL, or correct DATABASE_URL"
+            " (docs/operators/configuration.md#database-and-redis)."
         )
         return [problem(database_error_message(error), fix)]
     state = health.database_state()
@@ -124,7 +125,9 @@ def _check_restore() -> list[Finding]:
         text = f"merchants take no payments until a restore is reconciled (paused: {paused})"
         fix = "Run `sarvex after_restore` (docs/runbook.md#database-restored-or-failed-over)."
         return [problem(text, fix)]
-    fix = "Run `sarvex after_restore` to see why (docs/backups.md#access-after-a-restore)."
+    fix = (
+        "Run `sarvex after_restore` to see why (docs/operators/backups.md#access-after-a-restore)."
+    )
     return [
         warning(f"{entry.merchant_id or 'users'}: {entry} was lost, and waits to be repeated", fix)
         for entry in pending()

@@ -15,7 +15,7 @@ from orders.mails.message import from_addresses
 from orders.mails.replies import NotSent, rejection
 from sarvex.doctor.findings import Finding, ok, problem, warning
 
-HELP = "docs/configuration.md#email"
+HELP = "docs/operators/configuration.md#email"
 RUNBOOK = "docs/runbook.md#mail-failing"
 SUBJECT, BODY = "Test email from Sarvex", "`sarvex doctor` sent this email to test the mail server."
 

@@ -28,7 +28,7 @@ Report = dict[str, Any]
 
 TIMEOUT = 10  # seconds
 MAX_RESPONSE_SIZE = 16 * 1024
-HELP = "docs/deployment.md#reverse-proxy"
+HELP = "docs/operators/deployment.md#reverse-proxy"
 # Reserved for documentation (RFC 5737), and repeated to reach past any number of proxies.
 FORGED_ADDRESS = "192.0.2.1"
 FORGED_CHAIN = ", ".join([FORGED_ADDRESS] * 10)

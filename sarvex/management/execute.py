@@ -33,7 +33,7 @@ def execute(argv: list[str]) -> None:
             raise
         sys.exit(
             f"the database of DATABASE_URL: {denial.diag.message_primary}: to grant the privileges,"
-            " run `migrate` as the database's owner (docs/security.md#database-roles)"
+            " run `migrate` as the database's owner (docs/operators/security.md#database-roles)"
         )
 
 

@@ -34,7 +34,7 @@ def server(database, stripe_url, tmp_path, monkeypatch):
 
 
 def until_final(send):
-    """Retry as docs/api.md says: the same request, after Retry-After, with backoff and jitter."""
+    """Retry as documented: the same request, after Retry-After, with backoff and jitter."""
     deadline = time.monotonic() + PATIENCE
     for attempt in count():
         result = send()

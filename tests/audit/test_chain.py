@@ -39,7 +39,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 class TestARoleThatCannotChangeTheTrail:
     def test_seals_it(self) -> None:
-        """As docs/security.md has the service run."""
+        """As docs/operators/security.md has the service run."""
         with undone():
             a_written_line()
             sql("GRANT SELECT, INSERT ON ALL TABLES IN SCHEMA public TO pg_database_owner")

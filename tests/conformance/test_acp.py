@@ -36,7 +36,9 @@ FORMATS = {
 def definitions():
     path = FOLDER / "acp" / "2026-04-17" / "json-schema" / "schema.agentic_checkout.json"
     if not path.is_file():
-        pytest.exit(f"{path} is missing: see docs/contributing.md#conformance", returncode=2)
+        pytest.exit(
+            f"{path} is missing: see docs/contributors/contributing.md#conformance", returncode=2
+        )
     return json.loads(path.read_text())["$defs"]
 
 

@@ -42,7 +42,9 @@ SENDING = {"handler_key": "key", "begin_within": timedelta(seconds=30)}
 def load(name):
     path = Path(os.environ.get("SARVEX_SCHEMAS", "")) / "providers" / "adyen" / name
     if not path.is_file():
-        pytest.exit(f"{path} is missing: see docs/contributing.md#conformance", returncode=2)
+        pytest.exit(
+            f"{path} is missing: see docs/contributors/contributing.md#conformance", returncode=2
+        )
     return json.loads(path.read_text())
 
 

@@ -39,7 +39,8 @@ def schemas():
     for name in FILES.values():
         if not (folder / name).is_file():
             pytest.exit(
-                f"{folder / name} is missing: see docs/contributing.md#conformance", returncode=2
+                f"{folder / name} is missing: see docs/contributors/contributing.md#conformance",
+                returncode=2,
             )
     return PayPalSchemas(folder)
 

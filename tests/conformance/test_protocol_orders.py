@@ -23,7 +23,9 @@ BASE_URL = "https://sarvex.example"
 def validators():
     path = FOLDER / "acp" / "2026-04-17" / "json-schema" / "schema.agentic_checkout.json"
     if not path.is_file():
-        pytest.exit(f"{path} is missing: see docs/contributing.md#conformance", returncode=2)
+        pytest.exit(
+            f"{path} is missing: see docs/contributors/contributing.md#conformance", returncode=2
+        )
     schemas = {"acp": {"$defs": json.loads(path.read_text())["$defs"], "$ref": "#/$defs/Order"}}
     for version in VERSIONS:
         schemas[version] = {"$ref": f"https://ucp.dev/{version}/schemas/shopping/order.json"}

@@ -47,7 +47,10 @@ def shopify():
     for path, name in FILES.items():
         file = Path(os.environ.get("SARVEX_SCHEMAS", "")) / "providers" / "shopify" / name
         if not file.is_file():
-            pytest.exit(f"{file} is missing: see docs/contributing.md#conformance", returncode=2)
+            pytest.exit(
+                f"{file} is missing: see docs/contributors/contributing.md#conformance",
+                returncode=2,
+            )
         schemas[path] = schema = build_schema(PREAMBLE + file.read_text())
         for scalar in SCALARS.keys() & schema.type_map.keys():
             kind = schema.type_map[scalar]

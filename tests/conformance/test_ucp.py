@@ -41,7 +41,9 @@ PROFILE = {
 @cache
 def validator(version, name):
     files = list((FOLDER / "ucp" / version / "schemas").rglob("*.json"))
-    assert files, f"{FOLDER}/ucp/{version} is missing: see docs/contributing.md#conformance"
+    assert files, (
+        f"{FOLDER}/ucp/{version} is missing: see docs/contributors/contributing.md#conformance"
+    )
     schemas = [json.loads(file.read_text()) for file in files]
     registry = Registry().with_resources(
         (schema["$id"], Resource.from_contents(schema)) for schema in schemas

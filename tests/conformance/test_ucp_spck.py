@@ -141,7 +141,7 @@ def config(acme, version):
 @pytest.fixture
 def run_suite(acme, version, settings, tmp_path):
     def run(config):
-        """Count this version's checks by result. docs/contributing.md explains the others."""
+        """Count this version's checks by result. The contributors' guide explains the others."""
         file = tmp_path / "config.json"
         file.write_text(json.dumps(config))
         with serving(proxied(version, acme.keys["agent"]), tls_context(tmp_path)) as url, sending():

@@ -25,7 +25,9 @@ TYPES = {
 def load(name):
     path = Path(os.environ.get("SARVEX_SCHEMAS", "")) / "providers" / "woocommerce" / name
     if not path.is_file():
-        pytest.exit(f"{path} is missing: see docs/contributing.md#conformance", returncode=2)
+        pytest.exit(
+            f"{path} is missing: see docs/contributors/contributing.md#conformance", returncode=2
+        )
     return json.loads(path.read_text())
 
 

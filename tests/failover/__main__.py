@@ -1,4 +1,4 @@
-"""Run purchases on a replicated stack while parts of it fail. See docs/scaling.md."""
+"""Run purchases on a replicated stack while parts of it fail. See docs/operators/scaling.md."""
 
 from __future__ import annotations
 

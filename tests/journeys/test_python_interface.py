@@ -1,4 +1,4 @@
-"""The examples in docs/python.md, saved as files and run under their own settings module."""
+"""The examples in docs/reference/python.md, run as files under their own settings module."""
 
 import json
 import os
@@ -21,7 +21,7 @@ pytestmark = pytest.mark.slow
 @pytest.fixture
 def extensions(tmp_path):
     """Save the examples, and return the environment variables that load them."""
-    page = (CHECKOUT / "docs" / "python.md").read_text("utf-8")
+    page = (CHECKOUT / "docs/reference/python.md").read_text("utf-8")
     for name, source in re.findall(r"```python\n# (\S+)\n(.*?)```", page, re.DOTALL):
         (tmp_path / name).write_text(source)
     return {

@@ -1,6 +1,6 @@
 """What customers ask on the phone, and what a day brings, each from the sign-in to its answer.
 
-Every journey counts its clicks; an Enter counts as one. docs/ui.md says how many each takes, and
+Every journey counts its clicks; an Enter counts as one. The manual says how many each takes, and
 a journey that takes another number fails.
 """
 
@@ -27,8 +27,8 @@ JOHN = {"name": "Jörg Müller", "email": "jm@example.com"}
 
 
 def documented() -> dict[str, int]:
-    """Return how many clicks each journey takes, as docs/ui.md says it."""
-    text = (CHECKOUT / "docs" / "ui.md").read_text()
+    """Return how many clicks each journey takes, as docs/merchants/ui.md says it."""
+    text = (CHECKOUT / "docs/merchants/ui.md").read_text()
     return {row["journey"]: int(row["clicks"]) for row in ROW.finditer(text)}
 
 

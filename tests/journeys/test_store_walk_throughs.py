@@ -74,7 +74,7 @@ def test_woocommerce_receives_its_first_order(walk_through, acme, woo):
     keys = woo.credentials()
 
     walk_through(
-        "stores.md",
+        "stores/overview.md",
         "Sync your first order",
         SHOP_URL=keys["url"],
         CONSUMER_KEY=keys["consumer_key"],

@@ -21,7 +21,7 @@ from sarvex.dev.servers import CHECKOUT
 from tests.patience import PATIENCE
 from tests.shop import Shop
 
-TUTORIAL = CHECKOUT / "docs" / "tutorial.md"
+TUTORIAL = CHECKOUT / "docs/start/tutorial.md"
 BLOCKS = re.compile(
     r"^```sh\n(?P<lines>.*?)^```\n(?:```text\n(?P<prints>.*?)^```\n)?", re.MULTILINE | re.DOTALL
 )

@@ -32,7 +32,7 @@ QUERIES = {
 
 
 class Prometheus:
-    """A real one, that has scraped the installation as docs/monitoring.md says."""
+    """A real one, that has scraped the installation as docs/operators/monitoring.md says."""
 
     def __init__(self, url: str) -> None:
         self.url = url

@@ -1,4 +1,4 @@
-"""The curl recipes in docs/sandbox.md, run against the web server."""
+"""The curl recipes in docs/start/sandbox.md, run against the web server."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from tests.orders.sandbox.server import issue_card, new_key
 
 pytestmark = pytest.mark.system
 
-PAGE = Path(__file__).parents[2] / "docs" / "sandbox.md"
+PAGE = Path(__file__).parents[2] / "docs/start/sandbox.md"
 
 
 def test_each_recipe_pays_once(web, acme, stripe):

@@ -1,4 +1,4 @@
-"""Sarvex runs as the app role of docs/security.md, and that role cannot alter the audit log."""
+"""Sarvex runs as the documented app role, and that role cannot alter the audit log."""
 
 from __future__ import annotations
 

@@ -26,7 +26,7 @@ from tests.deployment_files import (
     instructions,
 )
 
-GUIDE = (CHECKOUT / "docs" / "deployment.md").read_text("utf-8")
+GUIDE = (CHECKOUT / "docs/operators/deployment.md").read_text("utf-8")
 PYPROJECT = tomllib.loads((CHECKOUT / "pyproject.toml").read_text("utf-8"))
 
 

@@ -23,7 +23,7 @@ pytestmark = pytest.mark.slow
 
 HTML = b"<html><body>Bad Gateway</body></html>"
 PROGRAMS = Path(sys.executable).parent
-GUIDE = (CHECKOUT / "docs" / "api.md").read_text("utf-8")
+GUIDE = (CHECKOUT / "docs/agents/api.md").read_text("utf-8")
 [PROGRAM] = re.findall(r"^```python\n(.*?)^```$", GUIDE, re.MULTILINE | re.DOTALL)
 
 

@@ -1,4 +1,4 @@
-"""A stand-in for an operator's Debian server, which runs the commands of docs/deployment.md.
+"""A simulated Debian server, which runs the commands of docs/operators/deployment.md.
 
 `sarvex`, `createuser`, PostgreSQL and the proxies are real. In place of systemd, `systemctl` runs a
 unit's ExecStart line and stops it as KillMode=mixed does. It applies no sandbox option.
@@ -25,7 +25,7 @@ from tests.processes import free_port, started, wait_until_up
 from tests.wheel.installations import BARE_ENVIRONMENT, make_user_folder, run
 from tests.wheel.proxies import HOST, running_proxy
 
-PAGE = (CHECKOUT / "docs" / "deployment.md").read_text("utf-8")
+PAGE = (CHECKOUT / "docs/operators/deployment.md").read_text("utf-8")
 PASSWORD = "only-for-tests"
 DATE = "2026-01-31"
 

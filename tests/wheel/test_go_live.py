@@ -1,4 +1,4 @@
-"""An operator follows docs/deployment.md with the wheel, and without a database superuser."""
+"""An operator follows the deployment guide with the wheel, and without a database superuser."""
 
 from __future__ import annotations
 

@@ -48,7 +48,7 @@ class TestSarvexRun:
         ("user", "path", "text"),
         [
             ("demo-manager", "/orders/", "35.00"),
-            ("support", "/admin/docs/ui.md", "create_staff"),
+            ("support", "/admin/docs/merchants/ui.md", "create_staff"),
         ],
     )
     def test_serves_styled_pages_and_docs(self, stack, browser, user, path, text):

@@ -49,5 +49,6 @@ class Command(BaseCommand):
         for variable in settings.MISREAD_KEY_VARIABLES:
             self.stdout.write(
                 f"{variable}: the key that earlier versions misread it as is no longer needed;"
-                " to retire it, see docs/configuration.md#keys-that-earlier-versions-misread"
+                " to retire it, see"
+                " docs/operators/configuration.md#keys-that-earlier-versions-misread"
             )

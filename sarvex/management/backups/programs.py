@@ -44,7 +44,7 @@ def find_programs(*, server_version: int, newest: bool = False) -> Path:
     raise CommandError(
         f"This server needs pg_dump, pg_restore and psql {server_version} or later, but {found} was"
         f" found. Install postgresql-client-{server_version}, or set SARVEX_POSTGRES_BIN to their"
-        " folder. For a container, see docs/backups.md#docker-compose."
+        " folder. For a container, see docs/operators/backups.md#docker-compose."
     )
 
 

@@ -114,7 +114,7 @@ class Command(BaseCommand):
                 " the keys of that time in .env, or pass --ignore-keys if they are lost."
             )
         if problems:
-            self.stderr.write(f"Warning: {problems} See docs/backups.md#lost-keys.")
+            self.stderr.write(f"Warning: {problems} See docs/operators/backups.md#lost-keys.")
 
     def _prepare(self, app_roles: list[str], logs: Logs, options: dict[str, Any]) -> int:
         """Make the loaded data safe to serve, then let the services in. Count paused merchants."""
@@ -154,7 +154,7 @@ class Command(BaseCommand):
                 f" Accept that with `verify_audit --late-through {links[-1].number}`."
             )
         if settings.SARVEX_DIGESTS_TO:
-            self._write("Start a new digest file: see docs/security.md#export-digests.")
+            self._write("Start a new digest file: see docs/operators/security.md#export-digests.")
 
     def _reconcile(self, options: dict[str, Any]) -> None:
         has_tokens = options["keep_sessions"] and options["sign_out_assistants"]

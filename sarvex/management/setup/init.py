@@ -45,9 +45,9 @@ Sarvex is set up. Next:
 
 1. Copy .env and .env.owner to a safe place. A backup cannot be used without the keys in .env.
 2. Start `sarvex web` and `sarvex background` in this folder, behind a reverse proxy for
-   {url}: see docs/deployment.md.
+   {url}: see docs/operators/deployment.md.
 3. Run `sarvex create_staff NAME --group finance`, and sign in at {url}/admin/.
-4. Add a mail server to .env: see docs/configuration.md#email.
+4. Add a mail server to .env: see docs/operators/configuration.md#email.
 5. Run `sarvex doctor`."""
 
 
@@ -165,7 +165,7 @@ def _check_installation(table_owner: str, *, owner: str, has_key: bool) -> None:
     if table_owner != owner:
         raise CommandError(
             f"Sarvex's tables belong to {table_owner}, not {owner}. Nothing was changed. Put that"
-            f" role's DATABASE_URL in {OWNER_FILE}: see docs/security.md#database-roles."
+            f" role's DATABASE_URL in {OWNER_FILE}: see docs/operators/security.md#database-roles."
         )
 
 
@@ -185,7 +185,7 @@ def _migrate(*, owner_url: str, app: Parameters) -> None:
         raise CommandError("The migration failed. Fix the cause and run this command again.")
     with connect(app) as session:
         for problem in privileges.problems(session.cursor()):
-            print(f"Warning: {problem}. See docs/security.md#database-roles.")
+            print(f"Warning: {problem}. See docs/operators/security.md#database-roles.")
 
 
 def _parameters(url: str) -> Parameters:

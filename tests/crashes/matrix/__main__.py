@@ -26,7 +26,7 @@ from tests.crashes.matrix.record import Record, code_under_test
 from tests.crashes.matrix.runs import CellDidNotHold, Runs
 from tests.crashes.matrix.stacks import MOST, ground, settings_for, stacks
 
-PAGE = servers.CHECKOUT / "docs" / "crash-matrix.md"
+PAGE = servers.CHECKOUT / "docs/contributors/crash-matrix.md"
 
 
 def main() -> None:

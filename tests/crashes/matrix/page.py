@@ -1,4 +1,4 @@
-"""Generate docs/crash-matrix.md from the recorded runs."""
+"""Generate docs/contributors/crash-matrix.md from the recorded runs."""
 
 from __future__ import annotations
 

@@ -52,12 +52,12 @@ class TestADocument:
     @pytest.mark.parametrize(
         ("old", "new"),
         [
-            ("operations.md", "deployment.md"),
-            ("connectors.md", "writing-a-handler.md"),
-            ("back-office.md", "ui.md"),
-            ("pages.md", "ui.md"),
-            ("python-client.md", "api.md"),
-            ("payment-methods.md", "providers.md"),
+            ("operations.md", "operators/deployment.md"),
+            ("connectors.md", "providers/writing-a-handler.md"),
+            ("back-office.md", "merchants/ui.md"),
+            ("pages.md", "merchants/ui.md"),
+            ("python-client.md", "agents/api.md"),
+            ("payment-methods.md", "providers/overview.md"),
             ("decisions/0080-what-an-absence-proves.md", "decisions/0080-proof-of-absence.md"),
             ("decisions/0072-doors.md", "decisions/README.md"),
             ("decisions/", "decisions/README.md"),

@@ -66,7 +66,7 @@ class TestOverHttp:
             assert requests.get(status_url, headers=headers, timeout=PATIENCE).status_code == 200
 
     def test_the_manual_s_example_buys(self, acme, web, tmp_path):
-        manual = (CHECKOUT / "docs" / "agents.md").read_text("utf-8")
+        manual = (CHECKOUT / "docs/agents/protocols.md").read_text("utf-8")
         section = manual.partition("\n## Signed requests\n")[2]
         program = re.findall(r"```python\n(.*?)```", section, re.DOTALL)[0]
         key = Signer("key-1").register(acme.keys["agent"]).key

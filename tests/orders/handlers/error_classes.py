@@ -1,4 +1,4 @@
-"""The classes of a provider's error, as in docs/writing-a-handler.md, for table tests."""
+"""The classes of a provider's error, as in docs/providers/writing-a-handler.md, for table tests."""
 
 from __future__ import annotations
 

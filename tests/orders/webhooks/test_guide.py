@@ -1,4 +1,4 @@
-"""docs/webhooks.md: its code does what it says."""
+"""docs/merchants/webhooks.md: its code does what it says."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from tests.shop import Shop
 
 pytestmark = pytest.mark.slow
 
-GUIDE = (CHECKOUT / "docs" / "webhooks.md").read_text("utf-8")
+GUIDE = (CHECKOUT / "docs/merchants/webhooks.md").read_text("utf-8")
 PYTHON = re.compile(r"^```python\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 
 

@@ -1,4 +1,4 @@
-"""The ACP example in docs/agents.md, run against the web server."""
+"""The ACP example in docs/agents/protocols.md, run against the web server."""
 
 import json
 import os
@@ -16,7 +16,9 @@ pytestmark = pytest.mark.system
 
 def test_the_example_buys_once(web, acme, stripe):
     add_product(acme, "TEE-M")
-    section = (CHECKOUT / "docs" / "agents.md").read_text().split("\n## ACP\n")[1].split("\n## ")[0]
+    section = (
+        (CHECKOUT / "docs/agents/protocols.md").read_text().split("\n## ACP\n")[1].split("\n## ")[0]
+    )
     script = "".join(re.findall(r"```sh\n(.*?)```", section, re.DOTALL))
     variables = {
         "SARVEX": web,

@@ -51,7 +51,9 @@ class TestOfficialClient:
 
     def test_runs_the_example_in_the_manual(self, acme, web, monkeypatch, capsys):
         add_product(acme, "TEE-M")
-        section = (CHECKOUT / "docs" / "agents.md").read_text("utf-8").partition("\n## MCP\n")[2]
+        section = (
+            (CHECKOUT / "docs/agents/protocols.md").read_text("utf-8").partition("\n## MCP\n")[2]
+        )
         example = re.findall(r"```python\n(.*?)```", section, re.DOTALL)[0]
         monkeypatch.setenv("SARVEX_URL", web)
         monkeypatch.setenv("SARVEX_KEY", acme.keys["agent"])

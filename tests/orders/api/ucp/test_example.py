@@ -1,4 +1,4 @@
-"""The UCP example in docs/agents.md, run against a web server that fetches the profile."""
+"""The manual's UCP example, run against a web server that fetches the profile."""
 
 import json
 import os
@@ -16,7 +16,9 @@ pytestmark = pytest.mark.system
 
 def test_the_example_buys_once(acme, stripe, database, tmp_path):
     stock_shop(acme)
-    section = (CHECKOUT / "docs" / "agents.md").read_text().split("\n## UCP\n")[1].split("\n## ")[0]
+    section = (
+        (CHECKOUT / "docs/agents/protocols.md").read_text().split("\n## UCP\n")[1].split("\n## ")[0]
+    )
     script = re.findall(r"```sh\n(.*?)```", section, re.DOTALL)[0]
 
     with web_process(
