@@ -10,6 +10,7 @@ from typing import Any
 import orjson
 
 from idempotency.models import IdempotencyRecord, OutboxEvent
+from orders.base.rendering_keys import Rendering
 from orders.erasure.purchases import Purchases, locked, rewrite
 from orders.erasure.redaction import Redactor
 from orders.models import (
@@ -90,8 +91,7 @@ def _record_ids(purchases: Purchases) -> list[int]:
     requests = RefundRequest.objects.filter(order__in=purchases.order_ids)
     subjects = [*purchases.ids, *requests.values_list("id", flat=True)]
     keys = dict(records.filter(subject__in=subjects).values_list("id", "key"))
-    # UCP and ACP store their rendering of a decline or an order under a key of its own.
-    names = [f"{key}:{suffix}" for key in keys.values() for suffix in ("response", "order")]
+    names = [kind.key_for(key) for key in keys.values() for kind in Rendering]
     renderings = records.filter(key__in=names)
     # A creation has no subject, and `result_id` no index: this reads the merchant's creations.
     first_created_at = min(checkout.created_at for checkout in purchases.checkouts)

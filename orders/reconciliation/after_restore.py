@@ -204,17 +204,16 @@ def compare_merchant(
 
 
 def _note_unread(merchant: Merchant, skip: Collection[str], *, actor: str) -> None:
-    """Let mandates resume only if every provider was read. Otherwise leave that for later."""
+    """Queue the skipped providers for a worker. Mandates can resume once none is left."""
     assert merchant.restored_since is not None, "only closed merchants are compared"
     assert merchant.closed_at is not None
-    if merchant.mandates.exists():
-        for handler in set(_handlers_of(merchant)).intersection(skip):
-            UnreadPeriod.objects.get_or_create(
-                merchant=merchant,
-                handler=handler,
-                since=merchant.restored_since,
-                closed_at=merchant.closed_at,
-            )
+    for handler in set(_handlers_of(merchant)).intersection(skip):
+        UnreadPeriod.objects.get_or_create(
+            merchant=merchant,
+            handler=handler,
+            since=merchant.restored_since,
+            closed_at=merchant.closed_at,
+        )
     if not UnreadPeriod.objects.filter(merchant=merchant).exists():
         mark_counted(merchant, actor=actor)
 

@@ -1,4 +1,4 @@
-"""Count the lost payments of a provider that `after_restore` skipped, so mandates can resume."""
+"""Find the lost payments of a provider that `after_restore` skipped, and let mandates resume."""
 
 from __future__ import annotations
 

@@ -26,7 +26,7 @@ def suspend_mandate(entry: Revocation, now: datetime) -> Iterator[str]:
         if mandate.is_revoked:
             mandate.pauses = sorted(pauses.union(mandate.pauses))
             write([mandate])
-            yield f"kept a lost budget's pause on its predecessor {mandate.id}"
+            yield f"kept a pause for the successor of the budget {mandate.id}"
             continue
         apply_change(mandate, SUSPEND, claim_of(entry.merchant_id, ACTOR), pauses=pauses, now=now)
         yield f"suspended the mandate {mandate.id}"
@@ -93,11 +93,9 @@ def _lock(entry: Revocation) -> list[Mandate]:
 
 
 def _lock_substitute(entry: Revocation) -> list[Mandate]:
-    """Lock the last budget in a lost one's line. If revoked, it passes its restrictions on."""
+    """Lock the newest successor of a lost or revoked budget, which passes restrictions on."""
     mandates, lost_id = Mandate.objects.filter(merchant=entry.merchant_id), entry.details["mandate"]
-    if mandates.filter(id=lost_id).exists():
-        return []
-    earlier = predecessor_of_lost(lost_id, among=mandates)
+    earlier = mandates.filter(id=lost_id).first() or predecessor_of_lost(lost_id, among=mandates)
     if earlier is None or earlier.owner is None:
         return []
     owned = lock_owned(earlier.owner)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 from typing import Any
@@ -17,6 +18,7 @@ from orders.api.protocols.checkouts import read, translate_late_replay, unless_l
 from orders.api.protocols.pay import pay
 from orders.api.protocols.sessions import Session, Status
 from orders.api.validation.inputs import CompleteInput, validated
+from orders.base.rendering_keys import Rendering
 from orders.checkouts.seen_totals import show_new_total
 from orders.checkouts.store_checkout import update_checkout
 from orders.checkouts.terms import TotalNotSeen
@@ -140,23 +142,34 @@ def _translate(call: Call, claim: Claim, checkout: CheckoutSession, response: An
     if not response.final:
         raise NotCharged(document)
     if document.get("object") == "order":
-        session = call.session(
-            _refreshed(call, checkout),
-            status=Status.COMPLETED,
-            buyer=document["buyer"],
-            order_id=document["order_id"],
-            order_status=document["status"],
-            order_number=document.get("number", ""),  # an earlier release stored none
-        )
-        completed = call.respond(session)
-        if response.expires_at is None or response.expires_at > call.now:
-            completed = _first_rendering(call, claim, "order", keys.Change(answer=completed))
-        return replace(completed, replayed=response.replayed)
+        return replace(_order(call, claim, checkout, response), replayed=response.replayed)
     if "detail" in document or document.get("object") == "operation":
         reason = document.get("detail") or "The payment was cancelled. Nothing was charged."
         declined = _decline(call, claim, _refreshed(call, checkout), reason)
         return replace(declined, replayed=response.replayed)
     return translate_late_replay(call, response)  # stored by `_reprice`
+
+
+def _order(call: Call, claim: Claim, checkout: CheckoutSession, response: Answer) -> Answer:
+    def render(current: CheckoutSession, source: Answer) -> Answer:
+        order = orjson.loads(source.body)
+        session = call.session(
+            current,
+            status=Status.COMPLETED,
+            buyer=order["buyer"],
+            order_id=order["order_id"],
+            order_status=order["status"],
+            order_number=order.get("number", ""),  # an earlier release stored none
+        )
+        return call.respond(session)
+
+    def render_locked(locked: CheckoutSession) -> keys.Change:
+        key = _used_key(claim)  # an erasure may have rewritten its response
+        return keys.Change(answer=render(locked, (key.answer if key else None) or response))
+
+    is_current = response.expires_at is None or response.expires_at > call.now
+    stored = _first_rendering(call, claim, Rendering.ORDER, render_locked) if is_current else None
+    return stored or render(_refreshed(call, checkout), response)
 
 
 def _decline(call: Call, claim: Claim, checkout: CheckoutSession, reason: str) -> Answer:
@@ -172,18 +185,32 @@ def _decline(call: Call, claim: Claim, checkout: CheckoutSession, reason: str) -
             raise _unknown(call, checkout) from error
     else:
         response = call.respond(call.session(checkout, payment_error=reason))
-    change = keys.Change(answer=response, is_nothing=is_overtaken)
-    return _first_rendering(call, claim, "response", change)
+
+    def render_locked(locked: CheckoutSession) -> keys.Change:
+        if is_overtaken:
+            return keys.Change(answer=response, is_nothing=True)
+        session = call.session(locked, status=checkout.status_at(call.now), payment_error=reason)
+        return keys.Change(answer=call.respond(session))
+
+    return _first_rendering(call, claim, Rendering.DECLINE, render_locked) or response
 
 
-def _first_rendering(call: Call, claim: Claim, suffix: str, change: keys.Change) -> Answer:
-    """Store a response, or return the one stored before. Settings can change before a retry."""
+def _first_rendering(
+    call: Call, claim: Claim, kind: Rendering, render: Callable[[CheckoutSession], keys.Change]
+) -> Answer | None:
+    """Store a response, or return the one stored before. Settings can change before a retry.
+
+    `render` runs under the checkout's lock, so an erasure either precedes it or finds its result.
+    Returns None if nothing can be stored.
+    """
     storage = replace(
-        claim, key=f"{claim.key}:{suffix}", route="store_response", subject="", sent_key=""
+        claim, key=kind.key_for(claim.key), route="store_response", subject="", sent_key=""
     )
-    with suppress(keys.KeyReused, OperationalError, InterfaceError):
-        return keys.change_once(storage, lambda _: change, now=call.now)
-    return change.answer
+    with suppress(keys.KeyReused, NotFound, OperationalError, InterfaceError):
+        return keys.change_once(
+            storage, lambda _: render(access.locked_checkout(claim)), now=call.now
+        )
+    return None
 
 
 def _unknown(call: Call, checkout: CheckoutSession, *, awaits_buyer: bool = False) -> Exception:

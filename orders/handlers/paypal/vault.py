@@ -38,10 +38,9 @@ class PayPalVault(Vault):
 
     def find(self, charge: SavingCharge) -> SavedMethod | None:
         try:
-            return _wallet(**charge.reported) or self.announced(charge) or self.read(charge)
+            known = _wallet(**charge.reported) or self.announced(charge)
+            return known or self.read(charge, needs_list=False)
         except PayPalError as error:
-            if error.status == HTTPStatus.FORBIDDEN:  # only a webhook can still name the wallet
-                return None
             raise VaultUnavailable(str(error)) from error
 
     def announced(self, charge: SavingCharge) -> SavedMethod | None:
@@ -58,7 +57,7 @@ class PayPalVault(Vault):
         }
         return _wallet(*wallets.pop()) if len(wallets) == 1 else None
 
-    def read(self, charge: SavingCharge) -> SavedMethod | None:
+    def read(self, charge: SavingCharge, *, needs_list: bool = True) -> SavedMethod | None:
         """Return the order's wallet, or its customer's only one. Raises `PayPalError`."""
         if (order := find_order(self.client, charge.reference)) is None:
             return None
@@ -66,7 +65,7 @@ class PayPalVault(Vault):
         if wallet := _wallet(**ids):
             return wallet
         customer = ids["customer"]
-        tokens = self._tokens_of(customer) if customer else []
+        tokens = self._tokens_of(customer, needs_list=needs_list) if customer else []
         if len(tokens) != 1 or text(tokens[0], "customer", "id") != customer:
             return None
         source = field(tokens[0], "payment_source", "paypal")
@@ -77,11 +76,12 @@ class PayPalVault(Vault):
         )
         return _wallet(text(tokens[0], "id"), customer) if source and is_own else None
 
-    def _tokens_of(self, customer: str) -> list[object]:
+    def _tokens_of(self, customer: str, *, needs_list: bool) -> list[object]:
         try:
             response = self.client.call("vault.list_customer_payment_tokens", customer_id=customer)
         except PayPalError as error:
-            if error.is_not_found:
+            # If the account may not list tokens, only a webhook can still name the wallet.
+            if error.is_not_found or (error.status == HTTPStatus.FORBIDDEN and not needs_list):
                 return []
             raise
         return items(response.body, "payment_tokens")

@@ -146,7 +146,7 @@ class Command(BaseCommand):
                     f"{period}: skipped. Until a worker has read it, suspended mandates cannot"
                     " resume, and active ones may allow too much"
                 )
-            else:
+            elif period.merchant.mandates.exists():  # others need not wait for the worker
                 unread.append(str(period))
         return unread
 

@@ -321,3 +321,30 @@ class TestAnUnreadProvider:
         assert after_restore(f"--give-up={acme.id}:stripe")[1] == ""
 
         assert change_mandate(acme, mandate, "resume").status == 200
+
+    def test_is_read_later_for_a_merchant_without_mandates(self, acme, stripe, skip):
+        checkout, backup = acme.checkout(), Backup()
+        acme.complete(checkout, new_key())
+        skip(backup)
+
+        assert after_restore()[1] == ""
+        stripe.clear_faults()
+        tasks.finish_restore()
+
+        assert acme.complete(checkout, new_key()).status == 409
+
+
+def test_a_late_log_restricts_the_successor_of_a_revoked_budget(
+    assistant, acme, settings, log_folder, tmp_path
+):
+    budget, backup = grant(assistant), Backup()
+    set_limits(acme, budget, max_per_day=2000)
+    change_mandate(acme, budget, "suspend")
+    settings.SARVEX_REVOCATION_DIR = tmp_path / "empty"
+    backup.recover("--keep-sessions")
+    remove(assistant, budget)
+    successor = grant(assistant)
+
+    assert after_restore(f"--log={log_folder}")[1] == ""
+
+    assert (buy(assistant), Mandate.objects.get(id=successor).max_per_day) == (PAUSED, 2000)
