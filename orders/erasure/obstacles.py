@@ -44,8 +44,8 @@ def unresolved_payments(purchases: Purchases) -> Iterator[Obstacle]:
     """Yield the payments that may still be sent, create an order or need a decision."""
     if Merchant.objects.filter(id=purchases.merchant_id, restored_since__isnull=False).exists():
         yield Obstacle("The merchant is closed after a restore. Finish after_restore first.")
-    strays = Operation.stray_charges().filter(checkout__in=purchases.checkout_ids)
-    unresolved = [*(row for row in purchases.operations if not row.is_final), *strays]
+    late_charges = Operation.stray_charges().filter(checkout__in=purchases.checkout_ids)
+    unresolved = [*(row for row in purchases.operations if not row.is_final), *late_charges]
     for operation in unresolved:
         state = "was charged without an order" if operation.is_final else f"is {operation.status}"
         yield Obstacle(f"The {operation.type} {operation.id} {state}. Resolve it first.")
@@ -110,8 +110,8 @@ def _has_details(order: Order) -> bool:
 
 def _unannounced(merchant_id: str, order_ids: list[str]) -> set[str]:
     """Return the orders whose `order.created` event an endpoint of the merchant still lacks."""
-    wants_it = Q(event_types=[]) | Q(event_types__contains=[ORDER_CREATED])
-    endpoints = WebhookEndpoint.objects.filter(wants_it, merchant=merchant_id, deleted_at=None)
+    is_subscribed = Q(event_types=[]) | Q(event_types__contains=[ORDER_CREATED])
+    endpoints = WebhookEndpoint.objects.filter(is_subscribed, merchant=merchant_id, deleted_at=None)
     if not endpoints.exists():
         return set()
     events = list(OutboxEvent.objects.filter(subject__in=order_ids, topic=ORDER_CREATED))

@@ -1,7 +1,7 @@
-"""After a restore: move no money until the provider's list of the lost time has been compared.
+"""After a restore, block payments until the lost period is reconciled with the providers.
 
-Each merchant is closed by three columns of its own row, and opened by the last step of its own
-comparison. So a crash half-way leaves it closed, and the next call goes on where that one was.
+Three columns of a merchant's row mark it as closed, and the last step of its reconciliation clears
+them. After a crash the merchant stays closed, and the next run resumes from the saved position.
 """
 
 from __future__ import annotations
@@ -57,9 +57,9 @@ from orders.reconciliation.restored_mandates import (
 )
 from orders.reconciliation.restored_stores import recheck_stores, search_before_creating
 
-# How much of the provider's list is compared before that is written down.
+# Progress is saved after each slice of the lost period.
 SLICE = timedelta(hours=6)
-# Longer than any clock is wrong by.
+# Longer than any clock error.
 UNENDING = timedelta(days=3650)
 UNENDED = Q(payment_status=Order.Payment.AUTHORIZED) | Q(
     external_movements__status__in=[
@@ -83,7 +83,7 @@ MOST_EVENTS = 1_000
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Progress:
-    """One slice of a merchant's comparison: up to when, and what was found in it."""
+    """The result of reconciling one slice."""
 
     until: datetime
     read: int
@@ -95,18 +95,17 @@ class NotComparable(Exception):
 
 
 def close_merchants(since: datetime, *, actor: str, now: datetime) -> int:
-    """Have every merchant move no money until its payments from `since` on are compared.
+    """Close every merchant until it is reconciled from `since` on. Return how many are closed.
 
-    One statement for all of them. What a merchant that is closed already has compared counts up to
-    `since`: after another restore it may have been open in the time that was lost. Returns how many
-    are closed now. No merchant gets a number of an event again that it was told in the lost time.
+    A merchant that is already closed keeps its progress only up to `since`, because it may have
+    been open in the newly lost period. Event and order numbers of that period are never reused.
     """
     begins = since - CLOCK_SLACK
     with transaction.atomic(durable=True):
         merchants = Merchant.objects.order_by("id").select_for_update(no_key=True)
         ids = list(merchants.values_list("id", flat=True))
         Merchant.objects.filter(id__in=ids).update(
-            # Of these the earlier one; what is null does not count.
+            # LEAST ignores NULL.
             restored_since=Least("restored_since", Value(begins)),
             compared_until=Least("compared_until", Value(begins)),
             closed_at=Now(),
@@ -134,9 +133,9 @@ def close_merchants(since: datetime, *, actor: str, now: datetime) -> int:
 
 
 def _skip_event_numbers(merchant_ids: list[str], *, lost: timedelta) -> int:
-    """Have each merchant's next event numbered higher than any that was lost; return by how much.
+    """Advance event sequence numbers past any lost ones, and return the size of the gap.
 
-    A merchant reads on after the last number that it has, which may be one of the lost time.
+    A merchant resumes after the last number that it received, which may be from the lost period.
     """
     skipped = max(int(lost.total_seconds()), 0) * MOST_EVENTS
     streams = [MerchantEventStream(merchant_id=merchant_id) for merchant_id in merchant_ids]
@@ -146,12 +145,12 @@ def _skip_event_numbers(merchant_ids: list[str], *, lost: timedelta) -> int:
 
 
 def closed_merchants() -> QuerySet[Merchant]:
-    """Return the merchants whose payments are not compared yet."""
+    """Return the merchants that are not reconciled yet."""
     return Merchant.objects.exclude(restored_since=None).order_by("id")
 
 
 def time_to_wait() -> timedelta:
-    """Return for how long what was sent before the closing may still arrive at a provider."""
+    """Return how long requests sent before the closing may still take to reach a provider."""
     newest = closed_merchants().order_by("-closed_at").values_list("closed_at", flat=True).first()
     if newest is None:
         return timedelta(0)
@@ -162,7 +161,7 @@ def time_to_wait() -> timedelta:
 def compare_merchant(
     merchant: Merchant, *, actor: str, skip: Collection[str] = (), suspend_mandates: bool = False
 ) -> Iterator[Progress]:
-    """Compare a closed merchant's payments slice by slice, and let it move money again.
+    """Reconcile a closed merchant's payments slice by slice, and let it move money again.
 
     Every orphan is held before the slice counts as compared. The handlers in `skip` are not
     compared, which the audit log records. The last `Progress` names the active mandates.
@@ -180,7 +179,7 @@ def compare_merchant(
     # Freezing or closing a card is safe to repeat, and must still happen.
     waiting = waiting.exclude(type__in=[Operation.Type.FREEZE, Operation.Type.CLOSE])
     for operation_id in waiting.values_list("id", flat=True):
-        _take_for_sent(operation_id, merchant, actor=actor)
+        _assume_submitted(operation_id, merchant, actor=actor)
     begin = merchant.compared_until
     assert begin is not None, "a closed merchant says how far it was compared"
     now, is_last = database_now(), False
@@ -194,7 +193,7 @@ def compare_merchant(
             raise NotComparable(CLOSED_ANEW)
         yield progress
         begin = until
-    last = _follow_what_had_not_ended(merchant, handlers, until=begin, actor=actor)
+    last = _reconcile_unfinished(merchant, handlers, until=begin, actor=actor)
     last.findings.extend(check_mandates(merchant))
     last.findings.extend(review_mandates(merchant, suspend=suspend_mandates, actor=actor))
     last.findings.extend(uncounted_payments(merchant))
@@ -257,10 +256,10 @@ def _utc(moment: datetime) -> str:
 
 
 @transaction.atomic(durable=True)
-def _take_for_sent(operation_id: str, merchant: Merchant, *, actor: str) -> None:
-    """Have an operation that waits to be sent looked up instead.
+def _assume_submitted(operation_id: str, merchant: Merchant, *, actor: str) -> None:
+    """Mark a queued operation for a lookup instead of submitting it.
 
-    In the time that was lost it may have been sent until the merchant was closed, or taken back.
+    It may have been submitted or cancelled at any time in the lost period.
     """
     operation = locks.operation(operation_id)
     if operation.status != Operation.Status.ACCEPTED:
@@ -282,7 +281,7 @@ def compare_slice(
     is_last: bool,
     actor: str,
 ) -> Progress:
-    """Compare one slice; the last one has no end, since the database's clock may be behind."""
+    """Reconcile one slice; the last one has no end, since the database's clock may be behind."""
     slice_end = until + UNENDING if is_last else until
     counts = Comparison()
     findings: list[Difference] = []
@@ -302,13 +301,13 @@ def compare_slice(
     return Progress(until=until, read=counts.read, findings=findings)
 
 
-def _follow_what_had_not_ended(
+def _reconcile_unfinished(
     merchant: Merchant, handlers: list[str], *, until: datetime, actor: str
 ) -> Progress:
-    """Read the payments whose money was reserved, on its way back or disputed before the loss.
+    """Reconcile older payments that were authorised, being refunded or disputed at the backup.
 
-    The provider lists payments by when they were made, and its events do not come again. What
-    cannot be read keeps nothing closed: no money moves on the strength of it.
+    Providers list payments by creation time, and do not resend delivered events. An unreadable
+    payment does not keep the merchant closed, because no new charge depends on it.
     """
     findings: list[Difference] = []
     read = 0
@@ -346,12 +345,12 @@ def check_account(merchant: Merchant, handler: str) -> None:
 
 @transaction.atomic(durable=True)
 def _open(merchant: Merchant, *, skipped: list[str], actor: str) -> None:
-    """Let money move again, and have done at once what could not be while it was closed."""
+    """Reopen the merchant, and make the work that was deferred meanwhile due now."""
     locked = locks.merchant(merchant.id)
     assert locked is not None, "merchants stay"
     if locked.closed_at != merchant.closed_at:
         raise NotComparable(CLOSED_ANEW)
-    # An event that is older than three days is parked as soon as it fails.
+    # An event older than three days is dead-lettered at its first failure.
     waits = Q(parked_at=None) | Q(parked_at__gte=locked.closed_at)
     OutboxEvent.objects.filter(
         waits, merchant=merchant.id, topic=ORDER_INTENT, delivered_at=None
