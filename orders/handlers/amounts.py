@@ -36,9 +36,9 @@ class AmountRules:
             return f"The payment provider does not support {currency.upper()}."
         row = currencies.row_of(currency)
         step = self.step(currency)
-        least = max(self.minimums.get(currency, 1), step)
-        most = self.maximums.get(currency, currencies.MOST)
-        return replace(row, step=step, least=least, most=most).refusal(amount, charge=charge)
+        minimum = max(self.minimums.get(currency, 1), step)
+        maximum = self.maximums.get(currency, currencies.MOST)
+        return replace(row, step=step, least=minimum, most=maximum).refusal(amount, charge=charge)
 
     def step(self, currency: str) -> int:
         """Return the number that every amount must be a multiple of."""

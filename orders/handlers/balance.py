@@ -1,4 +1,4 @@
-"""What a provider's balance report is made of."""
+"""Data types for a provider's balance report."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ class BalanceTransactionData(Storable):
     """One entry of the provider's balance report.
 
     `kind` is `charge`, `refund`, `dispute`, `fee`, `payout` or `other`; `category` is the
-    provider's own word. `gross` is positive where the merchant gets money, `fee` where the
-    provider does, and `net` is what the balance changed by: amounts in minor units of `currency`,
-    which may be another than the sale's. `fee_tax` is the part of the fee that is a tax on it.
-    `source` is the provider's id of what it is about, and `payment` that of its payment, if any.
-    `merchant_id` is the one of ours that the payment was made for, where the provider knows it.
-    Without `is_fee_known`, the provider did not state the fee, and reports do not show it as zero.
-    `fee_error` then tells the merchant why, if the fee can still come.
+    provider's own classification. `gross` is positive for a credit to the merchant, `fee` is
+    positive for a fee charged, and `net` is the change in balance. `fee_tax` is the tax included in
+    `fee`. Amounts are in minor units of `currency`, which can differ from the sale's. `source` is
+    the provider's id of the related object, and `payment` of its payment, if any. `merchant_id` is
+    the payment's Sarvex merchant, if the provider has it. If the provider did not state the fee,
+    `is_fee_known` is false and reports do not show the fee as zero. `fee_error` then tells the
+    merchant why, if the fee can still arrive.
     `payout_digest` is a supplier payout's reference digest, if `source` is not that payout's id.
     """
 

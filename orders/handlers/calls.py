@@ -1,4 +1,4 @@
-"""What is measured of every call that moves money or looks for it, whoever the provider is."""
+"""Metrics and tracing for provider calls that submit or look up an operation."""
 
 from __future__ import annotations
 
@@ -23,26 +23,28 @@ CALLS = Histogram(
 
 
 class ProviderCall:
-    """A call under way."""
+    """A provider call in progress."""
 
     result = "error"
 
     def ended(self, outcome: Outcome) -> Outcome:
-        """Take what the call has come to, and return it."""
+        """Record the call's outcome, and return it unchanged."""
         self.result = "pending" if outcome.waiting_for else outcome.result.value
         return outcome
 
 
 @contextmanager
 def provider_call(operation: Operation, *, is_look_up: bool = False) -> Iterator[ProviderCall]:
-    """Measure the call that carries an operation out, or looks it up."""
-    call, began = ProviderCall(), time.perf_counter()
+    """Time and trace a provider call."""
+    call, started_at = ProviderCall(), time.perf_counter()
     verb = f"look_up_{operation.type}" if is_look_up else operation.type
     name = f"{operation.handler} {verb}"
-    with span(name, SpanKind.CLIENT, traceparent=operation.traceparent) as step:
+    with span(name, SpanKind.CLIENT, traceparent=operation.traceparent) as call_span:
         try:
             yield call
         finally:
-            CALLS.labels(operation.handler, verb, call.result).observe(time.perf_counter() - began)
-            step.set_attribute("sarvex.operation", operation.id)
-            step.set_attribute("sarvex.outcome", call.result)
+            CALLS.labels(operation.handler, verb, call.result).observe(
+                time.perf_counter() - started_at
+            )
+            call_span.set_attribute("sarvex.operation", operation.id)
+            call_span.set_attribute("sarvex.outcome", call.result)

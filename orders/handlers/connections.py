@@ -1,12 +1,11 @@
-"""Connections through which nothing arrives too late, and which nobody holds for longer than meant.
+"""HTTP connections that enforce send and response deadlines.
 
-Finding a host's address has no time-out of its own, and a process may be frozen at any moment.
-A connection that stands only after the request's deadline is given up before its first byte is
-sent, and what was given up while it was on its way is not delivered later: whoever has meanwhile
-concluded that nothing was sent stays right.
+DNS resolution has no timeout, and a process can be suspended at any time. A connection established
+after the request's deadline is therefore abandoned before any byte is sent, and undelivered data is
+discarded. This keeps a request from arriving after recovery has marked it as not sent.
 
-The limit on a response is for all of it: a socket's own time-out begins anew with every byte. A
-response that was cut off says nothing about the money.
+The response deadline covers the whole response, whereas a socket timeout restarts with every byte.
+A truncated response leaves the operation's outcome unknown.
 """
 
 from __future__ import annotations
@@ -35,10 +34,10 @@ from urllib3.connectionpool import HTTPConnectionPool, HTTPSConnectionPool
 
 from orders.base.http_responses import FinalResponse
 
-# The gateways of the large clouds forget a connection that was idle for 240 s and more.
+# Maximum idle time. The large cloud providers' gateways drop connections idle for 240 s or more.
 FRESH = 30.0  # seconds
 
-# Connections that are kept to one address; more are made when they are needed, and closed again.
+# Pool size per host. Extra connections are opened on demand and closed after use.
 MOST_KEPT = 256
 
 _CONNECT_NOTE = "Raised while connecting: no byte of the request was sent."
@@ -46,16 +45,16 @@ _of_thread = threading.local()
 
 
 class ConnectedTooLate(urllib3.exceptions.ConnectTimeoutError):
-    """The connection stood only after the deadline; nothing was sent through it."""
+    """The connection was established after the deadline, so nothing was sent."""
 
 
 class ResponseTooLong(OSError):
-    """A server sends more than anybody wants to read of its response."""
+    """The response exceeds the size limit."""
 
 
 @contextmanager
 def begun_within(limit: timedelta) -> Iterator[None]:
-    """Give up what this thread begins to send later than that from now."""
+    """Abort any request in this block that has not started sending within `limit`."""
     _of_thread.until = time.monotonic() + limit.total_seconds()
     try:
         yield
@@ -65,9 +64,9 @@ def begun_within(limit: timedelta) -> Iterator[None]:
 
 @contextmanager
 def answer_within(seconds: float, *, most: float = math.inf) -> Iterator[None]:
-    """Give up every response to this thread that has not arrived as a whole by then.
+    """Abort any response in this block that is not complete within `seconds`.
 
-    And one of which more than `most` bytes were read: headers have no end that a server must keep.
+    `most` limits each response's size in bytes. It includes headers, which can be unbounded too.
     """
     _of_thread.response_until, _of_thread.response_most = time.monotonic() + seconds, most
     try:
@@ -82,78 +81,74 @@ def failed_to_connect(error: BaseException) -> bool:
 
 
 def socket_options() -> list[tuple[int, int, int | bytes]]:
-    """Return what keeps the kernel from delivering a request whose sender has given it up.
+    """Return socket options that stop the kernel from delivering an abandoned request.
 
-    By itself it goes on sending what was lost on the way for many minutes, also after the socket
-    was closed or its process has died, and a request would arrive that counts as never sent.
-    Closing now throws away what is not delivered (SO_LINGER of 0 s, socket(7)), and so does the
-    kernel once nothing was acknowledged for as long as an answer is waited for (TCP_USER_TIMEOUT,
-    RFC 5482; Linux only).
+    By default, the kernel retransmits for many minutes, even after the socket is closed or the
+    process has died. A request recorded as not sent could then still arrive. SO_LINGER of 0 s
+    (socket(7)) discards undelivered data on close. TCP_USER_TIMEOUT (RFC 5482; Linux only) discards
+    data that stays unacknowledged for the provider timeout.
     """
     options: list[tuple[int, int, int | bytes]] = [
         (socket.IPPROTO_TCP, socket.TCP_NODELAY, 1),
         (socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0)),
     ]
     if hasattr(socket, "TCP_USER_TIMEOUT"):
-        patience = int(settings.SARVEX_PROVIDER_TIMEOUT.total_seconds() * 1000)
-        options.append((socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, patience))
+        timeout_ms = int(settings.SARVEX_PROVIDER_TIMEOUT.total_seconds() * 1000)
+        options.append((socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, timeout_ms))
     return options
 
 
-class _ReadUntil(io.RawIOBase):
-    """What a socket receives until a moment, by `time.monotonic`; later reads time out."""
+class _DeadlineReader(io.RawIOBase):
+    """A socket reader with a size limit and a `time.monotonic` deadline."""
 
     def __init__(
-        self, raw: io.RawIOBase, connected: socket.socket, *, until: float, most: float
+        self, raw: io.RawIOBase, sock: socket.socket, *, deadline: float, max_bytes: float
     ) -> None:
-        self._raw, self._socket, self._until, self._left = raw, connected, until, most
+        self._raw, self._socket, self._deadline, self._bytes_left = raw, sock, deadline, max_bytes
 
     def readable(self) -> bool:
         return True
 
     def readinto(self, buffer: Any) -> int | None:
-        """Wait for the next bytes, for as long as is left."""
-        left = self._until - time.monotonic()
-        if left <= 0:
+        seconds_left = self._deadline - time.monotonic()
+        if seconds_left <= 0:
             raise TimeoutError("the response did not end in time")
-        if self._left <= 0:
+        if self._bytes_left <= 0:
             raise ResponseTooLong("more was sent than is read of a response")
-        self._socket.settimeout(left)
+        self._socket.settimeout(seconds_left)
         count: int | None = self._raw.readinto(buffer)
-        self._left -= count or 0
+        self._bytes_left -= count or 0
         return count
 
     def close(self) -> None:
-        """Give the socket back."""
         self._raw.close()
         super().close()
 
 
-class _PunctualResponse(FinalResponse):
+class _DeadlineResponse(FinalResponse):
     """A response whose status, headers and body all arrive before the thread's deadline."""
 
     def __init__(self, sock: Any, *args: Any, **kwargs: Any) -> None:
         super().__init__(sock, *args, **kwargs)
-        until = getattr(_of_thread, "response_until", None)
-        if until is not None:
-            most = _of_thread.response_most
-            raw = _ReadUntil(self.fp.detach(), sock, until=until, most=most)
+        deadline = getattr(_of_thread, "response_until", None)
+        if deadline is not None:
+            max_bytes = _of_thread.response_most
+            raw = _DeadlineReader(self.fp.detach(), sock, deadline=deadline, max_bytes=max_bytes)
             self.fp = io.BufferedReader(raw)
 
 
-class _PunctualHttp(HTTPConnection):
-    """A connection that begins nothing too late, and is not used again after a long rest."""
+class _DeadlineHttp(HTTPConnection):
+    """A connection that enforces the send deadline and is not reused after a long idle time."""
 
-    # Reads what a proxy answers to CONNECT, too.
-    response_class = _PunctualResponse
+    # Also applies to a proxy's CONNECT response.
+    response_class = _DeadlineResponse
     _used_at = 0.0
 
     @property
     def is_connected(self) -> bool:
-        """Whether it can be used; the pool makes another one in the place of one that cannot.
+        """Whether the connection can be reused. If not, the pool reconnects.
 
-        Gateways on the way forget idle connections without a word, and what is then sent through
-        them is lost: nobody can tell whether it arrived.
+        Gateways drop idle connections silently, and a request sent on one has an unknown outcome.
         """
         return super().is_connected and time.monotonic() - self._used_at <= FRESH
 
@@ -166,35 +161,36 @@ class _PunctualHttp(HTTPConnection):
             raise
 
     def putrequest(self, *args: Any, **kwargs: Any) -> None:
-        """Begin a request, unless it is too late for it."""
+        """Start a request. Raises `ConnectedTooLate` after the deadline."""
         if self.sock is None:
             self.connect()
         self._used_at = time.monotonic()
         deadlines = (getattr(_of_thread, name, None) for name in ("until", "response_until"))
-        if any(until is not None and self._used_at > until for until in deadlines):
+        if any(deadline is not None and self._used_at > deadline for deadline in deadlines):
             raise ConnectedTooLate("connected after the deadline; nothing was sent")
         super().putrequest(*args, **kwargs)
 
 
-class _PunctualHttps(_PunctualHttp, HTTPSConnection):
-    """The same over TLS."""
+class _DeadlineHttps(_DeadlineHttp, HTTPSConnection):
+    """The TLS variant of `_DeadlineHttp`."""
 
 
-class _PunctualHttpPool(HTTPConnectionPool):
-    ConnectionCls = _PunctualHttp
+class _DeadlineHttpPool(HTTPConnectionPool):
+    ConnectionCls = _DeadlineHttp
 
 
-class _PunctualHttpsPool(HTTPSConnectionPool):
-    ConnectionCls = _PunctualHttps
+class _DeadlineHttpsPool(HTTPSConnectionPool):
+    ConnectionCls = _DeadlineHttps
 
 
-POOLS = {"http": _PunctualHttpPool, "https": _PunctualHttpsPool}
+POOLS = {"http": _DeadlineHttpPool, "https": _DeadlineHttpsPool}
 
 
 def punctual_pools(address: str, *, ca_bundle: str) -> urllib3.PoolManager:
-    """Return such connections to one address, for all threads.
+    """Return a thread-safe pool of deadline-aware connections for a base URL.
 
-    The environment's proxies are read once, and no `.netrc`: that could replace a key.
+    Proxy settings are read from the environment once. `.netrc` is ignored, because it could replace
+    the API key.
     """
     options: dict[str, Any] = {
         "maxsize": MOST_KEPT,
@@ -214,9 +210,9 @@ def punctual_pools(address: str, *, ca_bundle: str) -> urllib3.PoolManager:
 
 
 def proxy_to(address: str) -> str:
-    """Return the proxy that the environment names for an address, or nothing.
+    """Return the environment's proxy for a URL, or "" if there is none.
 
-    SOCKS is not spoken; a system check says so.
+    SOCKS proxies are unsupported, which a system check reports.
     """
     proxy = select_proxy(address, get_environ_proxies(address))
     return str(prepend_scheme_if_needed(proxy, "http")) if proxy else ""  # type: ignore[no-untyped-call]

@@ -1,4 +1,4 @@
-"""What a handler declares about its provider: what it can do, and what proves an outcome."""
+"""A handler's declarations: its provider's capabilities, and which look-ups are conclusive."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ OPERATION_TYPES = frozenset({"charge", "capture", "void", "refund"})
 class Capabilities:
     """The provider's name and features. Sarvex rejects other requests before sending them."""
 
-    label: str = ""  # the provider's name for people; defaults to the handler's name
+    label: str = ""  # the provider's display name; defaults to the handler's name
     payment_methods: tuple[str, ...] = PAYMENT_METHODS
     manual_capture: bool = True
     # A token is one payment, so a database constraint gives it to one live charge at a time.

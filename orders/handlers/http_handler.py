@@ -26,7 +26,7 @@ class HttpHandler(Handler):
     """
 
     credential_schema: CredentialSchema
-    # Below `address`: a path that answers an unauthenticated GET with JSON and a `Date` header.
+    # A path under `address` that returns JSON and a `Date` header for an unauthenticated GET.
     time_path = "/"
 
     def __init__(self, merchant: Merchant) -> None:

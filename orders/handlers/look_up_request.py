@@ -63,7 +63,7 @@ class LookUpRequest:
 
 
 def joined(spans: Iterable[Span]) -> tuple[Span, ...]:
-    """Return the same time in as few spans as it takes, the newest first."""
+    """Merge overlapping spans, and return them newest first."""
     merged: list[Span] = []
     for span in sorted(spans, key=lambda span: span.begin):
         last = merged[-1] if merged else None

@@ -54,7 +54,7 @@ class Browser:
 class Visit:
     """One visit to the buyer's page, and the purchase that it shows."""
 
-    id: str  # 32 hex digits that nobody knew before `opened_at`
+    id: str  # 32 unguessable hex digits, generated at `opened_at`
     opened_at: datetime  # by Sarvex's clock
     merchant_name: str
     amount: int

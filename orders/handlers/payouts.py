@@ -133,7 +133,7 @@ class PayoutProvider(Protocol):
 
     @staticmethod
     def clean_destination(destination: str) -> str:
-        """Return a destination in canonical form, or raise `InvalidDestination`. Calls nobody.
+        """Normalise a destination without a provider call, or raise `InvalidDestination`.
 
         Two spellings of one recipient must give the same text, of at most 255 characters.
         """
@@ -165,7 +165,7 @@ class PayoutProvider(Protocol):
     def payouts_made(self, begin: datetime, end: datetime) -> Iterator[ProviderPayout]:
         """Yield the payouts created in the period, or raise `ProviderUnreadable`.
 
-        A payout that is missing from it is never taken for not made.
+        A payout that is missing from it may still exist.
         """
         ...
 

@@ -21,7 +21,7 @@ from orders.models import Merchant, Operation, ProviderCredential
 
 
 def known_handlers() -> list[str]:
-    """Return the names that a payment may ask for."""
+    """Return the names of the installed handlers."""
     return sorted(settings.PAYMENT_HANDLERS)
 
 
@@ -62,7 +62,7 @@ def schema_of(name: str) -> CredentialSchema | None:
 
 
 def label_of(name: str) -> str:
-    """Return the provider's name for people."""
+    """Return the provider's display name."""
     return capabilities_of(name).label or name.replace("_", " ").title()
 
 

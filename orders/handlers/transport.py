@@ -19,7 +19,7 @@ from orders.handlers.connections import MOST_KEPT, answer_within, failed_to_conn
 from orders.handlers.exchanges import begin_exchange
 from orders.handlers.sessions import PunctualAdapter
 
-CONNECT_TIMEOUT = 2.0  # seconds; a connection that takes longer is as good as refused
+CONNECT_TIMEOUT = 2.0  # seconds; a slower connection is treated as refused
 # Failures after which it is certain that no byte of the request was sent.
 NOT_CONNECTED = (
     urllib3.exceptions.NewConnectionError,
@@ -74,7 +74,7 @@ class ProviderSession(requests.Session):
 
     def _send(self, request: requests.PreparedRequest, *, seconds: float) -> requests.Response:
         exchange = begin_exchange(request.method or "", request.url or "", request.body)
-        asked_at = Stopwatch.now()
+        sent_at = Stopwatch.now()
         with answer_within(seconds):
             response = super().send(
                 request,
@@ -85,10 +85,10 @@ class ProviderSession(requests.Session):
             )
         if exchange:
             exchange.complete(response.status_code, response.headers, response.content)
-        answered_at = time_in(response.headers)
+        responded_at = time_in(response.headers)
         # A response without JSON may come from a proxy, whose clock can be wrong.
-        if answered_at is not None and "json" in response.headers.get("Content-Type", ""):
-            self._clock.hear(answered_at, asked_at=asked_at)
+        if responded_at is not None and "json" in response.headers.get("Content-Type", ""):
+            self._clock.hear(responded_at, asked_at=sent_at)
         return response
 
 
@@ -107,10 +107,10 @@ def clock_at(address: str) -> RemoteClock:
 def time_in(headers: Mapping[str, str]) -> datetime | None:
     """Return a response's `Date`."""
     try:
-        answered_at = parsedate_to_datetime(headers["Date"])
+        responded_at = parsedate_to_datetime(headers["Date"])
     except (KeyError, ValueError):
         return None
-    return answered_at if answered_at.tzinfo else answered_at.replace(tzinfo=UTC)
+    return responded_at if responded_at.tzinfo else responded_at.replace(tzinfo=UTC)
 
 
 def outcome_of_silence(error: BaseException, provider: str) -> Outcome:

@@ -1,8 +1,8 @@
-"""Keep webhooks out of our own network: a merchant names the URL, and our server calls it.
+"""Protect against server-side request forgery (SSRF) through user-supplied URLs.
 
-A name is looked up once. Every address that it has must be public, and the connection is made to
-one of those very addresses: a name that changes its mind between check and connection (DNS
-rebinding) gains nothing. `SARVEX_WEBHOOK_ALLOW_PRIVATE` lifts all of this for development.
+A hostname is resolved once. All of its IP addresses must be public, and the connection uses one of
+them directly, which defeats DNS rebinding. `SARVEX_WEBHOOK_ALLOW_PRIVATE` disables these checks for
+development.
 """
 
 from __future__ import annotations
@@ -16,18 +16,18 @@ from urllib3.exceptions import LocationParseError
 from urllib3.util import Url, parse_url
 
 PORTS = {443, 8443}
-# Public by their numbers, and yet of the machine's own cloud: Oracle's metadata, Azure's host.
+# Cloud-internal addresses that look public: Oracle's metadata service and Azure's host.
 CLOUD = [ip_network("192.0.0.0/24"), ip_network("168.63.129.16/32")]
-# Where IPv6 has its public addresses, and where a gateway turns them into IPv4 (RFC 6052).
+# The IPv6 global unicast range, and the NAT64 prefix (RFC 6052).
 PUBLIC_IPV6, NAT64 = ip_network("2000::/3"), ip_network("64:ff9b::/96")
 
 
 class AddressRefused(Exception):
-    """The URL leads where webhooks are not sent; the text says why, to its merchant."""
+    """The URL is not an allowed destination. The message is shown to the merchant."""
 
 
 def checked_url(url: str) -> Url:
-    """Return the parts of a URL that webhooks may be sent to, as far as that can be seen from it.
+    """Parse and validate a URL without resolving its hostname.
 
     Raises:
         AddressRefused
@@ -44,39 +44,39 @@ def checked_url(url: str) -> Url:
         raise AddressRefused("Must start with https:// and use port 443 or 8443.")
     if host_of(parts) == "localhost" or host_of(parts).endswith(".localhost"):
         raise AddressRefused("Must not point to a private network.")
-    with suppress(socket.gaierror):  # a name, which is looked up whenever something is sent
+    with suppress(socket.gaierror):  # a hostname is resolved and checked on each request
         addresses_of(parts, flags=socket.AI_NUMERICHOST)
     return parts
 
 
 def addresses_of(url: Url, *, flags: int = 0) -> list[str]:
-    """Look up the URL's host, and return its addresses.
+    """Resolve the URL's host, and return its IP addresses.
 
     Raises:
-        AddressRefused: one of them is not public, or no name can be like this.
-        socket.gaierror: it has none.
+        AddressRefused: an address is not public, or the hostname is invalid.
+        socket.gaierror: the hostname does not resolve.
     """
     try:
-        found = socket.getaddrinfo(host_of(url), port_of(url), type=socket.SOCK_STREAM, flags=flags)
+        infos = socket.getaddrinfo(host_of(url), port_of(url), type=socket.SOCK_STREAM, flags=flags)
     except UnicodeError as error:  # part of the name is empty, or longer than 63 characters
         raise AddressRefused("The hostname is invalid.") from error
-    addresses = list(dict.fromkeys(str(place[0]) for *_, place in found))
+    addresses = list(dict.fromkeys(str(sockaddr[0]) for *_, sockaddr in infos))
     if not settings.SARVEX_WEBHOOK_ALLOW_PRIVATE and not all(map(is_public, addresses)):
         raise AddressRefused("Must not point to a private network.")
     return addresses
 
 
 def is_public(text: str) -> bool:
-    """Whether an address is one that anybody in the internet would reach.
+    """Whether an IP address is publicly routable.
 
-    One that holds an IPv4 address is as public as that.
+    If an IPv6 address embeds an IPv4 address, the embedded address is checked.
     """
     address = ip_address(text)
     if isinstance(address, IPv6Address):
-        inner = _inner(address)
-        if inner is None:
+        embedded = _embedded_ipv4(address)
+        if embedded is None:
             return address in PUBLIC_IPV6 and address.is_global
-        address = inner
+        address = embedded
     return (
         address.is_global
         and not address.is_multicast
@@ -84,8 +84,8 @@ def is_public(text: str) -> bool:
     )
 
 
-def _inner(address: IPv6Address) -> IPv4Address | None:
-    """Return the IPv4 address to which a gateway, or the machine itself, would turn this one."""
+def _embedded_ipv4(address: IPv6Address) -> IPv4Address | None:
+    """Return the IPv4 address in a NAT64, IPv4-mapped, 6to4 or Teredo address."""
     if address in NAT64:
         return IPv4Address(int(address) & 0xFFFFFFFF)
     return address.ipv4_mapped or address.sixtofour or (address.teredo and address.teredo[1])

@@ -63,7 +63,7 @@ def request(
 
     `timeout` and `max_bytes` cover the whole response, including its headers. With `read`, only
     that many bytes of the body are read. `discard_unsent` keeps the kernel from delivering the
-    request after it was given up.
+    request after it was abandoned.
 
     Raises:
         RequestFailed
@@ -115,9 +115,9 @@ def _send(
 
 @cache
 def _tls() -> ssl.SSLContext:
-    """Return a shared context: loading the authorities takes longer than connecting."""
+    """Return a shared context: loading CA certificates takes longer than connecting."""
     context = ssl.create_default_context(cafile=certifi.where())
-    context.load_default_certs()  # those of the machine, too, and of SSL_CERT_FILE
+    context.load_default_certs()  # adds the system's certificates and SSL_CERT_FILE
     return context
 
 

@@ -62,7 +62,7 @@ def disputes_of(history: list[Record]) -> Iterator[Reversal]:
 
 
 def _is_defended(latest: Record, group: list[Record], history: list[Record]) -> bool:
-    """Whether the dispute's current stage was answered. A chargeback's notice starts its stage."""
+    """Whether the current stage was defended. A chargeback's notice starts its stage."""
     if latest.code in ANSWERED:
         return True
     codes = CHARGEBACK if latest.code in CHARGEBACK else (latest.code,)

@@ -1,4 +1,4 @@
-"""The `reference` of a request: the only field of ours that Adyen signs in its webhooks.
+"""The `reference` of a request: the only Sarvex field that Adyen signs in its webhooks.
 
 Its 80 characters hold the operation id, the kind of request, and in Base64 a digest of the merchant
 id, the checkout id and the request digits. Stored references must stay readable.

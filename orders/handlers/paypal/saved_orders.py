@@ -1,4 +1,4 @@
-"""The order for a charge with a saved wallet, and what that charge sends and can get back.
+"""Create the order for a saved wallet's charge, and classify that charge's errors.
 
 An order that is created with a `vault_id` is charged at once, and a lost response would leave no
 id to look up. So only the order's capture or authorisation names the wallet.

@@ -123,8 +123,8 @@ class Client:
             request_id = {"request_id": response.headers.get("X-Request-Id", "")[:100]}
             outcome = errors.outcome_of_status(response.status_code)
             raise ShopifyError(replace(outcome, response=request_id))
-        if self._started_at is None and (answered_at := transport.time_in(response.headers)):
-            self._started_at = answered_at - response.elapsed
+        if self._started_at is None and (responded_at := transport.time_in(response.headers)):
+            self._started_at = responded_at - response.elapsed
         with parsing():
             return orjson.loads(response.content)
 

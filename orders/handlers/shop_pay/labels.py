@@ -1,6 +1,6 @@
 """Write Sarvex's metadata into Shopify's fields, and read it back.
 
-The order's name is the only value of ours that a submission stores, so it alone proves which
+The order's name is the only Sarvex value that a submission stores, so it alone proves which
 operation made a payment. The remaining metadata is added later, in a metafield.
 """
 

@@ -1,4 +1,4 @@
-"""Which account of Stripe a secret key opens."""
+"""Identify the Stripe account of a secret key."""
 
 from __future__ import annotations
 
@@ -11,10 +11,10 @@ log = structlog.get_logger(__name__)
 
 
 def read_account(client: stripe.StripeClient, secret_key: str) -> str:
-    """Return the account and mode that a key opens, or nothing when Stripe does not say.
+    """Return `account_id/mode`, or "" if the account cannot be read.
 
-    Test and live payments of one account are never in one list. A restricted key may lack the
-    permission to read its account. Raises `CredentialsRefused`.
+    The mode is included because Stripe lists test and live payments separately. A restricted key
+    may lack permission to read its account. Raises `CredentialsRefused`.
     """
     try:
         account = client.v1.accounts.retrieve_current().to_dict()
@@ -24,9 +24,12 @@ def read_account(client: stripe.StripeClient, secret_key: str) -> str:
             raise CredentialsRefused("Stripe does not recognise the key") from error
         return ""
     except Exception:
-        # The SDK or we fell over an answer that is not as documented: the account stays unknown.
         log.exception("stripe_answer_unreadable")
         return ""
-    name = account.get("id")
+    account_id = account.get("id")
     mode = "live" if "_live_" in secret_key else "test"
-    return f"{name}/{mode}" if isinstance(name, str) and name.startswith("acct_") else ""
+    return (
+        f"{account_id}/{mode}"
+        if isinstance(account_id, str) and account_id.startswith("acct_")
+        else ""
+    )

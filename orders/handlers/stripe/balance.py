@@ -13,7 +13,7 @@ from orders.handlers.base import ProviderUnreadable
 from orders.handlers.stripe.documents import id_of, member, sent_with
 from orders.handlers.stripe.lists import Listing, readable
 
-# By Stripe's reporting category; what is not here is `other`.
+# Keyed by Stripe's reporting category. Unlisted categories map to `other`.
 KINDS = {
     "charge": "charge",
     "charge_failure": "charge",
@@ -33,10 +33,9 @@ KINDS = {
 def balance_transactions(
     client: stripe.StripeClient, begin: datetime, end: datetime
 ) -> Iterator[BalanceTransactionData]:
-    """Yield what has changed the balance from `begin` to before `end`, newest first.
+    """Yield the balance transactions created in [begin, end), newest first.
 
-    Raises:
-        ProviderUnreadable: the list could not be read to its end.
+    Raises `ProviderUnreadable` if the list is incomplete.
     """
     with readable():
         for transaction in Listing(
@@ -48,12 +47,12 @@ def balance_transactions(
 
 
 def paid_out_with(client: stripe.StripeClient, payout: str) -> Iterator[str]:
-    """Yield the id of every balance transaction in a payout; none of one that was made by hand.
+    """Yield the ids of a payout's balance transactions.
 
-    Of those Stripe does not know what is in them.
+    A manual payout yields nothing, because Stripe does not link it to transactions.
 
     Raises:
-        ProviderUnreadable: Stripe does not know it yet, or the list could not be read.
+        ProviderUnreadable: Stripe has not reconciled the payout yet, or the list is unreadable.
     """
     with readable():
         document = client.v1.payouts.retrieve(payout).to_dict()

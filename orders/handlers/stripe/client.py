@@ -1,4 +1,4 @@
-"""How Stripe is reached: one client for each key, that gives up in time and never sends twice."""
+"""Stripe SDK clients: one per key, with timeouts and no automatic retries."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ from orders.handlers.connections import answer_within, punctual_pools
 from orders.handlers.exchanges import begin_exchange
 from orders.handlers.transport import CONNECT_TIMEOUT, clock_at, is_not_connected, time_in
 
-TIME_TIMEOUT = timedelta(seconds=2)  # what time it is takes no work to say
+TIME_TIMEOUT = timedelta(seconds=2)  # short, because the `ask_time` request is trivial
 
 
 class _HttpClient(stripe.HTTPClient):
-    """Carries the SDK's requests, and takes the time that each answer tells."""
+    """Sends the SDK's requests, and updates the provider clock from each `Date` header."""
 
     name = "urllib3"
 
@@ -39,7 +39,7 @@ class _HttpClient(stripe.HTTPClient):
     ) -> tuple[Any, int, Mapping[str, str]]:
         """Send a request once. Raises `stripe.APIConnectionError`."""
         exchange = begin_exchange(method, url, post_data)
-        asked_at = Stopwatch.now()
+        sent_at = Stopwatch.now()
         try:
             with answer_within(self._timeout):
                 response = _pools(self._address).request(
@@ -56,10 +56,10 @@ class _HttpClient(stripe.HTTPClient):
             raise stripe.APIConnectionError(message) from error  # type: ignore[no-untyped-call]
         if exchange:
             exchange.complete(response.status, response.headers, response.data)
-        answered_at = time_in(response.headers)
+        responded_at = time_in(response.headers)
         # A response without JSON may come from a proxy, whose clock can be wrong.
-        if answered_at is not None and "json" in response.headers.get("Content-Type", ""):
-            self._clock.hear(answered_at, asked_at=asked_at)
+        if responded_at is not None and "json" in response.headers.get("Content-Type", ""):
+            self._clock.hear(responded_at, asked_at=sent_at)
         return response.data, response.status, response.headers
 
 
@@ -83,9 +83,9 @@ def cached_client(secret_key: str, address: str, timeout: timedelta) -> stripe.S
 
 
 def ask_time(address: str) -> None:
-    """Have the Stripe at an address tell its time.
+    """Update the provider clock with an unauthenticated request.
 
-    No key goes along: Stripe refuses the question, and that has a date as well.
+    Stripe rejects the request, but the error response still has a `Date` header.
     """
     clock = clock_at(address)
     try:

@@ -62,7 +62,7 @@ def look_up(client: stripe.StripeClient, request: LookUpRequest) -> Outcome:
     serves as well as a new one.
     """
 
-    def ask() -> Outcome:
+    def fetch_outcome() -> Outcome:
         if request.reference:
             return _if_own(client.v1.accounts.retrieve(request.reference).to_dict(), request)
         if not request.spans:
@@ -74,7 +74,7 @@ def look_up(client: stripe.StripeClient, request: LookUpRequest) -> Outcome:
                 return _created(account)
         return absent("the account", at=listing.began_at)
 
-    return query(ask)
+    return query(fetch_outcome)
 
 
 def read(client: stripe.StripeClient, account_id: str) -> Recipient:

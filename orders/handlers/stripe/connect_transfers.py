@@ -72,7 +72,7 @@ def look_up(client: stripe.StripeClient, request: LookUpRequest) -> Outcome:
     """Retrieve the transfer by id when it is known, else list the operation's transfer group."""
     destination = request.details["destination"]
 
-    def ask() -> Outcome:
+    def fetch_outcome() -> Outcome:
         if request.reference:
             transfer = _retrieve(client, request.reference)
             return _outcome(transfer, request.operation_id, destination)
@@ -84,7 +84,7 @@ def look_up(client: stripe.StripeClient, request: LookUpRequest) -> Outcome:
         own = (transfer for transfer in group if is_made_by(transfer, request.operation_id))
         return _outcome(next(own, group[-1]), request.operation_id, destination)
 
-    outcome = query(ask)
+    outcome = query(fetch_outcome)
     if outcome.code == "resource_missing":
         message = f"Stripe cannot find {request.reference} with the merchant's current key."
         return Outcome(result=Result.UNKNOWN, code=NO_SUCH_ID, message=message)

@@ -1,4 +1,4 @@
-"""What Stripe's objects say about money, in Sarvex's words. Nothing here asks anybody."""
+"""Map Stripe objects to outcomes. Pure functions."""
 
 from __future__ import annotations
 
@@ -39,10 +39,10 @@ UNCONFIRMED = frozenset({"requires_payment_method", "requires_confirmation"})
 PAYABLE = UNCONFIRMED | {"requires_action"}
 PRIVATE_ID = re.compile(r"\b(cus_|acct_|spt_)\w+")
 MAX_TIMESTAMP = 2**33  # the year 2242
-# Members that may come as an id, or as the object itself.
+# Expandable fields, which hold either an id or an object.
 NAMED = frozenset({"payment_intent", "latest_charge"})
 NAME_OF_OURS = re.compile(r"[0-9A-Za-z_-]{1,64}")
-# All that is kept of an object: nothing of the card, of its holder or of free text.
+# The fields that Sarvex stores. They exclude card data, cardholder data and free text.
 SHOWN = (
     "id",
     "object",
@@ -60,7 +60,7 @@ SHOWN = (
 
 
 def member(value: Any, name: str) -> dict[str, Any]:
-    """Return an object inside an object, or an empty one where the answer is not as documented."""
+    """Return a nested object, or {} if it is missing or has another type."""
     inner = value.get(name) if isinstance(value, dict) else None
     return inner if isinstance(inner, dict) else {}
 
@@ -83,27 +83,27 @@ def error_message(error: dict[str, Any]) -> str:
 
 
 def id_of(value: Any) -> str:
-    """Return the id of a member that is either an id or, expanded, the object itself."""
+    """Return the id in an expandable field, whether or not it is expanded."""
     return str((value.get("id") if isinstance(value, dict) else value) or "")
 
 
 @renamed(told="document")
 def operation_of(document: dict[str, Any]) -> str:
-    """Return the operation that an object was made by, or nothing when it is not ours."""
+    """Return the operation id in an object's metadata, or "" if it has none."""
     metadata = document.get("metadata")
     return str(metadata.get("sarvex_operation") or "") if isinstance(metadata, dict) else ""
 
 
 def sent_with(document: dict[str, Any], name: str) -> str:
-    """Return what we sent an object with, or nothing where it cannot be a name of ours."""
+    """Return the metadata value `sarvex_<name>`, or "" if it is not a well-formed Sarvex id."""
     value = str(member(document, "metadata").get(f"sarvex_{name}") or "")
     return value if NAME_OF_OURS.fullmatch(value) else ""
 
 
 def request_digits_of(document: dict[str, Any]) -> str:
-    """Return the digits of the request that an object was made for.
+    """Return the request digits in an object's metadata.
 
-    Charges from before they were sent by themselves have them at the end of their order's id.
+    Older charges lack `sarvex_request`, but their order id ends with the same digits.
     """
     return sent_with(document, "request") or sent_with(document, "order")[-16:]
 
@@ -113,43 +113,43 @@ def is_made_by(document: dict[str, Any], operation_id: str) -> bool:
 
 
 def is_made_for(document: dict[str, Any], request_digits: str) -> bool:
-    """Whether an object was made for this request, by whichever operation of ours."""
+    """Whether any Sarvex operation created the object for this request."""
     is_known = bool(request_digits and operation_of(document))
     return is_known and request_digits_of(document) == request_digits
 
 
 def of_another(message: str) -> Outcome:
-    """Return what is known after an answer that speaks of something else than was asked: nothing.
+    """Return an unknown outcome for a response about the wrong object.
 
-    Its id is not taken over, so that the movement is looked up by its own name.
+    The object's id is omitted, so that a later look-up searches by operation id.
     """
     return Outcome(result=Result.UNKNOWN, code=OTHER_PAYMENT, message=message)
 
 
 def payment_method_of(details: dict[str, Any]) -> dict[str, Any]:
-    """Return what is kept of a means of payment; empty where Stripe does not say.
+    """Return the payment method fields that Sarvex stores, or {} if the type is missing.
 
-    `details` is a payment method, or a charge's `payment_method_details`: they are alike.
+    `details` is a PaymentMethod or a charge's `payment_method_details`, which have the same shape.
     """
     kind = details.get("type")
     if not isinstance(kind, str):
         return {}
     card = member(details, kind)
-    until = optional_timestamp(card.get("capture_before"))
+    capture_before = optional_timestamp(card.get("capture_before"))
     return {
         "type": kind,
         "brand": optional_text(card.get("brand")),
         "last4": optional_text(card.get("last4")),
         "wallet": optional_text(member(card, "wallet").get("type")),
-        # Unix time, of money that is only authorised.
-        **({"capture_before": until} if until else {}),
+        # The authorisation's expiry, in Unix time.
+        **({"capture_before": capture_before} if capture_before else {}),
     }
 
 
 def charge_outcome(intent: dict[str, Any]) -> Outcome:
-    """Return what a payment intent says of the charge that it was made for.
+    """Map a PaymentIntent to the outcome of its charge.
 
-    What it was paid with is in `latest_charge`, where that is expanded.
+    The payment method is included only if `latest_charge` is expanded.
     """
     status = intent.get("status")
     details = member(member(intent, "latest_charge"), "payment_method_details")
@@ -176,8 +176,8 @@ def charge_outcome(intent: dict[str, Any]) -> Outcome:
         return declined(error, facts)
     if status == "canceled":
         return _canceled(intent)
-    # `processing`, `requires_action`, an intent that was made and is not confirmed yet, and what
-    # Stripe may add: it may still move money.
+    # The intent may still move money: it is `processing`, `requires_action` or unconfirmed, or has
+    # an unrecognised status.
     return _undecided(intent)
 
 
@@ -208,26 +208,25 @@ def capture_outcome(intent: dict[str, Any], amount: int | None = None) -> Outcom
         facts = {**facts_of(intent), "amount": captured}
         return Outcome(result=Result.SUCCEEDED, captured_amount=captured, **facts)
     if status == "succeeded":
-        return _captured_already(intent, "A different amount has already been captured.")
+        return _already_captured(intent, "A different amount has already been captured.")
     if status == "canceled":
         return authorization_gone(intent)
     return _undecided(intent)
 
 
 def void_outcome(intent: dict[str, Any]) -> Outcome:
-    """Return what a payment intent says of the release of its money."""
     status = intent.get("status")
     if status == "canceled":
         return Outcome(result=Result.SUCCEEDED, captured_amount=0, **facts_of(intent))
     if status == "succeeded":
-        return _captured_already(
+        return _already_captured(
             intent, "The payment has already been captured. Refund it instead."
         )
     # If the intent is processing, that is a charge or a capture and not this void.
     return replace(_undecided(intent), waiting_for="")
 
 
-def _captured_already(intent: dict[str, Any], message: str) -> Outcome:
+def _already_captured(intent: dict[str, Any], message: str) -> Outcome:
     return Outcome(
         result=Result.DECLINED,
         code=ALREADY_CAPTURED,
@@ -239,7 +238,7 @@ def _captured_already(intent: dict[str, Any], message: str) -> Outcome:
 
 
 def trace_reference_of(refund: dict[str, Any]) -> str:
-    """Return by what the buyer's bank finds a refund; Stripe may know it a week later only."""
+    """Return the refund's reference at the buyer's bank. Stripe can take a week to provide it."""
     value: Any = refund
     for name in ("destination_details", "card", "reference"):
         value = value.get(name) if isinstance(value, dict) else None
@@ -247,7 +246,6 @@ def trace_reference_of(refund: dict[str, Any]) -> str:
 
 
 def refund_outcome(refund: dict[str, Any]) -> Outcome:
-    """Return what a refund says of itself."""
     status = refund.get("status")
     if status == "succeeded":
         return Outcome(
@@ -281,7 +279,7 @@ def refund_outcome(refund: dict[str, Any]) -> Outcome:
 
 
 def authorization_gone(intent: dict[str, Any], *, decline_code: str = "") -> Outcome:
-    """Return that the reserved money was released before it was taken."""
+    """Return a decline for an authorisation that was released before capture."""
     reason = decline_code or str(intent.get("cancellation_reason") or "payment_intent_canceled")
     return Outcome(
         result=Result.DECLINED,
@@ -293,7 +291,7 @@ def authorization_gone(intent: dict[str, Any], *, decline_code: str = "") -> Out
 
 
 def _canceled(intent: dict[str, Any]) -> Outcome:
-    """No card said no: the payment was given up, or what it had reserved was released."""
+    """Return a decline for an intent that was abandoned or voided without a card error."""
     return Outcome(
         result=Result.DECLINED,
         code="payment_canceled",
@@ -304,7 +302,7 @@ def _canceled(intent: dict[str, Any]) -> Outcome:
 
 
 def never_confirmed(intent: dict[str, Any]) -> Outcome:
-    """Return that Stripe broke between making an intent and trying the card."""
+    """Return a decline for an intent that Stripe created but failed to confirm."""
     return Outcome(
         result=Result.DECLINED,
         code=NOT_CONFIRMED,
@@ -316,20 +314,20 @@ def never_confirmed(intent: dict[str, Any]) -> Outcome:
 
 @renamed(what="movement")
 def absent(movement: str, *, at: datetime | None = None) -> Outcome:
-    """Return that Stripe shows no trace of a movement, at a time by its own clock."""
+    """Return the outcome of a look-up that found nothing. `at` is by Stripe's clock."""
     message = f"Stripe has no record of {movement}."
     return Outcome(result=Result.NOT_SENT, code="absent", message=message, absent_at=at)
 
 
 def made_by_another(movement: str) -> Outcome:
-    """Return that the same request was sent before, by an operation of another name."""
+    """Return an unknown outcome for a request already sent under another operation id."""
     message = f"Stripe has {movement} for the same request under a different operation id."
     return Outcome(result=Result.UNKNOWN, code=KEY_TAKEN, message=message)
 
 
 @renamed(told="facts")
 def declined(error: dict[str, Any], facts: dict[str, Any]) -> Outcome:
-    """Return a refusal from an error's code and words."""
+    """Build a decline from a Stripe error object."""
     code = str(error.get("code") or error.get("type") or "card_declined")
     payment_method = payment_method_of(member(error, "payment_method"))
     return Outcome(
@@ -350,7 +348,7 @@ def _undecided(intent: dict[str, Any]) -> Outcome:
 
 
 def facts_of(document: dict[str, Any]) -> dict[str, Any]:
-    """Return what an outcome keeps of an object; `response` is all that may be shown of it."""
+    """Return an object's `Outcome` fields. `response` contains only allow-listed fields."""
     response = {name: document[name] for name in SHOWN if document.get(name) is not None}
     for name in NAMED & response.keys():
         if isinstance(response[name], dict):

@@ -1,7 +1,7 @@
-"""What became of a request that Stripe did not answer with an object.
+"""Map Stripe errors to outcomes.
 
-Errors are classified on what Stripe said and on what the socket saw, never on the SDK's exception
-class alone: it raises one class for a refused connection and for an answer that was lost.
+Classification uses the response and the socket error. The SDK's exception class is not enough,
+because it is the same for a refused connection and a lost response.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ Classifier = Callable[[dict[str, Any], dict[str, Any]], Outcome]
 
 @dataclass(slots=True)
 class Attempt:
-    """The outcome of a request that moves money; `refusal` is set where Stripe itself said no."""
+    """The outcome of a request that moves money. `refusal` is Stripe's error for a decline."""
 
     outcome: Outcome
     refusal: stripe.StripeError | None = None
@@ -36,9 +36,9 @@ class Attempt:
 
 @contextmanager
 def sending(classify: Classifier = modification_rejection) -> Iterator[Attempt]:
-    """Send inside what moves money, and read its answer into the outcome.
+    """Wrap a request that moves money, converting any exception to an outcome.
 
-    Nothing is raised: whatever goes wrong becomes the outcome.
+    The block sets `attempt.outcome` on success.
     """
     attempt = Attempt(Outcome(result=Result.UNKNOWN))
     try:
@@ -47,13 +47,13 @@ def sending(classify: Classifier = modification_rejection) -> Iterator[Attempt]:
         attempt.outcome = outcome_of_error(error, classify)
         attempt.refusal = error if attempt.outcome.result is Result.DECLINED else None
     except Exception as error:
-        # The SDK fell over an answer that it did not expect; the request may have been obeyed.
+        # The response could not be parsed, but Stripe may have executed the request.
         log.exception("stripe_answer_unreadable")
         attempt.outcome = _unreadable(error)
 
 
 def query(ask: Callable[[], Outcome]) -> Outcome:
-    """Run a read-only call. One that fails says nothing about the money: its outcome is unknown."""
+    """Run a read-only call. A failure proves nothing, so its outcome is `UNKNOWN`."""
     try:
         return ask()
     except stripe.StripeError as error:
@@ -74,18 +74,18 @@ def _unreadable(error: Exception) -> Outcome:
 
 
 def body_of(error: stripe.StripeError) -> dict[str, Any]:
-    """Return the inside of Stripe's error envelope, empty where there is none."""
+    """Return the response's `error` object, or {} if it has none."""
     return member(error.json_body, "error")
 
 
 def is_refusal(error: stripe.StripeError) -> bool:
-    """Whether Stripe itself said a final no to what was asked."""
+    """Whether Stripe definitively rejected the request."""
     kind = body_of(error).get("type")
     return error.http_status in {400, 402, 404} and kind in {"card_error", "invalid_request_error"}
 
 
 def outcome_of_error(error: stripe.StripeError, classify: Classifier = declined) -> Outcome:
-    """Classify what was answered or not answered instead of an object."""
+    """Classify an error response or a connection failure."""
     status = error.http_status
     if status is None:
         return outcome_of_silence(error, "Stripe")

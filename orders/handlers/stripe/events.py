@@ -1,4 +1,4 @@
-"""Stripe's events: verified over their raw bytes, and put into Sarvex's words."""
+"""Verify and parse Stripe webhook events."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from orders.handlers.stripe.documents import (
     sent_with,
 )
 
-# Events that are about a payment's money going back.
+# Type prefixes of refund and dispute events.
 REVERSALS = ("refund.", "charge.refund", "charge.dispute.")
 REFUND_STATUSES = {
     "pending": "pending",
@@ -31,7 +31,7 @@ REFUND_STATUSES = {
 DISPUTE_STATUSES = {
     "warning_needs_response": "inquiry",
     "warning_under_review": "inquiry",
-    # An inquiry that ended without becoming a dispute took nothing.
+    # An inquiry that closes without a chargeback withdraws no funds.
     "warning_closed": "won",
     "needs_response": "open",
     "under_review": "open",
@@ -59,32 +59,32 @@ THIN_EVENT = (
     "This is a thin event, and Sarvex needs snapshot events."
     " Create a Stripe event destination with the payload style Snapshot."
 )
-TOLERANCE = 300  # seconds between a signature's time and ours: Stripe's own default
+TOLERANCE = 300  # maximum signature age or clock skew in seconds; Stripe's default
 
 
 def read_event(raw: bytes, signature: str, secret: str, *, now: datetime) -> ProviderEventData:
     """Verify an event and read it. Raises `ForgedEvent`."""
-    return _notice(verified(raw, signature, secret, now=now), raw)
+    return _event_data(verified(raw, signature, secret, now=now), raw)
 
 
 def verified(raw: bytes, signature: str, secret: str, *, now: datetime) -> dict[str, Any]:
-    """Verify an event's signature, five minutes around now, and return the event.
+    """Verify the signature over the raw body, and return the parsed event.
 
     Raises:
-        ForgedEvent: the signature is not of this body, not of this secret, or not of this time.
+        ForgedEvent: the signature does not match, or its timestamp is outside `TOLERANCE`.
     """
     if not signature:
         raise ForgedEvent("The event is not signed.", reason="no_signature")
-    if not signature.isascii():  # which the SDK cannot compare
+    if not signature.isascii():  # the SDK can only compare ASCII
         raise ForgedEvent("The signature is malformed.", reason="wrong_signature")
     try:
         if not _is_signed(raw, signature, secret):
             raise ForgedEvent("The signature does not match the body.", reason="wrong_signature")
         event: dict[str, Any] = json.loads(raw)
         is_thin = event.get("object") == "v2.core.event"
-    except (ValueError, AttributeError) as error:  # no JSON, or no object
+    except (ValueError, AttributeError) as error:  # not a JSON object
         raise ForgedEvent("The event cannot be read.", reason="unreadable") from error
-    _refuse_other_times(signature, now=now)
+    _check_timestamp(signature, now=now)
     if is_thin:
         raise ForgedEvent(THIN_EVENT, reason="unreadable")
     return event
@@ -93,15 +93,14 @@ def verified(raw: bytes, signature: str, secret: str, *, now: datetime) -> dict[
 def _is_signed(raw: bytes, signature: str, secret: str) -> bool:
     """Drop the SDK's error, which can quote part of the secret, so that nothing chains to it."""
     try:
-        # Without a tolerance: the SDK has a clock of its own, and refuses old signatures only.
+        # Skip the SDK's tolerance check, which uses its own clock and accepts future timestamps.
         stripe.WebhookSignature.verify_header(raw, signature, secret)
     except stripe.SignatureVerificationError:
         return False
     return True
 
 
-def _refuse_other_times(signature: str, *, now: datetime) -> None:
-    """Raise `ForgedEvent` for a verified signature that was not made around now."""
+def _check_timestamp(signature: str, *, now: datetime) -> None:
     signed_at = next(
         int(part.split("=")[1]) for part in signature.split(",") if part.startswith("t=")
     )
@@ -111,12 +110,12 @@ def _refuse_other_times(signature: str, *, now: datetime) -> None:
         raise ForgedEvent("The signature's timestamp is in the future.", reason="from_the_future")
 
 
-def _notice(event: dict[str, Any], raw: bytes) -> ProviderEventData:
+def _event_data(event: dict[str, Any], raw: bytes) -> ProviderEventData:
     stripe_object = member(event.get("data"), "object")
     metadata = member(stripe_object, "metadata")
     is_charge = str(event.get("type", "")).startswith("payment_intent.")
     return ProviderEventData(
-        # Two events without an id are two all the same.
+        # Fall back to the body's hash, so that events without an id stay distinct.
         event_id=str(event.get("id") or sha256(raw).hexdigest()),
         type=str(event.get("type") or ""),
         reference=str(stripe_object.get("id") or ""),
@@ -151,7 +150,7 @@ def _resource(event_type: str) -> str:
 
 
 def payment_of(stripe_object: dict[str, Any]) -> str:
-    """Return the payment that an event's object is or belongs to, or nothing."""
+    """Return the PaymentIntent id for an event's object, or "" if it has none."""
     if stripe_object.get("object") == "payment_intent":
         return id_of(stripe_object)
     return id_of(stripe_object.get("payment_intent"))

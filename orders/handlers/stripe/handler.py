@@ -1,4 +1,4 @@
-"""The Stripe handler: one merchant's credentials, and what is done with them."""
+"""Stripe's implementation of the handler contract."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ UNREADABLE = Outcome(result=Result.UNKNOWN, code="no_credentials")
 
 
 class StripeHandler(Handler):
-    """Moves money through Stripe's PaymentIntents, or through anything that speaks like Stripe."""
+    """Processes one merchant's payments through the PaymentIntents API."""
 
     name = "stripe"
     longest_key = 255
@@ -155,7 +155,7 @@ class StripeHandler(Handler):
         return lazy.vault.StripeVault(self._client) if self._client else None
 
     def read_account(self) -> str:
-        """Retrieve the key's account, of which the live and the test payments are two."""
+        """Return the key's account id and mode. Live and test mode count as separate accounts."""
         return lazy.accounts.read_account(self._client, self._key) if self._client else ""
 
     def check_key(self) -> KeyCheck:
@@ -165,7 +165,7 @@ class StripeHandler(Handler):
         return lazy.key_check.check_key(self._client, self._key)
 
     def ask_time(self) -> None:
-        """Ask Stripe anything: every answer has its date."""
+        """Update the provider clock from a response's `Date` header."""
         lazy.client.ask_time(self._address)
 
     @renamed(order="request")
@@ -189,7 +189,7 @@ class StripeHandler(Handler):
 
     @renamed(order="request")
     def refund(self, request: ModificationRequest) -> Outcome:
-        """Refund a PaymentIntent in part or in whole."""
+        """Refund part or all of a PaymentIntent."""
         return lazy.movements.refund(self._client, request) if self._client else NO_KEY
 
     @renamed(sighting="request")
@@ -199,12 +199,12 @@ class StripeHandler(Handler):
 
     @renamed(sighting="request")
     def look_up_capture(self, request: LookUpRequest) -> Outcome:
-        """Retrieve the PaymentIntent, and see whether its money is still held."""
+        """Retrieve the PaymentIntent, and check whether it was captured."""
         return lazy.look_ups.look_up_capture(self._client, request) if self._client else UNREADABLE
 
     @renamed(sighting="request")
     def look_up_void(self, request: LookUpRequest) -> Outcome:
-        """Retrieve the PaymentIntent, and see whether its money is still held."""
+        """Retrieve the PaymentIntent, and check whether it was cancelled."""
         return lazy.look_ups.look_up_void(self._client, request) if self._client else UNREADABLE
 
     @renamed(sighting="request")
@@ -217,21 +217,21 @@ class StripeHandler(Handler):
         return lazy.payments.read_payment(self._client, reference) if self._client else None
 
     def payments_made(self, begin: datetime, end: datetime) -> Iterator[ProviderPayment]:
-        """List the PaymentIntents that were created in that time."""
+        """List the PaymentIntents created in the period."""
         yield from lazy.payments.payments_made(self.client_to_read(), begin, end)
 
     def payments_reversed(self, begin: datetime, end: datetime) -> Iterator[str]:
-        """List the PaymentIntents whose refunds and disputes began or changed in that time."""
+        """List the PaymentIntents with a refund or dispute created or updated in the period."""
         yield from lazy.payments.payments_reversed(self.client_to_read(), begin, end)
 
     def reservations_ended(self, begin: datetime, end: datetime) -> Iterator[str]:
-        """List the PaymentIntents that were captured late, canceled or expired in that time."""
+        """List the authorisations that were captured, cancelled or expired in the period."""
         yield from lazy.payments.reservations_ended(self.client_to_read(), begin, end)
 
     def balance_transactions(
         self, begin: datetime, end: datetime
     ) -> Iterator[BalanceTransactionData]:
-        """List the balance transactions that were created in that time."""
+        """List the balance transactions created in the period."""
         yield from lazy.balance.balance_transactions(self.client_to_read(), begin, end)
 
     def paid_out_with(self, payout: str) -> Iterator[str]:
@@ -247,7 +247,7 @@ class StripeHandler(Handler):
     def read_event(
         self, raw: bytes, headers: Mapping[str, str], *, now: datetime
     ) -> ProviderEventData:
-        """Verify `Stripe-Signature` over the raw bytes, five minutes around now, and read it."""
+        """Verify `Stripe-Signature` with a five-minute tolerance, and parse the event."""
         secret = self.signing_secret("webhook_secret")
         return lazy.events.read_event(raw, headers.get("Stripe-Signature", ""), secret, now=now)
 
@@ -267,8 +267,10 @@ class StripeHandler(Handler):
 
 def _unsaved_credentials(merchant: Merchant) -> ProviderCredential | None:
     """Return the keys that a script for an earlier release has put on an unsaved merchant."""
-    sealed = {
+    encrypted = {
         "secret_key": merchant.stripe_secret_key_sealed,
         "webhook_secret": merchant.stripe_webhook_secret_sealed,
     }
-    return ProviderCredential(handler="stripe", sealed=sealed) if any(sealed.values()) else None
+    return (
+        ProviderCredential(handler="stripe", sealed=encrypted) if any(encrypted.values()) else None
+    )

@@ -85,7 +85,7 @@ def update(client: stripe.StripeClient, request: CardUpdate) -> Outcome:
 def find(client: stripe.StripeClient, request: LookUpRequest, cardholder: str) -> Outcome:
     """Find the card that an operation created. Stripe's list has no filter for metadata."""
 
-    def ask() -> Outcome:
+    def fetch_outcome() -> Outcome:
         if request.reference:
             card, _ = _retrieve(client, request.reference)
             is_ours = card.operation_id == request.operation_id
@@ -98,7 +98,7 @@ def find(client: stripe.StripeClient, request: LookUpRequest, cardholder: str) -
                 return _succeeded(card_of(listed))
         return absent("the card", at=listing.began_at)
 
-    return _unless_missing(query(ask), request.reference or cardholder)
+    return _unless_missing(query(fetch_outcome), request.reference or cardholder)
 
 
 def check(
@@ -109,7 +109,7 @@ def check(
     A matching status alone is no proof: the request could still arrive and undo a later one.
     """
 
-    def ask() -> Outcome:
+    def fetch_outcome() -> Outcome:
         card, now = _retrieve(client, reference)
         if card.operation_id == request.operation_id:
             return _succeeded(card)
@@ -117,7 +117,7 @@ def check(
             return _if_canceled(card, state)
         return absent("the change", at=now)
 
-    return _unless_missing(query(ask), reference)
+    return _unless_missing(query(fetch_outcome), reference)
 
 
 def read(client: stripe.StripeClient, reference: str) -> ProviderCard:

@@ -53,8 +53,10 @@ def set_limits(
     with readable():
         card = cards.retrieve(reference).to_dict()
         controls, current = card["spending_controls"], _limits_of(card)
-        own = _noted(card, OWN_KEY) or (current if previous is None else previous or DEFAULT_LIMITS)
-        stricter = _stricter(current, own, known=_noted(card, STRICTER_KEY))
+        own = _limits_in_metadata(card, OWN_KEY) or (
+            current if previous is None else previous or DEFAULT_LIMITS
+        )
+        stricter = _stricter(current, own, known=_limits_in_metadata(card, STRICTER_KEY))
         wanted = _lowest(limits, stricter)
         if (current, own) == (wanted, limits):
             return stricter
@@ -68,7 +70,7 @@ def set_limits(
         params: Any = {
             "spending_controls": {**kept, "spending_limits": [*spending_limits(wanted), *others]},
             # Stripe merges metadata, so the id of the last change of status stays.
-            "metadata": {OWN_KEY: _note(limits), STRICTER_KEY: _note(stricter)},
+            "metadata": {OWN_KEY: _format_limits(limits), STRICTER_KEY: _format_limits(stricter)},
         }
         try:
             card = cards.update(reference, params).to_dict()
@@ -107,10 +109,10 @@ def _limits_of(card: dict[str, Any]) -> dict[str, int]:
     return _lowest(*({NAMES[limit["interval"]]: limit["amount"]} for limit in limits))
 
 
-def _note(limits: Mapping[str, int]) -> str:
+def _format_limits(limits: Mapping[str, int]) -> str:
     return " ".join(f"{name}={amount}" for name, amount in sorted(limits.items()))
 
 
-def _noted(card: dict[str, Any], key: str) -> dict[str, int]:
+def _limits_in_metadata(card: dict[str, Any], key: str) -> dict[str, int]:
     note = member(card, "metadata").get(key, "")
     return {name: int(amount) for name, amount in NOTED_LIMIT.findall(note)}

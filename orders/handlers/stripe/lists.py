@@ -1,4 +1,4 @@
-"""Stripe's lists, read to their end or not at all: a list that was cut proves no absence."""
+"""Paginate Stripe lists. An incomplete list raises, since it cannot prove an object is absent."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ from orders.handlers.transport import time_in
 
 log = structlog.get_logger(__name__)
 
-PAGE = 100  # Stripe's most
+PAGE = 100  # Stripe's maximum page size
 
 
 @contextmanager
 def readable() -> Iterator[None]:
-    """Read a list inside. Whatever goes wrong there is raised as `ProviderUnreadable`."""
+    """Convert any exception in the block to `ProviderUnreadable`."""
     try:
         yield
     except stripe.StripeError as error:
@@ -31,36 +31,31 @@ def readable() -> Iterator[None]:
     except ProviderUnreadable:
         raise
     except Exception as error:
-        # The SDK or we fell over an answer that is not as documented.
         log.exception("stripe_answer_unreadable")
         raise ProviderUnreadable("Stripe's list is malformed.") from error
 
 
 class Listing:
-    """Everything on a list, newest first.
+    """Iterates over every object in a Stripe list, newest first.
 
-    `began_at` is the time by Stripe's clock at which it showed the first page, once that was read:
-    what came into being later may be missing.
+    After the first page is read, `began_at` holds its time by Stripe's clock. Objects created later
+    may be missing.
     """
 
     def __init__(
         self, ask: Callable[[Any], ListObject[Any]], **filters: dict[str, int] | list[str] | str
     ) -> None:
-        self._ask, self._filters = ask, filters
+        self._fetch_page, self._filters = ask, filters
         self.began_at: datetime | None = None
 
     def __iter__(self) -> Iterator[dict[str, Any]]:
-        """Yield one object after the other.
-
-        Raises:
-            ProviderUnreadable: a page says that there is more, and not where; or says neither.
-        """
+        """Raises `ProviderUnreadable` if a page is malformed or the cursor does not advance."""
         after: dict[str, str] = {}
         while True:
-            answer: Any = self._ask({**self._filters, **after, "limit": PAGE})
+            response: Any = self._fetch_page({**self._filters, **after, "limit": PAGE})
             if not after:
-                self.began_at = time_in(answer.last_response.headers)
-            page = answer.to_dict()
+                self.began_at = time_in(response.last_response.headers)
+            page = response.to_dict()
             objects, has_more = page.get("data"), page.get("has_more")
             if not isinstance(objects, list) or not isinstance(has_more, bool):
                 raise ProviderUnreadable("Stripe's response is not a list.")

@@ -1,4 +1,4 @@
-"""What Stripe knows of a movement. Asking moves nothing."""
+"""Look up an operation's outcome at Stripe, with read-only requests."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ from orders.handlers.stripe.errors import query
 from orders.handlers.stripe.lists import Listing
 from orders.handlers.transport import time_in
 
-# Stripe can no longer be at work on a request that it got so long ago.
+# After this long, Stripe is no longer processing a request.
 LONGEST_WORK = timedelta(minutes=10)
 
 
@@ -44,41 +44,41 @@ LONGEST_WORK = timedelta(minutes=10)
 def look_up_charge(client: stripe.StripeClient, request: LookUpRequest) -> Outcome:
     """Retrieve the intent by its id when it is known, else find it in the list by time."""
 
-    def ask() -> Outcome:
+    def fetch_outcome() -> Outcome:
         if request.reference.startswith(CHARGE_IDS):
             intent, now = read_intent(client, request.reference, expand=["latest_charge"])
             if operation_of(intent) not in ("", request.operation_id):
                 return of_another(f"{request.reference} belongs to another payment.")
-            return _of_intent(intent, request, now=now)
+            return _intent_outcome(intent, request, now=now)
         listed_intent, began_at = find_intent(client, request)
         if listed_intent is None:
             return absent("the charge", at=began_at)
         if not is_made_by(listed_intent, request.operation_id):
             return made_by_another("a payment")
-        return _of_intent(listed_intent, request, now=began_at)
+        return _intent_outcome(listed_intent, request, now=began_at)
 
-    return _known(query(ask), request)
+    return _map_missing_id(query(fetch_outcome), request)
 
 
 @renamed(sighting="request")
 def look_up_capture(client: stripe.StripeClient, request: LookUpRequest) -> Outcome:
-    """Retrieve the intent: money that is still held was not captured."""
-    return _by_intent(
+    """Retrieve the intent. If it is still authorised, the capture had no effect."""
+    return _look_up_modification(
         client, request, partial(capture_outcome, amount=request.amount), "the capture"
     )
 
 
 @renamed(sighting="request")
 def look_up_void(client: stripe.StripeClient, request: LookUpRequest) -> Outcome:
-    """Retrieve the intent: money that is still held was not released."""
-    return _by_intent(client, request, void_outcome, "the void")
+    """Retrieve the intent. If it is still authorised, the void had no effect."""
+    return _look_up_modification(client, request, void_outcome, "the void")
 
 
 @renamed(sighting="request")
 def look_up_refund(client: stripe.StripeClient, request: LookUpRequest) -> Outcome:
     """Retrieve the refund by its id when it is known, else find it among the payment's refunds."""
 
-    def ask() -> Outcome:
+    def fetch_outcome() -> Outcome:
         if request.reference.startswith(REFUND_IDS):
             refund = client.v1.refunds.retrieve(request.reference).to_dict()
             ids = (id_of(refund), id_of(refund.get("payment_intent")))
@@ -86,7 +86,7 @@ def look_up_refund(client: stripe.StripeClient, request: LookUpRequest) -> Outco
             if ids != (request.reference, request.payment) or not is_ours:
                 return of_another(f"{request.reference} belongs to another payment.")
             return refund_outcome(refund)
-        # Another account would show no refunds of the payment either, and not the payment.
+        # Read the payment first: another account's key would also get an empty refund list.
         _, now = read_intent(client, request.payment)
         listed_refund = find_refund(client, request)
         if listed_refund is None:
@@ -94,33 +94,32 @@ def look_up_refund(client: stripe.StripeClient, request: LookUpRequest) -> Outco
         is_own = is_made_by(listed_refund, request.operation_id)
         return refund_outcome(listed_refund) if is_own else made_by_another("a refund")
 
-    return _known(query(ask), request)
+    return _map_missing_id(query(fetch_outcome), request)
 
 
 def read_intent(
     client: stripe.StripeClient, reference: str, *, expand: list[str] | None = None
 ) -> tuple[dict[str, Any], datetime | None]:
-    """Return a payment intent, and the time at Stripe when it was so.
+    """Return a PaymentIntent and the time of the response by Stripe's clock.
 
     Raises:
-        ValueError: the answer is about another one.
+        ValueError: Stripe returned a different intent.
     """
-    answer: Any = client.v1.payment_intents.retrieve(reference, params={"expand": expand or []})
-    intent: dict[str, Any] = answer.to_dict()
+    response: Any = client.v1.payment_intents.retrieve(reference, params={"expand": expand or []})
+    intent: dict[str, Any] = response.to_dict()
     if id_of(intent) != reference:
         raise ValueError("Stripe returned a different payment.")
-    return intent, time_in(answer.last_response.headers)
+    return intent, time_in(response.last_response.headers)
 
 
 def find_intent(
     client: stripe.StripeClient, request: LookUpRequest
 ) -> tuple[dict[str, Any] | None, datetime | None]:
-    """Search for a charge's payment intent, and return it with when the search began, at Stripe.
+    """Return a charge's PaymentIntent, and the start of the search by Stripe's clock.
 
-    Of several it is one that has taken or reserved money, if there is one; what has not may be the
-    rest of a try that broke, and proves nothing of another. Without any it is one that another
-    operation has made for the same request. None is returned only once every list was read to its
-    end.
+    If the operation has several intents, prefer an authorised or captured one: an unpaid intent may
+    be left over from a failed attempt. If it has none, return another operation's intent for the
+    same request. The intent is None only after a complete search.
     """
     own_intent, other_intent, began_at = None, None, None
     for span in request.spans or _spans_by_age(client, request):
@@ -161,7 +160,7 @@ def _is_pending(intent: dict[str, Any]) -> bool:
 
 
 def refunds_of(client: stripe.StripeClient, payment: str) -> list[dict[str, Any]]:
-    """Return all refunds of a payment, whoever made them, newest first."""
+    """Return all of a payment's refunds, including external ones, newest first."""
     return list(Listing(lambda params: client.v1.refunds.list(params), payment_intent=payment))
 
 
@@ -185,43 +184,47 @@ def find_refund(
     return matches[0] if matches else None
 
 
-def _known(outcome: Outcome, request: LookUpRequest) -> Outcome:
-    """Return the outcome, or that Stripe has never heard of the id that it was asked about."""
-    asked_about = request.reference or request.payment
-    if not asked_about or outcome.code != "resource_missing":
+def _map_missing_id(outcome: Outcome, request: LookUpRequest) -> Outcome:
+    """Map Stripe's `resource_missing` error to `NO_SUCH_ID`."""
+    object_id = request.reference or request.payment
+    if not object_id or outcome.code != "resource_missing":
         return outcome
-    message = f"Stripe cannot find {asked_about} with the merchant's current key."
+    message = f"Stripe cannot find {object_id} with the merchant's current key."
     return replace(outcome, code=NO_SUCH_ID, message=message)
 
 
-def _by_intent(
+def _look_up_modification(
     client: stripe.StripeClient,
     request: LookUpRequest,
-    read: Callable[[dict[str, Any]], Outcome],
-    movement: str,
+    to_outcome: Callable[[dict[str, Any]], Outcome],
+    description: str,
 ) -> Outcome:
-    def ask() -> Outcome:
+    def fetch_outcome() -> Outcome:
         intent, now = read_intent(client, request.payment)
-        is_held = intent.get("status") == "requires_capture"
-        return absent(movement, at=now) if is_held else read(intent)
+        is_authorized = intent.get("status") == "requires_capture"
+        return absent(description, at=now) if is_authorized else to_outcome(intent)
 
-    return query(ask)
+    return query(fetch_outcome)
 
 
-def _of_intent(intent: dict[str, Any], request: LookUpRequest, *, now: datetime | None) -> Outcome:
-    """Return what an intent says of its charge; one that was left half made comes to nothing."""
+def _intent_outcome(
+    intent: dict[str, Any], request: LookUpRequest, *, now: datetime | None
+) -> Outcome:
+    """Return a charge's outcome, treating a stale unconfirmed intent as declined."""
     if request.hands_off:
         return hand_off_outcome(intent)
     outcome = charge_outcome(intent)
     if intent.get("status") == "requires_action":
         # No hand-off was allowed, so no expiry will end this wait.
-        return replace(outcome, needs_cancel=_is_over(intent, request, now))
-    is_left = outcome.result is Result.UNKNOWN and intent.get("status") in UNCONFIRMED
-    return never_confirmed(intent) if is_left and _is_over(intent, request, now) else outcome
+        return replace(outcome, needs_cancel=_is_stale(intent, request, now))
+    is_unconfirmed = outcome.result is Result.UNKNOWN and intent.get("status") in UNCONFIRMED
+    return (
+        never_confirmed(intent) if is_unconfirmed and _is_stale(intent, request, now) else outcome
+    )
 
 
-def _is_over(intent: dict[str, Any], request: LookUpRequest, now: datetime | None) -> bool:
-    """Whether Stripe can no longer be at work on the intent, nor on the last try under its key."""
+def _is_stale(intent: dict[str, Any], request: LookUpRequest, now: datetime | None) -> bool:
+    """Whether Stripe has finished processing both the intent and the last attempt."""
     if now is None:
         return False
     sent_at = request.sent_at or now - (request.sent_ago or timedelta(0))

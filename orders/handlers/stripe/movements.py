@@ -1,8 +1,8 @@
-"""Capture, void and refund. Each sends one request, under the key that it is given.
+"""Capture, void and refund. Each sends one request under the given idempotency key.
 
-A refusal that speaks of how things stand ("captured already", "refunded already") may be about our
-own request, repeated, or about somebody else's. So the object is read before the refusal is told;
-reading moves nothing, and so knows no deadline.
+A state conflict, such as "already captured", can result from an earlier attempt or from an external
+change. So Sarvex checks the payment before reporting a decline. That check moves no money, so the
+submission deadline does not apply to it.
 """
 
 from __future__ import annotations
@@ -39,9 +39,9 @@ from orders.handlers.stripe.errors import (
 from orders.handlers.stripe.look_ups import read_intent, refunds_of
 from orders.handlers.stripe.rejections import misconfigured
 
-# Statuses of a payment intent that nothing follows, so that even an old answer tells them rightly.
+# Terminal PaymentIntent statuses, which are reliable even in a replayed response.
 ENDED = frozenset({"succeeded", "canceled"})
-# Refusals which only say that the payment is not in the state that the request needs.
+# Error codes for a state conflict.
 OF_STATE = frozenset(
     {"payment_intent_unexpected_state", "charge_already_captured", "capture_unauthorized_payment"}
 )
@@ -52,34 +52,33 @@ EXPIRED = frozenset({"charge_expired_for_capture", "capture_charge_authorization
 def capture(client: stripe.StripeClient, request: ModificationRequest) -> Outcome:
     """Capture part or all of a PaymentIntent; Stripe releases the rest.
 
-    No metadata goes with it: Stripe would put it over the intent's own, by which the charge that
-    made the intent is found.
+    No metadata is sent, because it would overwrite the metadata that charge look-ups rely on.
     """
-    read = partial(capture_outcome, amount=request.amount)
+    to_outcome = partial(capture_outcome, amount=request.amount)
     with begun_within(request.begin_within), sending() as attempt:
         response = client.v1.payment_intents.capture(
             request.payment,
             params={"amount_to_capture": request.amount},
             options={"idempotency_key": request.handler_key},
         )
-        attempt.outcome = _read(request, response.to_dict(), read)
-    return _by_its_state(client, request, attempt, read)
+        attempt.outcome = _intent_outcome(request, response.to_dict(), to_outcome)
+    return _check_rejection(client, request, attempt, to_outcome)
 
 
 @renamed(order="request")
 def void(client: stripe.StripeClient, request: ModificationRequest) -> Outcome:
-    """Cancel a PaymentIntent, which releases what it holds."""
+    """Cancel a PaymentIntent, releasing its authorisation."""
     with begun_within(request.begin_within), sending() as attempt:
         response = client.v1.payment_intents.cancel(
             request.payment, options={"idempotency_key": request.handler_key}
         )
-        attempt.outcome = _read(request, response.to_dict(), void_outcome)
-    return _by_its_state(client, request, attempt, void_outcome)
+        attempt.outcome = _intent_outcome(request, response.to_dict(), void_outcome)
+    return _check_rejection(client, request, attempt, void_outcome)
 
 
 @renamed(order="request")
 def refund(client: stripe.StripeClient, request: ModificationRequest) -> Outcome:
-    """Refund a PaymentIntent in part or in whole."""
+    """Refund part or all of a PaymentIntent."""
     params: stripe.params.RefundCreateParams = {
         "payment_intent": request.payment,
         "amount": request.amount,
@@ -90,59 +89,61 @@ def refund(client: stripe.StripeClient, request: ModificationRequest) -> Outcome
     with begun_within(request.begin_within), sending() as attempt:
         options: stripe.RequestOptions = {"idempotency_key": request.handler_key}
         response = client.v1.refunds.create(params=params, options=options).to_dict()
-        is_of_payment = id_of(response.get("payment_intent")) == request.payment
-        is_answer = operation_of(response) == request.metadata.get("sarvex_operation", "")
-        is_ours = is_of_payment and is_answer
+        is_same_payment = id_of(response.get("payment_intent")) == request.payment
+        is_same_operation = operation_of(response) == request.metadata.get("sarvex_operation", "")
+        is_ours = is_same_payment and is_same_operation
         attempt.outcome = refund_outcome(response) if is_ours else of_another(ANSWERED_ANOTHER)
-    return _unless_made(client, request, attempt.outcome) if attempt.refusal else attempt.outcome
+    return _check_refund(client, request, attempt.outcome) if attempt.refusal else attempt.outcome
 
 
-def _read(
-    request: ModificationRequest, intent: dict[str, Any], read: Callable[[dict[str, Any]], Outcome]
+def _intent_outcome(
+    request: ModificationRequest,
+    intent: dict[str, Any],
+    to_outcome: Callable[[dict[str, Any]], Outcome],
 ) -> Outcome:
-    """Return what an answer says, if it is about the payment that was asked about."""
-    return read(intent) if id_of(intent) == request.payment else of_another(ANSWERED_ANOTHER)
+    """Map the intent to an outcome, after checking that it is the requested payment."""
+    return to_outcome(intent) if id_of(intent) == request.payment else of_another(ANSWERED_ANOTHER)
 
 
-def _unless_made(
-    client: stripe.StripeClient, request: ModificationRequest, refusal: Outcome
+def _check_refund(
+    client: stripe.StripeClient, request: ModificationRequest, decline: Outcome
 ) -> Outcome:
-    """Tell a refusal, unless this very refund exists: then it is what its first try came to.
+    """Return the outcome of an earlier attempt's refund if one exists, or else the decline.
 
-    Where the database has lost that try, the refund has another operation's name, and the digits of
-    the same request.
+    If a database restore lost that attempt, its refund has a different operation id but the same
+    request digits.
     """
     operation = request.metadata.get("sarvex_operation", "")
     digits = request.metadata.get("sarvex_request", "")
 
-    def ask() -> Outcome:
+    def fetch_outcome() -> Outcome:
         refunds = refunds_of(client, request.payment)
         matches = [refund for refund in refunds if is_made_by(refund, operation)]
         matches += [
             refund for refund in refunds if digits and sent_with(refund, "request") == digits
         ]
-        return refund_outcome(matches[0]) if matches else refusal
+        return refund_outcome(matches[0]) if matches else decline
 
-    return _unknown_payment(request) if refusal.code == "resource_missing" else query(ask)
+    return _unknown_payment(request) if decline.code == "resource_missing" else query(fetch_outcome)
 
 
 def _unknown_payment(request: ModificationRequest) -> Outcome:
-    """Return that nothing was done, as Stripe knows no payment that it has made before.
+    """Report a missing payment as a misconfiguration, not a decline.
 
-    That says nothing of the payment: the merchant's key opens another account than it was made at.
+    Stripe created the payment, so the merchant's key must now belong to a different account.
     """
     return misconfigured(
         f"Stripe cannot find {request.payment}: the merchant's key belongs to another account."
     )
 
 
-def _by_its_state(
+def _check_rejection(
     client: stripe.StripeClient,
     request: ModificationRequest,
     attempt: Attempt,
-    read: Callable[[dict[str, Any]], Outcome],
+    to_outcome: Callable[[dict[str, Any]], Outcome],
 ) -> Outcome:
-    """Return the outcome; where Stripe refused it for the payment's state, by what that is now."""
+    """Return the attempt's outcome, checking a rejection against the payment's current state."""
     error = attempt.refusal
     if error is None:
         return attempt.outcome
@@ -152,14 +153,14 @@ def _by_its_state(
         return _unknown_payment(request)
     intent = member(error_body, "payment_intent")
     if intent.get("status") in ENDED and id_of(intent) == request.payment:
-        return read(intent)
+        return to_outcome(intent)
 
-    def ask() -> Outcome:
+    def fetch_outcome() -> Outcome:
         current_intent, _ = read_intent(client, request.payment)
         if current_intent.get("status") in ENDED:
-            return read(current_intent)
+            return to_outcome(current_intent)
         if code in EXPIRED:
-            # Stripe has not yet cancelled the intent of a hold that is over.
+            # The authorisation has expired, but Stripe has not cancelled the intent yet.
             return authorization_gone(current_intent, decline_code=code)
         if code in OF_STATE:
             return Outcome(
@@ -170,4 +171,4 @@ def _by_its_state(
             )
         return attempt.outcome
 
-    return query(ask)
+    return query(fetch_outcome)

@@ -1,4 +1,4 @@
-"""A payment with its refunds and disputes, read at Stripe."""
+"""Read and list Stripe payments with their refunds and disputes."""
 
 from __future__ import annotations
 
@@ -33,7 +33,8 @@ log = structlog.get_logger(__name__)
 UNDECIDED = frozenset({"processing", "requires_action"})
 EXPIRY_REASONS = ("automatic", "expired")  # of a PaymentIntent's `cancellation_reason`
 
-# What becomes of money later is on no list by its own time. Stripe tells its events for 30 days.
+# Stripe's lists cannot be filtered by update time, so later changes are found through events, which
+# Stripe keeps for 30 days.
 RESERVATION_ENDED = ["charge.captured", "charge.expired", "payment_intent.canceled"]
 REVERSAL_CHANGED = [
     "refund.updated",
@@ -47,11 +48,11 @@ REVERSAL_CHANGED = [
 
 
 def read_payment(client: stripe.StripeClient, reference: str) -> ProviderPayment | None:
-    """Return a payment as it is, or None when any of the questions failed."""
+    """Return a payment's current state, or None if a request fails."""
     try:
         intent, _ = read_intent(client, reference, expand=["latest_charge"])
         status = _status(intent)
-        # Stripe may also call it a refund when reserved money is released: nothing came back.
+        # Stripe can list a released authorisation as a refund, although no money was returned.
         real, releases = split_refunds(client, intent) if status == "captured" else ([], ())
         refunds = [_refund(refund) for refund in real]
         listed_disputes = Listing(
@@ -59,7 +60,7 @@ def read_payment(client: stripe.StripeClient, reference: str) -> ProviderPayment
         )
         disputes = [_dispute(dispute) for dispute in listed_disputes]
         return replace(
-            _seen(intent, refunds),
+            _payment(intent, refunds),
             reversals=(*refunds, *disputes),
             omitted_refunds=releases,
             fraud_warning=fraud_warning(client, intent),
@@ -69,7 +70,6 @@ def read_payment(client: stripe.StripeClient, reference: str) -> ProviderPayment
             "stripe_payment_not_read", payment=reference, status=error.http_status, code=error.code
         )
     except Exception:
-        # The SDK or we fell over an answer that is not as documented.
         log.exception("stripe_answer_unreadable", payment=reference)
     return None
 
@@ -77,10 +77,9 @@ def read_payment(client: stripe.StripeClient, reference: str) -> ProviderPayment
 def payments_made(
     client: stripe.StripeClient, begin: datetime, end: datetime
 ) -> Iterator[ProviderPayment]:
-    """Yield every PaymentIntent that was created from `begin` to before `end`, newest first.
+    """Yield the PaymentIntents created in [begin, end), newest first.
 
-    Raises:
-        ProviderUnreadable: the list could not be read to its end.
+    Raises `ProviderUnreadable` if the list is incomplete.
     """
     with readable():
         created = {"gte": int(begin.timestamp()), "lt": int(end.timestamp())}
@@ -91,14 +90,13 @@ def payments_made(
         ):
             has_refunds = member(intent, "latest_charge").get("amount_refunded")
             is_ambiguous = has_refunds and released_amount(intent)
-            yield _seen(intent, _refunds(client, intent) if is_ambiguous else [])
+            yield _payment(intent, _refunds(client, intent) if is_ambiguous else [])
 
 
 def payments_reversed(client: stripe.StripeClient, begin: datetime, end: datetime) -> Iterator[str]:
-    """Yield the PaymentIntent of every refund and dispute that was created or changed in a time.
+    """Yield the PaymentIntent id of each refund or dispute created or updated in the period.
 
-    Raises:
-        ProviderUnreadable: a list could not be read to its end.
+    Raises `ProviderUnreadable` if a list is incomplete.
     """
     created = {"gte": int(begin.timestamp()), "lt": int(end.timestamp())}
     with readable():
@@ -112,10 +110,9 @@ def payments_reversed(client: stripe.StripeClient, begin: datetime, end: datetim
 def reservations_ended(
     client: stripe.StripeClient, begin: datetime, end: datetime
 ) -> Iterator[str]:
-    """Yield every PaymentIntent whose reserved money was taken or released in a time.
+    """Yield the ids of PaymentIntents whose authorisation was captured or released in the period.
 
-    Raises:
-        ProviderUnreadable: the list could not be read to its end.
+    Raises `ProviderUnreadable` if the list is incomplete.
     """
     created = {"gte": int(begin.timestamp()), "lt": int(end.timestamp())}
     with readable():
@@ -125,7 +122,7 @@ def reservations_ended(
 def _payments_in_events(
     client: stripe.StripeClient, types: list[str], created: dict[str, int]
 ) -> Iterator[str]:
-    """Yield the payments that events speak of; none where a restricted key may not read events."""
+    """Yield the payment ids of matching events; none if a restricted key cannot read events."""
     events = Listing(lambda params: client.v1.events.list(params), types=types, created=created)
     try:
         for event in events:
@@ -146,7 +143,7 @@ def _refunded_amount(intent: dict[str, Any], refunds: list[Reversal]) -> int:
     return int(charge.get("amount_refunded") or 0) if charge.get("captured") else 0
 
 
-def _seen(intent: dict[str, Any], refunds: list[Reversal]) -> ProviderPayment:
+def _payment(intent: dict[str, Any], refunds: list[Reversal]) -> ProviderPayment:
     return ProviderPayment(
         reference=str(intent["id"]),
         status=_status(intent),
@@ -167,7 +164,7 @@ def _seen(intent: dict[str, Any], refunds: list[Reversal]) -> ProviderPayment:
 
 
 def _status(intent: dict[str, Any]) -> str:
-    """A canceled intent whose card had never said yes released nothing."""
+    """A cancelled intent counts as voided only if it had been authorised."""
     status = intent.get("status")
     if status == "succeeded":
         return "captured"
@@ -186,7 +183,7 @@ def _refund(refund: dict[str, Any]) -> Reversal:
         reference=str(refund["id"]),
         amount=int(refund["amount"]),
         currency=str(refund["currency"]),
-        # What Stripe may add is not the end of it yet.
+        # An unrecognised status is not treated as final.
         status=REFUND_STATUSES.get(str(refund.get("status")), "pending"),
         operation_id=operation_of(refund),
         request_digits=sent_with(refund, "request"),
@@ -207,26 +204,26 @@ def _dispute(dispute: dict[str, Any]) -> Reversal:
         currency=str(dispute["currency"]),
         status=_dispute_status(dispute),
         reason=str(dispute.get("reason") or ""),
-        answer_due_at=_answer_due_at(dispute),
+        answer_due_at=_evidence_due_at(dispute),
         is_under_review=str(dispute.get("status")).endswith("under_review"),
         allows_refund=dispute.get("is_charge_refundable") is True,
     )
 
 
-def _answer_due_at(dispute: dict[str, Any]) -> datetime | None:
-    """Return until when the merchant can answer; None when Stripe waits for no answer."""
+def _evidence_due_at(dispute: dict[str, Any]) -> datetime | None:
+    """Return the evidence deadline, or None if the dispute needs no response."""
     due_by = optional_timestamp(member(dispute, "evidence_details").get("due_by"))
-    is_awaited = str(dispute.get("status")).endswith("needs_response")
-    return datetime.fromtimestamp(due_by, UTC) if is_awaited and due_by else None
+    needs_response = str(dispute.get("status")).endswith("needs_response")
+    return datetime.fromtimestamp(due_by, UTC) if needs_response and due_by else None
 
 
 def _dispute_status(dispute: dict[str, Any]) -> str:
-    """Return a dispute's status; for one that was `prevented`, its money decides."""
+    """Return a dispute's status. A `prevented` dispute is lost if it reduced the balance."""
     status = str(dispute.get("status"))
     if status == "prevented":
         transactions = dispute.get("balance_transactions") or []
         return (
             "lost" if sum(int(transaction["amount"]) for transaction in transactions) < 0 else "won"
         )
-    # What Stripe may add is not won yet.
+    # An unrecognised status is not treated as won.
     return DISPUTE_STATUSES.get(status, "open")
