@@ -1,9 +1,10 @@
-# Sarvex: every command says what it does, and fails with one clear line.
+# `make help` lists the targets.
 SHELL := /bin/sh
 PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
 SCRIPTS := requirements/scripts
+SITE := .sarvex/docs
 # Slow and system tests often wait for other processes, so they get three workers even on two CPUs.
 WORKERS = $(if $(filter test-%,$@),3,logical --maxprocesses=3)
 PYTEST = -m pytest -n $(or $(JOBS),$(if $(findstring -k,$(ARGS)),0,$(WORKERS)))
@@ -12,7 +13,7 @@ INSTALL_CLUSTER = for needed in "pg_ctl postgresql" "patroni patroni python3-etc
 INSTALL_PATRONI = $(BIN)/python -m pip install -qq --disable-pip-version-check --no-input --require-hashes --no-deps \
 	--only-binary=:all: --upgrade --target $(VENV)/patroni -r requirements/patroni.txt
 .DEFAULT_GOAL := help
-.PHONY: help run test test-slow test-system test-all coverage check lint check-scripts system-packages test-wheel conformance bench proof crash-matrix storms failover screenshots lock
+.PHONY: help run test test-slow test-system test-all coverage check lint check-scripts system-packages test-wheel conformance bench proof crash-matrix storms failover screenshots docs lock
 MAKEFLAGS += --no-print-directory
 # Some containers set it; then each of the hundred processes of a test run compiles Sarvex anew.
 unexport PYTHONDONTWRITEBYTECODE
@@ -113,6 +114,21 @@ screenshots: ## Retake the screenshots that the docs embed
 	@rm -rf .sarvex/pictures
 	@SARVEX_PROOF=full SARVEX_PICTURES=.sarvex/pictures $(BIN)/python -m pytest tests/journeys -q -k "EveryPage or ((test_paying or test_assistant) and stripe)"
 	@$(BIN)/python -m tests.journeys.pictures .sarvex/pictures docs/images
+
+# Sphinx reads one folder, so the changelog joins a copy of docs/.
+docs: $(SITE)/venv/installed ## Build the manual as a searchable site; a broken link fails the build
+	@rm -rf $(SITE)/source $(SITE)/html
+	@cp -R docs $(SITE)/source
+	@sed 's|](docs/|](|g' CHANGELOG.md >$(SITE)/source/changelog.md
+	@$(SITE)/venv/bin/python -m sphinx --quiet --fail-on-warning --conf-dir docs \
+		--doctree-dir $(SITE)/source/.doctrees $(SITE)/source $(SITE)/html
+	@echo "docs: open $(SITE)/html/index.html"
+
+$(SITE)/venv/installed: requirements/docs.txt
+	@"$(PYTHON)" -m venv --clear $(@D)
+	@$(@D)/bin/python -m pip install -qq --disable-pip-version-check --no-input --require-hashes --no-deps \
+		--only-binary=:all: --no-compile -r $<
+	@touch $@
 
 lock: ## Lock the dependencies in requirements/*.txt (needs uv; UPGRADE=0 keeps their versions)
 	@sh requirements/lock.sh

@@ -19,6 +19,7 @@ lock tracing ../pyproject.toml --extra tracing
 lock run ../pyproject.toml --extra embedded
 lock test ../pyproject.toml --all-extras test.in
 lock bench bench.in
+lock docs docs.in
 lock patroni patroni.in --no-deps
 lock build build.in
 lock pip pip.in

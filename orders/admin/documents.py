@@ -18,65 +18,19 @@ from django.views.decorators.http import require_safe
 from markdown_it import MarkdownIt
 from markdown_it.token import Token
 
+from orders.admin.moved_pages import MOVED
 from orders.admin.site import BackOffice
 
 DOCS = settings.DOCS_DIR
 RUNBOOK = "runbook.md"
 DECISIONS = "decisions/README.md"
-# Pages that earlier versions served, and their successors.
-MOVED = {
-    "back-office.md": "merchants/ui.md",
-    "connectors.md": "providers/writing-a-handler.md",
-    "operations.md": "operators/deployment.md",
-    "pages.md": "merchants/ui.md",
-    "payment-methods.md": "providers/overview.md",
-    "python-client.md": "agents/api.md",
-    "agents.md": "agents/protocols.md",
-    "api.md": "agents/api.md",
-    "architecture.md": "contributors/architecture.md",
-    "backups.md": "operators/backups.md",
-    "buyer-accounts.md": "merchants/buyer-accounts.md",
-    "buyer-page.md": "merchants/buyer-page.md",
-    "configuration.md": "operators/configuration.md",
-    "contributing.md": "contributors/contributing.md",
-    "crash-matrix.md": "contributors/crash-matrix.md",
-    "deployment.md": "operators/deployment.md",
-    "documents.md": "merchants/documents.md",
-    "duplicates.md": "merchants/duplicates.md",
-    "guarantees.md": "start/guarantees.md",
-    "items.md": "merchants/items.md",
-    "monitoring.md": "operators/monitoring.md",
-    "performance.md": "contributors/performance.md",
-    "providers.md": "providers/overview.md",
-    "python.md": "reference/python.md",
-    "rate-limits.md": "operators/rate-limits.md",
-    "reports.md": "merchants/reports.md",
-    "requests.md": "merchants/requests.md",
-    "sandbox.md": "start/sandbox.md",
-    "scaling.md": "operators/scaling.md",
-    "security.md": "operators/security.md",
-    "setup.md": "operators/setup.md",
-    "shipping.md": "merchants/shipping.md",
-    "spending.md": "merchants/spending.md",
-    "spending/addresses.md": "merchants/addresses.md",
-    "spending/approvals.md": "merchants/approvals.md",
-    "spending/budgets.md": "merchants/budgets.md",
-    "spending/cards.md": "merchants/cards.md",
-    "spending/payouts.md": "merchants/payouts.md",
-    "stores.md": "stores/overview.md",
-    "test-mode.md": "merchants/test-mode.md",
-    "tutorial.md": "start/tutorial.md",
-    "ui.md": "merchants/ui.md",
-    "webhooks.md": "merchants/webhooks.md",
-    "writing-a-handler.md": "providers/writing-a-handler.md",
-}
 MARKDOWN = MarkdownIt("commonmark", {"html": False}).enable("table")
-# A table may be wider than a phone; then it is scrolled, also by keyboard.
+# Wide tables scroll on small screens. `tabindex` lets keyboard users scroll them too.
 SCROLLED = '<div class="scroll" tabindex="0" role="region" aria-label="Table {}">'
 
 
 class Paragraph(StrEnum):
-    """A paragraph of the runbook that something in the back office links to."""
+    """The runbook sections that the back office links to."""
 
     CHARGE_WITHOUT_ORDER = "charge-without-order"
     CHARGED_TWICE = "double-charge-suspected"
@@ -101,22 +55,21 @@ class Paragraph(StrEnum):
 
     @property
     def address(self) -> str:
-        """Where it can be read."""
+        """The section's URL in the back office."""
         return f"{reverse('admin:document', args=[RUNBOOK])}#{self}"
 
 
 def document_page(site: BackOffice) -> Any:
-    """Return the view of a file of `docs/`."""
+    """Return a view that renders Markdown files in `docs/` and serves other files unchanged."""
 
     @require_safe
     def document(request: HttpRequest, name: str) -> HttpResponse:
-        """Show a page, or give another file as it is."""
         if name not in _names():
             return redirect("admin:document", _successor(name))
         if not name.endswith(".md"):
             content_type = guess_type(name)[0] or "text/plain; charset=utf-8"
             return HttpResponse((DOCS / name).read_bytes(), content_type=content_type)
-        title, body = _page((DOCS / name).read_text("utf-8"))
+        title, body = _render((DOCS / name).read_text("utf-8"))
         context = {"title": title, "crumbs": [(title, "")], "body": body}
         return TemplateResponse(
             request, "admin/document.html", {**site.each_context(request), **context}
@@ -141,36 +94,36 @@ def _successor(name: str) -> str:
 
 @lru_cache(maxsize=1)
 def _names() -> frozenset[str]:
-    """Return the path of every document; whoever asks for something else gets nothing."""
+    """Return the paths that may be served. This allowlist prevents path traversal."""
     files = (path for path in DOCS.rglob("*") if path.is_file())
     return frozenset(path.relative_to(DOCS).as_posix() for path in files)
 
 
-def _page(text: str) -> tuple[str, str]:
-    """Return a document's title and its HTML, in which each heading has the name of its links."""
+def _render(text: str) -> tuple[str, str]:
+    """Return a document's title and HTML, with an anchor on each heading."""
     tokens = MARKDOWN.parse(text)
     titles = []
     for heading, content in pairwise(tokens):
         if heading.type == "heading_open":
             heading.attrSet("id", anchor_of(content.content))
             titles.append(content.content)
-    body = MARKDOWN.renderer.render(_scrolled(tokens), MARKDOWN.options, {})
+    body = MARKDOWN.renderer.render(_wrap_tables(tokens), MARKDOWN.options, {})
     return titles[0], body
 
 
 def anchor_of(heading: str) -> str:
-    """Return the name under which a heading is linked to, as GitHub makes it."""
+    """Return a heading's anchor, using GitHub's rules."""
     return re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-")
 
 
-def _scrolled(tokens: list[Token]) -> list[Token]:
-    """Put each table into a part of the page that scrolls by itself."""
-    around: list[Token] = []
+def _wrap_tables(tokens: list[Token]) -> list[Token]:
+    """Wrap each table in a scrollable region."""
+    wrapped: list[Token] = []
     number = count(1)
     for token in tokens:
         if token.type == "table_open":
-            around.append(Token("html_block", "", 0, content=SCROLLED.format(next(number))))
-        around.append(token)
+            wrapped.append(Token("html_block", "", 0, content=SCROLLED.format(next(number))))
+        wrapped.append(token)
         if token.type == "table_close":
-            around.append(Token("html_block", "", 0, content="</div>"))
-    return around
+            wrapped.append(Token("html_block", "", 0, content="</div>"))
+    return wrapped

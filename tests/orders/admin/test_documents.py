@@ -1,4 +1,4 @@
-"""The documents in the back office: what needs somebody says what to do."""
+"""The manual in the back office."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ import pytest
 from django.utils import timezone
 
 from orders.admin.documents import DOCS
+from orders.admin.moved_pages import MOVED
 from sarvex.dev.doclint.checks import anchors
 from tests.idempotency.rows import a_written_event
 from tests.people import Person
@@ -18,8 +19,11 @@ RUNBOOK = "/admin/docs/runbook.md"
 LINK = re.compile(r'href="([^"]+)"')
 
 
-class TestTheFrontPage:
-    def test_leads_to_what_the_runbook_says(self, acme: Shop, support: Person) -> None:
+class TestFrontPage:
+    def test_links_to_the_manual(self, support: Person) -> None:
+        assert "/admin/docs/index.md" in LINK.findall(support.see("/admin/"))
+
+    def test_links_to_runbook_sections(self, acme: Shop, support: Person) -> None:
         a_written_event(merchant=acme.id, parked_at=timezone.now())
 
         links = [link for link in LINK.findall(support.see("/admin/")) if "#" in link]
@@ -31,11 +35,16 @@ class TestTheFrontPage:
                 assert f'id="{urlsplit(link).fragment}"' in page
 
 
-class TestADocument:
-    def test_has_every_heading_under_the_name_of_its_links(self, support: Person) -> None:
+def test_redirects_lead_from_removed_pages_to_existing_ones() -> None:
+    assert [old for old in MOVED if (DOCS / old).exists()] == []
+    assert [new for new in MOVED.values() if not (DOCS / new).exists()] == []
+
+
+class TestDocument:
+    def test_has_an_anchor_for_every_heading(self, support: Person) -> None:
         for page in DOCS.glob("*.md"):
-            shown = support.see(f"/admin/docs/{page.name}")
-            assert set(re.findall(r'<h\d id="([^"]+)"', shown)) == anchors(page)
+            html = support.see(f"/admin/docs/{page.name}")
+            assert set(re.findall(r'<h\d id="([^"]+)"', html)) == anchors(page)
 
     def test_links_only_to_pages_that_are_served(self, support: Person) -> None:
         urls = set()
@@ -70,5 +79,5 @@ class TestADocument:
         assert response.status_code == 200
 
     @pytest.mark.parametrize("name", ["none.md", "../README.md", "%2e%2e/manage.py", "/etc/passwd"])
-    def test_is_one_of_docs(self, support: Person, name: str) -> None:
+    def test_returns_404_outside_the_manual(self, support: Person, name: str) -> None:
         assert support.client.get(f"/admin/docs/{name}").status_code == 404
