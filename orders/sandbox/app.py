@@ -1,7 +1,7 @@
-"""The HTTP server: one process, one loop, so that it can drop, hang and wait at will.
+"""The sandbox's HTTP server. A single event loop lets it drop, hang or delay any request.
 
-aiohttp's low-level server is used without its router and middlewares: benchmarks share two cores
-with us, and every microsecond here is taken from what they measure.
+It uses aiohttp's low-level server, without a router or middleware, because its CPU time competes
+with the code under benchmark.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from .provider import DEFAULT_HANDLER
 from .webhooks import Endpoint
 from .world import World
 
-# Records make no reference cycles, and a collection that walks through all takes 0.1 seconds.
+# High GC thresholds: records have no reference cycles, and a full collection takes 0.1 seconds.
 COLLECT = (100_000, 20, 100)
 OK = b'{"status":"ok"}'
 
@@ -33,7 +33,7 @@ class Sandbox:
         self.world = world
 
     async def serve(self, request: web.BaseRequest) -> web.StreamResponse:
-        """Answer one request, or close its connection without an answer."""
+        """Respond to a request, or drop its connection if a fault requires that."""
         path = request.path
         if path.startswith("/_sandbox/"):
             return await control.serve(self.world, request)

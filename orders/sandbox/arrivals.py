@@ -1,4 +1,4 @@
-"""The log of requests to the API, and how each ended."""
+"""The sandbox's request log."""
 
 from __future__ import annotations
 
@@ -7,12 +7,12 @@ from dataclasses import dataclass, field
 from itertools import count
 from typing import Any
 
-KEPT = 20_000  # the newest; counts are kept apart and lose nothing
+KEPT = 20_000  # log size; summary counts are stored separately and never truncated
 
 
 @dataclass(slots=True)
 class Arrival:
-    """One request to the API."""
+    """A logged API request."""
 
     at: float
     method: str
@@ -21,7 +21,7 @@ class Arrival:
     account: str | None = None
     idempotency_key: str | None = None
     params: dict[str, Any] = field(default_factory=dict)
-    state: str = "in_progress"  # then answered or dropped
+    state: str = "in_progress"  # later `answered` or `dropped`
     status: int | None = None
     acted: bool = False
     replayed: bool = False
@@ -34,27 +34,27 @@ class Arrival:
 
 
 class Arrivals:
-    """The newest arrivals, oldest first."""
+    """The most recent requests, oldest first."""
 
     def __init__(self) -> None:
         self.newest: deque[Arrival] = deque(maxlen=KEPT)
 
     def matching(self, filters: dict[str, str]) -> list[Arrival]:
-        """Return the arrivals whose members have the values that the filters name."""
+        """Return the requests whose fields match all filters."""
         found = list(self.newest)
         if "account" in filters:  # by far the most selective, and needs no conversion
             account = filters["account"]
-            found = [arrival for arrival in found if arrival.account in (account, None)]
+            found = [entry for entry in found if entry.account in (account, None)]
         for name, value in filters.items():
-            found = [arrival for arrival in found if _text(getattr(arrival, name, None)) == value]
+            found = [entry for entry in found if _text(getattr(entry, name, None)) == value]
         return found
 
     def forget(self, account: str | None, handler: str | None = None) -> None:
-        """Forget the arrivals of an account and a handler; None stands for all."""
+        """Delete the entries of an account and handler. None matches all."""
         others = [
-            arrival
-            for arrival in self.newest
-            if account not in (None, arrival.account) or handler not in (None, arrival.handler)
+            entry
+            for entry in self.newest
+            if account not in (None, entry.account) or handler not in (None, entry.handler)
         ]
         self.newest = deque(others, maxlen=KEPT)
 

@@ -1,4 +1,4 @@
-"""The sandbox's controls in Python, for tests, benchmarks and the demonstration."""
+"""A Python client for the sandbox's control API, for tests, benchmarks and the demo."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ from .spending_client import ConnectControl, IssuingControl
 from .summary import Summary
 from .woocommerce_client import ShopControl
 
-PATIENCE = 600.0  # seconds; longer than any wait that is asked for below
+PATIENCE = 600.0  # request timeout in seconds; longer than any wait below
 MAX_IDLE_CONNECTIONS = 64
 
 
 class SandboxRefused(Exception):
-    """The sandbox answered a control request with an error."""
+    """A control request returned an error."""
 
 
 @lru_cache(maxsize=16)
@@ -98,11 +98,11 @@ class SandboxControl:
         return str(self._call("POST", "faults", {**body, "action": action, "times": times})["id"])
 
     def faults(self) -> list[dict[str, Any]]:
-        """List the faults that are set, with how many requests each has met."""
+        """List the configured faults with their hit counts."""
         return list(self._call("GET", "faults")["data"])
 
     def clear_faults(self, object_id: str | None = None) -> None:
-        """Forget one fault, or all."""
+        """Remove one fault, or all."""
         self._call("DELETE", f"faults/{object_id}" if object_id else "faults")
 
     def gate(
@@ -112,12 +112,12 @@ class SandboxControl:
         return self.fault("gate", times=times, gate=name, when=when, **match)
 
     def waiting_at(self, name: str, *, at_least: int = 0, timeout: float = 300.0) -> int:
-        """Return how many wait at the gate, after waiting for `at_least` of them to come."""
+        """Return the number of requests at the gate, after waiting for `at_least` to arrive."""
         query = {"at_least": at_least, "timeout_ms": int(timeout * 1000)} if at_least else None
         return int(self._call("GET", f"gates/{name}", query=query)["waiting"])
 
     def open_gate(self, name: str, count: int | None = None) -> int:
-        """Let `count` through, or everybody from now on; return how many were waiting for it."""
+        """Release `count` requests, or leave the gate open; return the number released."""
         return int(self._call("POST", f"gates/{name}/open", {"count": count})["released"])
 
     def close_gate(self, name: str) -> None:
@@ -125,7 +125,7 @@ class SandboxControl:
         self._call("POST", f"gates/{name}/close")
 
     def requests(self, **match: Any) -> list[dict[str, Any]]:
-        """List arrivals, oldest first: `account=`, `path=`, `idempotency_key=`, `state=`, …"""
+        """List requests, oldest first: `account=`, `path=`, `idempotency_key=`, `state=`, …"""
         return list(self._call("GET", "requests", query=match)["data"])
 
     def summary(
@@ -137,7 +137,7 @@ class SandboxControl:
         return Summary(**self._call("GET", "summary", query=query))
 
     def reset(self, account: str | None = None) -> None:
-        """Forget one account, or everything."""
+        """Reset one account, or the whole sandbox."""
         self._call("POST", "reset", {"account": account})
 
     def shift_clock(self, seconds: float) -> int:
@@ -145,7 +145,7 @@ class SandboxControl:
         return int(self._call("POST", "clock", {"shift_s": seconds})["now"])
 
     def right_clock(self) -> None:
-        """Put the sandbox's clock back to the machine's."""
+        """Reset the sandbox's clock to the system time."""
         self._call("POST", "clock", {"offset_s": 0})
 
     def default_delay(self, ms: int) -> None:
@@ -241,21 +241,21 @@ class SandboxControl:
     def move_dispute(
         self, object_id: str, status: str, *, is_charge_refundable: bool | None = None
     ) -> dict[str, Any]:
-        """Give a dispute another status: won, lost, under_review, warning_closed …"""
+        """Set a dispute's status: won, lost, under_review, warning_closed …"""
         body = {"status": status, "is_charge_refundable": is_charge_refundable}
         return dict(self._call("POST", f"disputes/{object_id}", body))
 
     def end_refund(
         self, object_id: str, status: str, *, failure_reason: str | None = None
     ) -> dict[str, Any]:
-        """Let a refund become pending, succeeded, failed or canceled."""
+        """Set a refund's status: pending, succeeded, failed or canceled."""
         body = {"status": status, "failure_reason": failure_reason}
         return dict(self._call("POST", f"refunds/{object_id}", body))
 
     def dashboard_refund(
         self, payment_intent: str, amount: int | None = None, *, account: str | None = None
     ) -> dict[str, Any]:
-        """Refund as a person would on Stripe's dashboard, behind Sarvex's back."""
+        """Simulate a refund made in the Stripe Dashboard, outside Sarvex."""
         body = {"payment_intent": payment_intent, "amount": amount, "account": account}
         return dict(self._call("POST", "dashboard/refund", body))
 
@@ -267,22 +267,22 @@ class SandboxControl:
         return list(self._call("POST", "payouts", body)["data"])
 
     def return_payout(self, payout: str, status: str = "failed") -> dict[str, Any]:
-        """Let a payout become failed or canceled, which returns its money to the balance."""
+        """Mark a payout as failed or canceled, which returns its amount to the balance."""
         return dict(self._call("POST", f"payouts/{payout}", {"status": status}))
 
     def expire(self, payment_intent: str, *, canceled: bool = True) -> dict[str, Any]:
-        """End an authorisation; without `canceled` Stripe has not yet cancelled its intent."""
+        """Expire an authorisation. Its intent is cancelled only if `canceled` is set."""
         return dict(self._call("POST", f"expire/{payment_intent}", {"canceled": canceled}))
 
     def register_webhook(
         self, url: str, secret: str, *, account: str | None = None, events: list[str] | None = None
     ) -> str:
-        """Send an account's events, or everybody's, to a URL; return the endpoint's id."""
+        """Register a webhook URL for one account or all; return the endpoint's id."""
         body = {"url": url, "secret": secret, "account": account, "events": events}
         return str(self._call("POST", "webhooks", body)["id"])
 
     def remove_webhooks(self, object_id: str | None = None) -> None:
-        """Forget one endpoint, or all."""
+        """Remove one endpoint, or all."""
         self._call("DELETE", f"webhooks/{object_id}" if object_id else "webhooks")
 
     def webhooks(self, *, settled_within: float | None = None) -> dict[str, Any]:
@@ -295,7 +295,7 @@ class SandboxControl:
         self._call("POST", "webhooks/hold")
 
     def release_webhooks(self, *, order: str = "as_made", copies: int = 1) -> int:
-        """Send what was held: as_made, reversed or shuffled, each `copies` times; 0 loses it."""
+        """Send held events `copies` times (0 drops them): as_made, reversed or shuffled."""
         body = {"order": order, "copies": copies}
         return int(self._call("POST", "webhooks/release", body)["released"])
 
@@ -315,5 +315,5 @@ class SandboxControl:
         return list(self._call("POST", "webhooks/resend", body)["deliveries"])
 
     def events(self, account: str | None = None) -> list[dict[str, Any]]:
-        """List events in the order in which they happened."""
+        """List events, oldest first."""
         return list(self._call("GET", "events", query={"account": account})["data"])

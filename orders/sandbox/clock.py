@@ -6,15 +6,15 @@ import time
 
 
 class Clock:
-    """The machine's clock, shifted on request."""
+    """The system clock with an adjustable offset."""
 
     def __init__(self) -> None:
         self.offset = 0.0
 
     def time(self) -> float:
-        """Return the seconds since 1970."""
+        """Return the Unix time."""
         return time.time() + self.offset
 
     def now(self) -> int:
-        """Return the whole seconds since 1970."""
+        """Return the Unix time in whole seconds."""
         return int(self.time())

@@ -1,6 +1,6 @@
-"""The control path: how tests, demonstrations and operators make the sandbox misbehave.
+"""The control API, which configures the sandbox and injects faults.
 
-JSON in, JSON out, from this machine only.
+It uses JSON, and accepts only loopback connections.
 """
 
 from __future__ import annotations
@@ -20,7 +20,6 @@ from .world import World
 
 
 async def serve(world: World, request: web.BaseRequest) -> web.Response:
-    """Answer one request to the control path."""
     if not _is_local(request.remote):
         return _json(403, {"error": "the control path answers this machine only"})
     try:
@@ -81,12 +80,12 @@ async def list_faults(command: ControlRequest) -> Any:
 
 
 async def clear_faults(command: ControlRequest) -> Any:
-    """Forget one fault, or all."""
+    """Remove one fault, or all."""
     return {"cleared": command.world.faults.clear(command.id or None)}
 
 
 async def show_gate(command: ControlRequest) -> Any:
-    """Return how many requests wait; with `at_least` and `timeout_ms`, first wait for so many."""
+    """Return a gate's status, after waiting up to `timeout_ms` for `at_least` requests."""
     gate = command.world.gates[command.id]
     if "at_least" in command.query:
         timeout = int(command.query.get("timeout_ms", "5000")) / 1000
@@ -118,17 +117,17 @@ async def close_gate(command: ControlRequest) -> Any:
 
 
 async def show_requests(command: ControlRequest) -> Any:
-    """List arrivals, oldest first, filtered by whatever member the query names."""
+    """List logged requests, oldest first. The query can filter by any field."""
     filters = {**command.query, "handler": command.provider(required=False).name}
     if account := command.account_filter():
         filters["account"] = account
     limit = int(filters.pop("limit", "1000"))
-    arrivals = command.world.arrivals.matching(filters)
-    return {"data": arrivals[-limit:], "total": len(arrivals)}
+    entries = command.world.arrivals.matching(filters)
+    return {"data": entries[-limit:], "total": len(entries)}
 
 
 async def reset(command: ControlRequest) -> Any:
-    """Forget one `account`, one `handler`'s accounts, or everything."""
+    """Reset one `account`, one `handler`'s accounts, or the whole sandbox."""
     handler = command.provider().name if "handler" in command.body else None
     command.world.reset(command.account_filter(), handler)
     return {"reset": command.body.get("account") or handler or "everything"}

@@ -1,4 +1,4 @@
-"""A request to the control path."""
+"""A request to the control API."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from .world import World
 @dataclass(slots=True)
 class ControlRequest:
     world: World
-    id: str  # what the route's `*` matched
+    id: str  # the path segment that matched the route's `*`
     body: dict[str, Any]
     query: dict[str, str]
 

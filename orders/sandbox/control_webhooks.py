@@ -1,4 +1,4 @@
-"""Webhooks by hand: register endpoints; lose, repeat and reorder events."""
+"""Control routes that register webhook endpoints and drop, repeat or reorder events."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ async def register(command: ControlRequest) -> Any:
 
 
 async def remove(command: ControlRequest) -> Any:
-    """Forget one endpoint, or all."""
+    """Remove one endpoint, or all."""
     removed = command.world.webhooks.remove(command.id or None)
     command.world.note_endpoints()
     return {"removed": removed}
@@ -49,7 +49,7 @@ async def hold(command: ControlRequest) -> Any:
 
 
 async def release(command: ControlRequest) -> Any:
-    """Send what is held: `order` as_made, reversed or shuffled, each `copies` times; 0 loses it."""
+    """Send held events `copies` times (0 drops them) in `order`: as_made, reversed or shuffled."""
     order, copies = command.body.get("order", "as_made"), int(command.body.get("copies", 1))
     if order not in {"as_made", "reversed", "shuffled"}:
         raise HttpError(400, "order must be as_made, reversed or shuffled")

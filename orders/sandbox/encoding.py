@@ -1,4 +1,4 @@
-"""JSON that is kept."""
+"""Memory-efficient JSON encoding for stored responses and events."""
 
 from __future__ import annotations
 
@@ -8,9 +8,9 @@ import orjson
 
 
 def encoded(document: Any) -> bytes:
-    """Return the document as JSON in a buffer of its own length.
+    """Encode a document as JSON, in a buffer with no spare capacity.
 
-    orjson's own buffer keeps the length that writing needed, some 16 KB for a payment intent of
-    1 KB. A copy is cheap, and there are many kept results and events.
+    orjson over-allocates: about 16 KB for a 1 KB payment intent. A copy is cheap, and the sandbox
+    stores many responses and events.
     """
     return bytes(memoryview(orjson.dumps(document)))

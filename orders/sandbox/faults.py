@@ -1,4 +1,4 @@
-"""Faults that are set on request: which requests they match, how often, and what they do."""
+"""Fault injection: fault definitions and request matching."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import Any
 from .arrivals import Arrival
 from .identifiers import new_id
 
-# What each does, seen from outside:
+# Each action's effect, as the client sees it.
 ACTIONS = {
     "delay": "waits `ms`, before or after acting",
     "hang": "waits longer than anybody else does (`ms`, ten minutes), before or after acting",
@@ -34,22 +34,22 @@ KINDS = ("charge", "capture", "void", "refund", "payout", "read", "other")
 
 @dataclass(slots=True)
 class Fault:
-    """One misbehaviour. What is None or empty matches everything."""
+    """An injected fault. A filter that is None or empty matches every request."""
 
     action: str
     id: str = ""
     handler: str = "stripe"
     kind: str | list[str] | None = None
     method: str | None = None
-    path: str | None = None  # a pattern: * stands for anything
+    path: str | None = None  # a glob pattern
     account: str | None = None
     payment_method: str | None = None
     idempotency_key: str | None = None
     metadata: dict[str, str] = field(default_factory=dict)
-    nth: int = 1  # the first matching request that it meets
-    times: int | None = 1  # how many it meets; None: until it is cleared
+    nth: int = 1  # starts at the nth matching request
+    times: int | None = 1  # maximum number of hits; None is unlimited
     percent: float = 100  # the share of matching requests that it hits
-    seed: int = 0  # decides which ones
+    seed: int = 0  # for sampling by `percent`
     when: str = "before"
     ms: int | None = None
     gate: str | None = None
@@ -60,7 +60,7 @@ class Fault:
     body: str | None = None
     html: bool = False
     headers: dict[str, str] = field(default_factory=dict)  # added to an error response
-    kept: bool | None = None  # whether the error is the key's kept result
+    kept: bool | None = None  # whether the error is stored under the idempotency key
     matched: int = 0
     hits: int = 0
 
@@ -72,19 +72,16 @@ class Fault:
 
     @property
     def keeps_error(self) -> bool:
-        """Whether an `error_after` was made by the endpoint, and so is kept under the key.
+        """Whether an `error_after` response is stored under the idempotency key.
 
-        A page of HTML, or a body of the caller's, comes from a proxy in front of it.
+        By default, an HTML or custom body simulates a proxy's error, so it is not stored.
         """
         return self.kept if self.kept is not None else not (self.html or self.body is not None)
 
 
 def fault_from(settings: dict[str, Any]) -> Fault:
-    """Return a fault from JSON.
-
-    Raises: ValueError that says what is wrong.
-    """
-    known = {member.name for member in fields(Fault)} - {"matched", "hits"}
+    """Build a fault from JSON. Raises `ValueError` for invalid settings."""
+    known = {definition.name for definition in fields(Fault)} - {"matched", "hits"}
     unknown = settings.keys() - known
     if unknown:
         raise ValueError(f"unknown member: {', '.join(sorted(unknown))}")
@@ -116,7 +113,7 @@ def _check(fault: Fault) -> None:
 
 
 class Faults:
-    """The faults that are set, oldest first."""
+    """The configured faults, oldest first."""
 
     def __init__(self) -> None:
         self.set: list[Fault] = []
@@ -135,43 +132,43 @@ class Faults:
         return fault
 
     def clear(self, object_id: str | None = None) -> int:
-        """Forget one fault, or all; return how many."""
+        """Remove one fault, or all; return the number removed."""
         before = len(self.set)
         self.set = [fault for fault in self.set if object_id is not None and fault.id != object_id]
         return before - len(self.set)
 
 
-def _matches(fault: Fault, arrival: Arrival, metadata: dict[str, str], card: str) -> bool:
+def _matches(fault: Fault, request: Arrival, metadata: dict[str, str], card: str) -> bool:
     if fault.times is not None and fault.hits >= fault.times:
         return False
-    if fault.handler != arrival.handler or arrival.kind not in fault.kinds:
+    if fault.handler != request.handler or request.kind not in fault.kinds:
         return False
-    if fault.action == "error_then_complete" and arrival.method != "POST":
+    if fault.action == "error_then_complete" and request.method != "POST":
         return False
-    if fault.account is None and (arrival.account or "").startswith(SAMPLE_ACCOUNT):
+    if fault.account is None and (request.account or "").startswith(SAMPLE_ACCOUNT):
         return False
     pairs = (
-        (fault.method, arrival.method),
-        (fault.account, arrival.account),
-        (fault.idempotency_key, arrival.idempotency_key),
+        (fault.method, request.method),
+        (fault.account, request.account),
+        (fault.idempotency_key, request.idempotency_key),
     )
     if any(expected is not None and expected != actual for expected, actual in pairs):
         return False
-    if fault.path is not None and not fnmatchcase(arrival.path, fault.path):
+    if fault.path is not None and not fnmatchcase(request.path, fault.path):
         return False
-    if fault.payment_method not in (None, arrival.token):
+    if fault.payment_method not in (None, request.token):
         # A fault that can hit a new payment must spare its lookup, capture and refund.
         targets_later_request = not fnmatchcase("/v1/payment_intents", fault.path or "*")
-        follows_intent = targets_later_request or arrival.path.endswith("/confirm")
+        follows_intent = targets_later_request or request.path.endswith("/confirm")
         if not follows_intent or fault.payment_method != card:
             return False
     if not fault.metadata.items() <= metadata.items():
         return False
     fault.matched += 1
-    return fault.matched >= fault.nth and _is_drawn(fault)
+    return fault.matched >= fault.nth and _is_sampled(fault)
 
 
-def _is_drawn(fault: Fault) -> bool:
+def _is_sampled(fault: Fault) -> bool:
     """The same seed always hits the same positions among the matching requests."""
     if fault.percent == 100:
         return True

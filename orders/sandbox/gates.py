@@ -7,7 +7,7 @@ from collections import deque
 
 
 class Gate:
-    """Holds requests until it is opened, for some of them or for good."""
+    """Blocks requests until they are released or the gate is opened."""
 
     def __init__(self) -> None:
         self.is_open = False
@@ -17,7 +17,7 @@ class Gate:
 
     @property
     def waiting(self) -> int:
-        """Return how many requests wait."""
+        """The number of blocked requests."""
         return len(self._waiting)
 
     async def wait(self) -> None:
@@ -45,7 +45,7 @@ class Gate:
         return released
 
     async def at_least(self, count: int, timeout: float) -> bool:
-        """Wait until `count` requests wait; return whether they came in time."""
+        """Wait until `count` requests are blocked; return False on timeout."""
         deadline = asyncio.get_running_loop().time() + timeout
         while self.waiting < count:
             remaining = deadline - asyncio.get_running_loop().time()

@@ -1,4 +1,4 @@
-"""Identifiers that look like Stripe's and tell nothing about when they were made."""
+"""Random ids in Stripe's format."""
 
 from __future__ import annotations
 
@@ -8,5 +8,5 @@ _random = random.Random()  # noqa: S311 - names, not secrets
 
 
 def new_id(prefix: str) -> str:
-    """Return `prefix_` and 24 characters; never sortable by time, as Stripe's are not."""
+    """Return `prefix_` and 24 random characters. Like Stripe's ids, they do not sort by time."""
     return f"{prefix}_{_random.getrandbits(96):024x}"

@@ -1,7 +1,7 @@
-"""The journal: what each request changed, on one line, so that the state survives a restart.
+"""An append-only journal, with one line per request, that preserves state across restarts.
 
-A line is written before its answer leaves, without fsync: it survives the death of the process,
-not of the machine. A last line that was torn is cut off: its request was never answered.
+Each line is written before the response is sent, without fsync, so it survives a process crash but
+not a machine crash. An incomplete last line is discarded, since its request got no response.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ import orjson
 
 from .provider import ProviderAccount
 
-# At start, a longer journal is replaced by the state that it leads to.
+# A larger journal is compacted into a snapshot at startup.
 COMPACT_BEYOND = 16 * 1024 * 1024
 
 
@@ -35,14 +35,14 @@ class Restorable(Protocol):
 
 
 class Journal:
-    """The file behind the accounts; without one, nothing is written."""
+    """The journal file. Without a path, nothing is written."""
 
     def __init__(self, path: Path | None) -> None:
         self._path = path
         self._file: BinaryIO | None = None
 
     def open(self, accounts: Restorable) -> None:
-        """Replay the file into the accounts, cut off a torn last line, and compact a long file.
+        """Replay the file, truncate an incomplete last line, and compact a large file.
 
         Raises: JournalInUse, JournalUnreadable.
         """
@@ -84,12 +84,12 @@ class Journal:
         return length
 
     def write(self, account: ProviderAccount) -> None:
-        """Write what one request has changed, as one line."""
+        """Append one request's changes as a single line."""
         if self._file is not None:
             self._append(account.journal_entry())
 
     def note(self, entry: dict[str, Any]) -> None:
-        """Write what concerns no single account: `clock`, `endpoints`, `reset`."""
+        """Append a global entry: `clock`, `endpoints` or `reset`."""
         if self._file is not None:
             self._append(entry)
 

@@ -35,7 +35,7 @@ class Pipeline(ABC):
     def release_key(self) -> None: ...
 
     async def prepare(self) -> None:  # noqa: B027 - optional
-        """Do what has to wait for another server. `execute` follows without a pause."""
+        """Await any calls to other servers. `execute` runs immediately afterwards."""
 
     @abstractmethod
     def execute(self) -> Response: ...

@@ -1,4 +1,4 @@
-"""What the server, the journal and the controls need of a provider.
+"""The provider interface used by the server, the journal and the control API.
 
 New providers implement the smaller `Simulator`, which `HostedSimulator` adapts to this.
 """
@@ -17,7 +17,7 @@ from .summary import Payment, Summary
 if TYPE_CHECKING:
     from .control_requests import Route
 
-# Served at the root, and meant by control requests that name no handler.
+# Served at the root, and the default for control requests without a handler.
 DEFAULT_HANDLER = "stripe"
 Signed = tuple[bytes, dict[str, str]]  # a webhook's body and headers
 
@@ -77,7 +77,7 @@ class Provider(ABC, Generic[A]):
         """Schedule the work that the journal left unfinished."""
 
     def clock_moved(self) -> None:
-        """Expire what is due."""
+        """Expire objects that are past their deadline."""
 
     @abstractmethod
     def credentials(self, account: A) -> dict[str, Any]: ...

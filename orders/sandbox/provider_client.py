@@ -105,7 +105,7 @@ class ProviderControl:
         self.act("end_refund", refund=refund, succeeded=succeeded)
 
     def settle(self, payment: str | None = None) -> None:
-        """Finish what the provider does later, for one payment or all."""
+        """Complete the provider's pending work, for one payment or all."""
         self.act("settle", payment=payment)
 
     def configure(self, **options: Any) -> dict[str, Any]:

@@ -27,7 +27,7 @@ ValueError for a 400. Every simulator has these, where `payment` is a `Payment.r
     end_dispute(dispute, won)
     refund_outside(payment, amount=None)  a refund in the provider's dashboard; {"refund": id}
     end_refund(refund, succeeded)         `refund` is the provider's id, as the handler reports it
-    settle(payment=None)                  finish what the provider does later; None means all
+    settle(payment=None)                  complete the provider's pending work; None means all
     configure(**options)                  inherited; declare the options in `Simulator.options`
 
 `account.later(seconds, "settle", payment=id)` schedules an action. It does nothing unless the
@@ -69,7 +69,7 @@ F = TypeVar("F", bound=Callable[..., Any])
 
 @dataclass(frozen=True, slots=True)
 class Classification:
-    """What faults match on. `charge` includes authorisations; `read` is a look-up or a list."""
+    """The fields that faults match. `charge` includes authorisations, and `read` lists."""
 
     kind: Kind
     key: str | None = None  # the idempotency key
@@ -108,7 +108,7 @@ class Simulator(ABC):
         return {}
 
     def public(self, request: Request) -> Response | None:
-        """Serve what needs no account, such as a certificate. Faults and the log skip it."""
+        """Serve an unauthenticated resource, such as a certificate. Faults and the log skip it."""
         return None
 
     @abstractmethod

@@ -1,4 +1,4 @@
-"""What accounts charged and refunded: counted from their objects, not from the requests."""
+"""Charge and refund totals, calculated from stored objects rather than requests."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ class Summary:
 
     requests: int
     payment_intents: int
-    charges: int  # every time that a card was really charged or authorised
+    charges: int  # successful charges and authorisations
     authorized: int
     captured: int
     declined: int

@@ -1,7 +1,7 @@
-"""Webhooks: events are signed, sent in the background, and sent again after a failure.
+"""Sign webhooks, deliver them in the background, and retry failures.
 
-By default an endpoint gets its events one after the other, in the order in which they happened,
-which is more than providers promise. Held events can be released in another order, or repeatedly.
+By default, an endpoint receives events one at a time and in order, which real providers do not
+guarantee. Held events can be reordered or duplicated on release.
 """
 
 from __future__ import annotations
@@ -21,8 +21,8 @@ from .clock import Clock
 from .identifiers import new_id
 from .provider import DEFAULT_HANDLER, Provider, ProviderAccount, ProviderEvent
 
-PATIENCE = 10.0  # seconds that a receiver may take
-RETRY_AFTER = (0.5, 2.0, 8.0, 30.0)  # seconds; providers go on for days
+PATIENCE = 10.0  # delivery timeout in seconds
+RETRY_AFTER = (0.5, 2.0, 8.0, 30.0)  # seconds; real providers retry for days
 SEND_ERRORS = (aiohttp.ClientError, TimeoutError, OSError, ValueError)
 
 
@@ -57,7 +57,7 @@ class Delivery:
 
     @property
     def arrived(self) -> bool:
-        """Return whether the endpoint answered with a 2xx."""
+        """Whether the endpoint responded with a 2xx status."""
         return self.status is not None and 200 <= self.status < 300
 
 
@@ -79,7 +79,7 @@ class Webhooks:
         self._providers = providers
 
     def offer(self, account: ProviderAccount, event: ProviderEvent) -> None:
-        """Send an event to every endpoint that wants it, or hold it."""
+        """Queue or hold an event for every subscribed endpoint."""
         for endpoint in self.endpoints:
             if endpoint.handler == account.handler and endpoint.wants(account.name, event.type):
                 if self.holding:
@@ -161,11 +161,11 @@ class Webhooks:
 
     @property
     def waiting(self) -> int:
-        """Return how many events wait in the queues."""
+        """The number of queued events."""
         return sum(queue.qsize() for queue in self._queues.values())
 
     def remove(self, object_id: str | None) -> int:
-        """Forget one endpoint, or all of them."""
+        """Remove one endpoint, or all."""
         before = len(self.endpoints)
         self.endpoints = [
             endpoint for endpoint in self.endpoints if object_id not in (None, endpoint.id)
@@ -173,7 +173,7 @@ class Webhooks:
         return before - len(self.endpoints)
 
     def told(self) -> dict[str, Any]:
-        """Return what the control path shows."""
+        """Return the delivery status for the control API."""
         return {
             "endpoints": self.endpoints,
             "holding": self.holding,

@@ -1,4 +1,4 @@
-"""Everything that the simulators share."""
+"""State shared by all simulators."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ from .webhooks import Endpoint, Webhooks
 
 @dataclass(slots=True)
 class Settings:
-    """What the control path can change. Only the delay applies beyond Stripe."""
+    """Settings of the control API. All except `default_delay_ms` apply only to Stripe."""
 
     default_delay_ms: int = 0
-    # After this a pending refund succeeds and a refund of the failing card fails; None: never.
+    # The delay until a pending refund succeeds, or fails for the failing card. None means never.
     refund_settles_after_ms: int | None = 5_000
     idempotency_keep_s: int = 24 * 3600
 
@@ -57,9 +57,9 @@ class World:
         if "clock" in entry:
             self.clock.offset = entry["clock"]
         if "endpoints" in entry:
-            self.webhooks.endpoints = [Endpoint(**members) for members in entry["endpoints"]]
+            self.webhooks.endpoints = [Endpoint(**fields) for fields in entry["endpoints"]]
         if "reset" in entry:
-            self._forget(entry["reset"], entry.get("handler"))
+            self._delete_accounts(entry["reset"], entry.get("handler"))
         elif provider := self.providers.get(entry.get("handler", DEFAULT_HANDLER)):
             provider.restore(entry)
 
@@ -69,14 +69,14 @@ class World:
             yield from provider.snapshot()
 
     def commit(self, account: ProviderAccount) -> None:
-        """Write what a request has changed to the journal, then send its events."""
+        """Journal a request's changes, then send its events."""
         self.providers[account.handler].commit(account)
 
     def reset(self, key: str | None, handler: str | None = None) -> None:
-        """Forget accounts by name and handler; with neither, also faults, endpoints, settings."""
+        """Delete accounts by name and handler; with neither, also faults, endpoints, settings."""
         self.journal.note({"reset": key, "handler": handler})
         self.arrivals.forget(key, handler)
-        self._forget(key, handler)
+        self._delete_accounts(key, handler)
         if key is not None or handler is not None:
             return
         self.faults.clear()
@@ -89,13 +89,13 @@ class World:
         self.set_clock(0.0)
         self.note_endpoints()
 
-    def _forget(self, account: str | None, handler: str | None) -> None:
+    def _delete_accounts(self, account: str | None, handler: str | None) -> None:
         for provider in self.providers.values():
             if handler in (None, provider.name):
                 provider.forget(account)
 
     def set_clock(self, offset: float) -> None:
-        """Shift the clock to this offset from the machine's."""
+        """Set the clock's offset from the system time."""
         if offset == self.clock.offset:
             return
         self.clock.offset = offset

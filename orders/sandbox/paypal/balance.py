@@ -1,4 +1,4 @@
-"""What changes the account's balance. Each entry of the books is a row of the report."""
+"""Balance movements. Each ledger entry is a row of the transaction report."""
 
 from __future__ import annotations
 

@@ -44,12 +44,12 @@ if TYPE_CHECKING:
     from .simulator import StripeSimulator
 
 API_VERSION = "2026-10-28.endive"
-# Events beyond these are forgotten, oldest first: memory must not grow with a benchmark.
+# Older events are evicted, to bound memory use during benchmarks.
 EVENTS_KEPT = 10_000
 
 
 class Named(Protocol):
-    """What a shelf can hold."""
+    """A record with an id and a creation time."""
 
     id: str
     created: int
@@ -59,30 +59,30 @@ T = TypeVar("T", bound=Named)
 
 
 class Shelf(Generic[T]):
-    """Records in order of creation, found by id and by time."""
+    """Records in creation order, indexed by id and time."""
 
     def __init__(self) -> None:
         self.items: list[T] = []
-        self._places: dict[str, int] = {}
+        self._positions: dict[str, int] = {}
         self._in_order = True  # false once the clock was set back
 
     def put(self, record: T) -> None:
-        """Add a record, or replace the one with the same id in its place."""
-        place = self._places.get(record.id)
-        if place is not None:
-            self.items[place] = record
+        """Add a record, or replace the record with the same id in place."""
+        position = self._positions.get(record.id)
+        if position is not None:
+            self.items[position] = record
             return
         if self.items and self.items[-1].created > record.created:
             self._in_order = False
-        self._places[record.id] = len(self.items)
+        self._positions[record.id] = len(self.items)
         self.items.append(record)
 
     def get(self, object_id: str) -> T | None:
-        place = self._places.get(object_id)
-        return None if place is None else self.items[place]
+        position = self._positions.get(object_id)
+        return None if position is None else self.items[position]
 
     def __getitem__(self, object_id: str) -> T:
-        return self.items[self._places[object_id]]
+        return self.items[self._positions[object_id]]
 
     def require(self, kind: str, object_id: str, *, param: str = "id", status: int = 404) -> T:
         """Return a record, or raise Stripe's `resource_missing`."""
@@ -93,7 +93,7 @@ class Shelf(Generic[T]):
 
     def place(self, object_id: str) -> int | None:
         """Return the record's position in `items`, or None."""
-        return self._places.get(object_id)
+        return self._positions.get(object_id)
 
     def between(self, earliest: int, latest: int) -> range:
         """Return the positions that may hold records created from `earliest` to `latest`."""
@@ -105,7 +105,7 @@ class Shelf(Generic[T]):
     def forget_oldest(self, keep: int) -> None:
         """Keep only the newest `keep` records."""
         self.items = self.items[-keep:]
-        self._places = {record.id: place for place, record in enumerate(self.items)}
+        self._positions = {record.id: position for position, record in enumerate(self.items)}
 
     def __len__(self) -> int:
         return len(self.items)
@@ -190,18 +190,18 @@ class Account:
         return entry_of(self, self.changed.values(), self.keys.changed, self.happened)
 
     def save(self, record: Record) -> None:
-        """Keep a record that is new or has changed, and note it for the journal."""
+        """Store a new or changed record, and mark it for the journal."""
         self.put(record)
         self.changed[record.id] = record
 
     def put(self, record: Record) -> None:
-        """Keep a record without noting it: what the journal's replay does."""
-        shelf = self.shelves[type(record)]
-        if isinstance(record, Refund) and shelf.get(record.id) is None:
+        """Store a record without journalling it, as during replay."""
+        records = self.shelves[type(record)]
+        if isinstance(record, Refund) and records.get(record.id) is None:
             self.refunds_of.setdefault(record.charge, []).append(record.id)
         elif isinstance(record, Authorization | CardTransaction):
             self._card_activity.setdefault(record.card, {})[record.id] = record
-        shelf.put(record)
+        records.put(record)
 
     def emit(
         self,
@@ -211,7 +211,7 @@ class Account:
         request_id: str | None = None,
         idempotency_key: str | None = None,
     ) -> None:
-        """Record an event that carries the object as it is now."""
+        """Record an event with a snapshot of the object."""
         now = self.clock.now()
         event = event_document(event_type, self.render(record), now)
         if isinstance(record, ConnectedAccount):
@@ -221,16 +221,13 @@ class Account:
         self.put_event(self.happened[-1])
 
     def put_event(self, event: Event) -> None:
-        """Keep an event, and forget the oldest when there are too many."""
+        """Store an event, evicting the oldest ones above the limit."""
         self.events.put(event)
         if len(self.events) > EVENTS_KEPT + EVENTS_KEPT // 10:
             self.events.forget_oldest(EVENTS_KEPT)
 
     def intent(self, object_id: str, *, param: str = "intent") -> PaymentIntent:
-        """Return a payment intent.
-
-        Raises: Refused 404 when this account has none of this id.
-        """
+        """Return a payment intent. Raises `Refused` (404) if the account does not have it."""
         return self.intents.require("payment_intent", object_id, param=param)
 
     def charge_of(self, intent: PaymentIntent) -> Charge | None:
@@ -266,7 +263,7 @@ def event_document(event_type: str, subject: Document, now: int) -> Document:
 
 
 class Accounts:
-    """All accounts, made when their key is first used."""
+    """All accounts. Each is created on the first use of its key."""
 
     def __init__(self, clock: Clock | None = None) -> None:
         self.clock = clock or Clock()
@@ -283,7 +280,7 @@ class Accounts:
         return [account for account in self.by_key.values() if key in (None, account.key)]
 
     def reported(self, key: str | None) -> list[Account]:
-        """Like `named`, but include an account of samples only if the key is its own."""
+        """Like `named`, but include a sample account only if `key` selects it."""
         return [account for account in self.named(key) if key or not account.has_samples]
 
 

@@ -79,7 +79,7 @@ async def _exchange(
         card = _card_name(account, arrival, object_id)
         exchange.faults = world.faults.meeting(arrival, metadata, card)
     if arrival.kind == "charge" and arrival.idempotency_key not in account.keys.kept:
-        # A test payment method misbehaves only until the key has a result to replay.
+        # A test payment method triggers its fault only until the key has a stored result.
         exchange.faults += rehearsed(_card_name(account, arrival, object_id))
     return exchange
 
@@ -152,6 +152,6 @@ def payment_token(arrival: Arrival) -> str | None:
 
 
 def rehearsed(payment_method: str) -> list[Fault]:
-    """Return the fault that one of our own payment methods sets off when it is charged."""
+    """Return the fault that a `pm_sandbox_…` payment method triggers when charged."""
     settings = rehearsal(payment_method)
     return [fault_from({**settings, "id": payment_method})] if settings else []

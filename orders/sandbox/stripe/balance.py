@@ -1,4 +1,4 @@
-"""The account's balance: every charge, refund, dispute and payout changes it, and costs its fee.
+"""Balance transactions and fees for charges, refunds, disputes and payouts.
 
 https://docs.stripe.com/reports/balance-transaction-types
 """
@@ -21,7 +21,7 @@ AVAILABLE_AFTER = 2 * 86400  # seconds
 
 
 def charged(account: Account, charge: Charge, *, released: int = 0) -> None:
-    """Put captured money on the balance; the fee is 2.9 % and 30 of the smallest unit.
+    """Credit a captured amount, less a fee of 2.9% plus 30 minor units.
 
     Older API versions credit the `released` rest of a partial capture too, then refund it.
     """
@@ -32,7 +32,7 @@ def charged(account: Account, charge: Charge, *, released: int = 0) -> None:
 
 
 def refunded(account: Account, refund: Refund) -> None:
-    """Take a refund off the balance; the fee of its charge is not given back."""
+    """Debit a refund. The charge's fee is not returned."""
     category = "partial_capture_reversal" if refund.is_release else "refund"
     refund.balance_transaction = _add(account, refund, -refund.amount, "refund", category).id
 
@@ -43,7 +43,7 @@ def refund_failed(account: Account, refund: Refund) -> None:
 
 
 def disputed(account: Account, dispute: Dispute) -> None:
-    """Take disputed money off the balance, with a fee."""
+    """Debit the disputed amount and the dispute fee."""
     transaction = _add(account, dispute, -dispute.amount, "adjustment", "dispute", fee=DISPUTE_FEE)
     dispute.balance_transactions.append(render(transaction))
 
@@ -88,7 +88,7 @@ def _add(
 
 
 def pay_out(account: Account, *, available_by: int | None = None) -> list[Payout]:
-    """Send all that is on the balance to the merchant's bank, a payout for each currency."""
+    """Pay out the balance, with one payout per currency."""
     waiting: dict[str, list[BalanceTransaction]] = defaultdict(list)
     for transaction in account.balance_transactions:
         is_available = available_by is None or transaction.available_on <= available_by
@@ -110,7 +110,7 @@ def pay_out(account: Account, *, available_by: int | None = None) -> list[Payout
 
 
 def pay_out_manually(account: Account, amount: int, currency: str) -> Payout:
-    """Pay out an amount that stands for no transactions; the next automatic payout deducts it."""
+    """Create a payout with no linked transactions. The next automatic payout deducts it."""
     payout = Payout(new_id("po"), account.clock.now(), amount, currency, automatic=False)
     payout.reconciliation_status = "not_applicable"
     payout.balance_transaction = _add(account, payout, -amount, "payout", "payout").id
@@ -129,7 +129,7 @@ def payout_returned(account: Account, payout: Payout, status: str) -> None:
 
 
 def retrieve_balance(call: Call) -> Document:
-    """Return what is on the balance, all of it as available."""
+    """Return the balance, reporting all funds as available."""
     only(call.form, ())
     sums: dict[str, int] = defaultdict(int)
     for transaction in call.account.balance_transactions:

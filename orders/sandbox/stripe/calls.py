@@ -1,4 +1,4 @@
-"""One request to an endpoint, as the endpoints see it."""
+"""The request context passed to an endpoint."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ from .records import Record
 @dataclass(slots=True)
 class Call:
     account: Account
-    id: str = ""  # of the object that the path names
+    id: str = ""  # the object id in the path
     form: Form = field(default_factory=dict)
-    request_id: str | None = None  # None for what happens without a request
+    request_id: str | None = None  # None for changes made outside a request
     key: str | None = None
-    wrong_amount: bool = False  # a fault: act on another amount than the one asked for
+    wrong_amount: bool = False  # injected fault: use a different amount than requested
     version: str = API_VERSION  # starts with a date, so versions compare as text
     origin: str = ""  # the sandbox's own URL, for links to its pages
 
@@ -30,7 +30,7 @@ class Call:
         return self.account.clock.now()
 
     def save(self, record: Record) -> None:
-        """Keep a record that is new or has changed."""
+        """Store a new or changed record."""
         self.account.save(record)
 
     def emit(self, event_type: str, record: Record) -> None:

@@ -1,7 +1,7 @@
-"""Test payment methods: Stripe's own (https://docs.stripe.com/testing) and ours.
+"""Test payment methods: Stripe's (https://docs.stripe.com/testing) and the sandbox's own.
 
-Stripe's rehearse what a bank decides. Ours, `pm_sandbox_…`, rehearse lost and broken answers, also
-for people without access to the control path.
+Stripe's simulate issuer decisions. The `pm_sandbox_…` methods simulate lost and malformed
+responses, and need no access to the control API.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from typing import Any
 
 @dataclass(frozen=True, slots=True)
 class Decline:
-    """Why a bank says no, in the words of https://docs.stripe.com/declines/codes."""
+    """A decline reason, with codes from https://docs.stripe.com/declines/codes."""
 
     code: str
     decline_code: str
@@ -24,12 +24,12 @@ class Decline:
 
 @dataclass(frozen=True, slots=True)
 class Card:
-    """What one test payment method does, and what is shown of it."""
+    """A test payment method's behaviour and card details."""
 
     name: str
     decline: Decline | None = None
-    refund: str = "succeeded"  # the status with which a refund begins
-    refund_ends: str = "succeeded"  # and the one with which it ends
+    refund: str = "succeeded"  # a refund's initial status
+    refund_ends: str = "succeeded"  # a refund's final status
     dispute: str | None = None  # the reason; "inquiry" for an inquiry
     brand: str = "visa"
     last4: str = "4242"
@@ -90,7 +90,7 @@ _DECLINES = {
     "chargeCustomerFail": _GENERIC,
     "radarBlock": _FRAUDULENT,
 }  # fmt: skip
-# With `error_on_requires_action`, Stripe gives up before it asks the bank.
+# With `error_on_requires_action`, Stripe fails the payment before contacting the issuer.
 AUTHENTICATION_REQUIRED = Decline(
     "authentication_required",
     "authentication_not_handled",
@@ -123,7 +123,7 @@ _LAST4_OF_DECLINES = {
     "radarBlock": "0019",
 }  # fmt: skip
 
-# Our own payment methods, and the fault that each one sets off.
+# The sandbox's own payment methods, and the fault that each triggers.
 REHEARSALS: dict[str, dict[str, object]] = {
     "pm_sandbox_timeout": {"action": "hang", "when": "after"},
     "pm_sandbox_drop_before": {"action": "drop_before"},
@@ -218,7 +218,7 @@ def stored_card(name: str) -> Card:
 
 
 def rehearsal(name: str) -> dict[str, object] | None:
-    """Return the fault that this payment method sets off, or None."""
+    """Return the fault that this payment method triggers, or None."""
     delay = _SLOW.match(name)
     if delay:
         ms = int(delay[1]) * (1000 if delay[2] == "s" else 1)

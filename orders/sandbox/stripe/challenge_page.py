@@ -1,4 +1,4 @@
-"""The 3-D Secure page that stands in for the card issuer's."""
+"""A simulated issuer's 3-D Secure page."""
 
 from __future__ import annotations
 

@@ -14,7 +14,7 @@ from .intent_params import Confirmation
 from .records import Charge, PaymentIntent, PaymentMethod
 from .rendering import render
 
-# How long a card network lets an authorisation wait (https://docs.stripe.com/payments/place-a-hold-on-a-payment-method).
+# An authorisation's validity period (https://docs.stripe.com/payments/place-a-hold-on-a-payment-method).
 AUTHORISATION_LASTS = 7 * 86400
 CHALLENGE_PATH = "/test/3d_secure/"
 
@@ -157,7 +157,7 @@ def _declined(
     method: PaymentMethod,
     decline: Decline,
 ) -> Refused:
-    """Record a decline and return its error. `charge` is None if no bank was asked."""
+    """Record a decline and return its error. `charge` is None if the issuer was not contacted."""
     if charge is not None:
         charge.status, charge.paid = "failed", False
         charge.failure_code, charge.failure_message = decline.code, decline.message

@@ -1,4 +1,4 @@
-"""What a request to the control path carries."""
+"""Parse control requests for the Stripe simulator."""
 
 from __future__ import annotations
 
@@ -41,9 +41,9 @@ class Command(ControlRequest):
         return at
 
     def find(self, shelf: str, object_id: str) -> tuple[Account, Any]:
-        """Return an object and the account that has it, which the body may name.
+        """Return an object and its account. The body's `account` narrows the search.
 
-        Raises: Refused 404 when nobody has it.
+        Raises: Refused 404 if the object does not exist.
         """
         for account in self.accounts.named(self.body.get("account")):
             record = getattr(account, shelf).get(object_id)

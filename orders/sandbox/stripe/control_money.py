@@ -1,4 +1,4 @@
-"""Changes to payments that no API request makes: a bank, the dashboard or time does."""
+"""Control routes that simulate issuer decisions, Dashboard actions and expiry."""
 
 from __future__ import annotations
 
@@ -112,7 +112,7 @@ async def open_dispute(command: Command) -> Any:
 
 
 async def move_dispute(command: Command) -> Any:
-    """Give a dispute another `status`."""
+    """Set a dispute's `status`."""
     account, dispute = command.find("disputes", command.id)
     status = _status(command, disputes.STATUSES)
     if (refundable := command.flag("is_charge_refundable")) is not None:
@@ -123,7 +123,7 @@ async def move_dispute(command: Command) -> Any:
 
 
 async def end_refund(command: Command) -> Any:
-    """Give a refund another `status`, and for a failed one a `failure_reason`."""
+    """Set a refund's `status` and, if it failed, its `failure_reason`."""
     account, refund = command.find("refunds", command.id)
     reason = str(command.body.get("failure_reason") or refunds.FAILURE)
     refunds.end(account, refund, _status(command, REFUND_STATUSES), reason)
@@ -132,10 +132,7 @@ async def end_refund(command: Command) -> Any:
 
 
 def _status(command: Command, allowed: tuple[str, ...]) -> str:
-    """Return the `status` that the body gives.
-
-    Raises: Refused 400 for one that is not allowed.
-    """
+    """Return the body's `status`. Raises `Refused` (400) if it is not allowed."""
     status = str(command.body.get("status"))
     if status not in allowed:
         raise invalid(f"status must be one of {', '.join(allowed)}")
@@ -143,7 +140,7 @@ def _status(command: Command, allowed: tuple[str, ...]) -> str:
 
 
 async def refund_outside(command: Command) -> Any:
-    """Refund a `payment_intent` as a person would on the dashboard, by an `amount` or in whole."""
+    """Simulate a Dashboard refund of a `payment_intent`, for an `amount` or in full."""
     account, charge = _charge(command)
     if not charge.paid:
         raise cannot("a failed charge cannot be refunded")
@@ -159,7 +156,7 @@ async def refund_outside(command: Command) -> Any:
 
 
 async def pay_out(command: Command) -> Any:
-    """Pay out what is on an `account`'s balance, or manually an `amount` in a `currency`."""
+    """Pay out an `account`'s balance, or create a manual payout of `amount` in `currency`."""
     account = command.accounts.of(str(command.body["account"]))
     if amount := command.body.get("amount"):
         payouts = [
@@ -174,7 +171,7 @@ async def pay_out(command: Command) -> Any:
 
 
 async def return_payout(command: Command) -> Any:
-    """Give a payout the `status` failed (the default) or canceled."""
+    """Set a payout's `status` to failed (the default) or canceled."""
     account, payout = command.find("payouts", command.id)
     if payout.failure_balance_transaction:
         raise cannot(f"{payout.id} is {payout.status} already")
@@ -185,7 +182,7 @@ async def return_payout(command: Command) -> Any:
 
 
 async def expire(command: Command) -> Any:
-    """End an authorisation. Stripe cancels the intent; with `canceled: false` it has not yet."""
+    """Expire an authorisation, and cancel its intent unless `canceled` is false."""
     account, intent = command.find("intents", command.id)
     charge = account.charge_of(intent)
     if intent.status != "requires_capture" or charge is None:

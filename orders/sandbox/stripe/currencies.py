@@ -1,4 +1,4 @@
-"""Which amounts Stripe takes in which currency (https://docs.stripe.com/currencies)."""
+"""Stripe's currencies and amount limits (https://docs.stripe.com/currencies)."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ SUPPORTED = names(
     "srd std szl thb tjs tnd top try ttd twd tzs uah ugx uyu uzs vnd vuv wst xaf xcd xof xpf yer "
     "zar zmw"
 )
-# Their last digit must be 0.
+# Amounts in these currencies must end in 0.
 THREE_DECIMALS = frozenset({"bhd", "jod", "kwd", "omr", "tnd"})
-# Charged in hundredths, though nothing but whole units exists.
+# Zero-decimal currencies that Stripe represents with two decimals.
 WHOLE_UNITS = frozenset({"isk", "ugx"})
-# The smallest charge; elsewhere Stripe converts what is the smallest in the currency of the
-# account's bank, which we do not imitate.
+# Minimum charge amounts. For other currencies, Stripe converts the settlement currency's minimum,
+# which the sandbox does not simulate.
 SMALLEST = {
     "usd": 50, "aed": 200, "ars": 50, "aud": 50, "brl": 50, "cad": 50, "chf": 50, "cop": 50,
     "czk": 1500, "dkk": 250, "eur": 50, "gbp": 30, "hkd": 400, "huf": 17500, "idr": 50, "ils": 50,
@@ -32,7 +32,7 @@ MAX_BY_CURRENCY = {"idr": 999_999_999_999, "cop": 9_999_999_999, "inr": 999_999_
 
 
 def check_currency(currency: str) -> str:
-    """Return the code in lower case, or refuse one that Stripe does not charge in."""
+    """Return the code in lower case. Raises `Refused` for an unsupported currency."""
     code = currency.lower()
     if code not in SUPPORTED:
         raise invalid(f"Invalid currency: {currency}", param="currency")
@@ -40,18 +40,18 @@ def check_currency(currency: str) -> str:
 
 
 def check_amount(amount: int, currency: str, *, param: str = "amount") -> int:
-    """Return the amount, or refuse what Stripe does not charge."""
-    smallest = SMALLEST.get(currency, 1)
-    if amount < smallest:
+    """Validate a charge amount and return it. Raises `Refused`."""
+    minimum = SMALLEST.get(currency, 1)
+    if amount < minimum:
         raise invalid(
-            f"Amount must be at least {smallest} in the minor unit of {currency}",
+            f"Amount must be at least {minimum} in the minor unit of {currency}",
             param=param,
             code="amount_too_small",
         )
-    largest = MAX_BY_CURRENCY.get(currency, LARGEST)
-    if amount > largest:
+    maximum = MAX_BY_CURRENCY.get(currency, LARGEST)
+    if amount > maximum:
         raise invalid(
-            f"Amount must be no more than {largest} in the minor unit of {currency}",
+            f"Amount must be no more than {maximum} in the minor unit of {currency}",
             param=param,
             code="amount_too_large",
         )
@@ -60,7 +60,7 @@ def check_amount(amount: int, currency: str, *, param: str = "amount") -> int:
 
 
 def check_divisible(amount: int, currency: str, *, param: str = "amount") -> None:
-    """Refuse digits that do not exist: three-decimal amounts end in 0, whole units in 00."""
+    """Require a multiple of 10 for `THREE_DECIMALS`, and of 100 for `WHOLE_UNITS`."""
     step = 10 if currency in THREE_DECIMALS else 100 if currency in WHOLE_UNITS else 1
     if amount % step:
         raise invalid(f"Invalid amount: in {currency} it must be divisible by {step}", param=param)

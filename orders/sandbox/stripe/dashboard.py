@@ -1,4 +1,4 @@
-"""The page of a payment, where Stripe has its dashboard's: all that the sandbox knows of it."""
+"""A simulated Stripe Dashboard page that shows a payment's records."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ PAGE = """<!doctype html>
 
 
 def payment_page(world: World, path: str) -> web.Response:
-    """Answer with a payment of any account; 404 for one that does not exist."""
+    """Render a payment from any account, or return 404."""
     intent_id = path.removeprefix(PATH)
     for account in accounts_in(world).by_key.values():
         intent = account.intents.get(intent_id)

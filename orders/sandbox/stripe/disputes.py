@@ -1,4 +1,4 @@
-"""Disputes: a bank takes the money back by itself."""
+"""Disputes and inquiries."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ from .records import Charge, Dispute
 from .rendering import Document
 
 CONTESTED = ("needs_response", "under_review", "appeal_needs_response", "appeal_under_review")
-# Statuses in which the bank has the money.
+# Statuses in which the disputed funds are withdrawn.
 WITHDRAWN = (*CONTESTED, "lost")
 CLOSED = ("won", "lost", "warning_closed", "prevented")
 STATUSES = (*CONTESTED, "warning_needs_response", "warning_under_review", *CLOSED)
-# Seconds that a merchant has for an answer: card networks give 7 to 21 days.
+# The evidence deadline in seconds. Card networks allow 7 to 21 days.
 ANSWER_WITHIN = 14 * 86400
 
 
@@ -26,7 +26,7 @@ def open_dispute(
     amount: int | None = None,
     is_charge_refundable: bool | None = None,
 ) -> Dispute:
-    """Open a dispute, or an inquiry, which holds no money back yet."""
+    """Open a dispute or an inquiry. An inquiry withdraws no funds."""
     inquiry = reason == "inquiry"
     dispute = Dispute(
         id=new_id("dp"),
@@ -53,7 +53,7 @@ def open_dispute(
 
 
 def move(account: Account, dispute: Dispute, status: str) -> None:
-    """Give a dispute another status."""
+    """Set a dispute's status, and emit its events."""
     dispute.status = status
     _move_money(account, dispute)
     account.save(dispute)
@@ -63,7 +63,7 @@ def move(account: Account, dispute: Dispute, status: str) -> None:
 
 
 def _move_money(account: Account, dispute: Dispute) -> None:
-    """Take the disputed money, or give it back, where the status has changed that."""
+    """Withdraw or reinstate the disputed funds to match the status."""
     is_withdrawn = dispute.status in WITHDRAWN
     if is_withdrawn != dispute.is_withdrawn:
         dispute.is_withdrawn = is_withdrawn
@@ -72,5 +72,5 @@ def _move_money(account: Account, dispute: Dispute) -> None:
 
 
 def list_all(call: Call) -> Document:
-    """Return disputes, newest first, of everything or one payment intent."""
+    """List disputes, newest first, optionally filtered by payment intent or charge."""
     return lists.page_of_payment(call.account.disputes, call.form, url="/v1/disputes")

@@ -14,10 +14,10 @@ INVALID = "invalid_request_error"
 
 
 class Refused(HttpError):
-    """A request that ends without a 2xx.
+    """An API error response.
 
-    `began` says whether the endpoint had begun to execute. Stripe keeps the results of those
-    under the idempotency key, and no others (https://docs.stripe.com/api/idempotent_requests).
+    `began` is true if the endpoint had started executing. Stripe stores only those results under
+    the idempotency key (https://docs.stripe.com/api/idempotent_requests).
     """
 
     def __init__(
@@ -29,7 +29,7 @@ class Refused(HttpError):
         code: str | None = None,
         param: str | None = None,
         began: bool = False,
-        **members: Any,
+        **fields: Any,
     ) -> None:
         super().__init__(status, message)
         self.began = began
@@ -39,33 +39,32 @@ class Refused(HttpError):
             self.error["doc_url"] = f"https://docs.stripe.com/error-codes#{code.replace('_', '-')}"
         if param is not None:
             self.error["param"] = param
-        self.error.update({name: value for name, value in members.items() if value is not None})
+        self.error.update({name: value for name, value in fields.items() if value is not None})
 
 
 def invalid(message: str, *, param: str | None = None, code: str | None = None) -> Refused:
-    """Refuse a parameter, before anything was begun."""
+    """Return a validation error, which is not stored under the idempotency key."""
     return Refused(400, message, param=param, code=code)
 
 
 def cannot(message: str, *, code: str | None = None, param: str | None = None) -> Refused:
-    """Refuse what the objects' state does not allow; the result is kept."""
+    """Return a state conflict error, which is stored under the idempotency key."""
     return Refused(400, message, code=code, param=param, began=True)
 
 
 def no_such(kind: str, object_id: str, *, param: str, status: int = 404) -> Refused:
-    """Refuse an id that this account does not have, even if another account has it."""
+    """Return `resource_missing` for an id that is unknown or belongs to another account."""
     return Refused(
         status, f"No such {kind}: '{object_id}'", code="resource_missing", param=param, began=True
     )
 
 
 def server_error() -> Refused:
-    """Return the error of an endpoint that broke while executing; kept like any begun result."""
+    """Return an internal error, which is stored under the idempotency key."""
     return Refused(500, "Something went wrong on the sandbox's side.", kind="api_error", began=True)
 
 
 def key_in_use(key: str | None) -> Refused:
-    """Refuse a request whose idempotency key another request in progress uses."""
     return Refused(
         409,
         f"Another request with the idempotency key {key!r} is still in progress; try later.",
@@ -75,7 +74,6 @@ def key_in_use(key: str | None) -> Refused:
 
 
 def key_reused(key: str) -> Refused:
-    """Refuse a key that already stands for other parameters or another endpoint."""
     return Refused(
         400,
         f"The idempotency key {key!r} was first used with other parameters or another endpoint.",
@@ -84,5 +82,5 @@ def key_reused(key: str) -> Refused:
 
 
 def rate_limited() -> Refused:
-    """Refuse before anything began, as Stripe's limiter does."""
+    """Return a 429. As at Stripe, it precedes execution and is not stored."""
     return Refused(429, "Too many requests for this key; slow down.", code="rate_limit")

@@ -1,4 +1,4 @@
-"""One request to the API, from its arrival to its response or dropped connection."""
+"""The Stripe simulator's request pipeline: idempotency, faults and execution."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ class Exchange(Pipeline):
     _original: str | None = None
 
     async def answer(self) -> Reply:
-        """Execute the endpoint or replay its kept result, and apply the faults.
+        """Execute the endpoint or replay its stored result, and apply the faults.
 
         Raises: Dropped; Refused if the key is in use or belongs to another request.
         """

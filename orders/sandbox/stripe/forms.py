@@ -1,4 +1,4 @@
-"""Stripe's form encoding, read into nested dictionaries of strings, and values out of them."""
+"""Parse Stripe's form encoding into nested dictionaries, and validate parameters."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from urllib.parse import unquote_to_bytes
 
 from .errors import invalid
 
-Form = dict[str, Any]  # values are strings or further forms; a list is a form with number names
+Form = dict[str, Any]  # values are strings or nested forms; a list has numeric keys
 
 # https://docs.stripe.com/metadata
 METADATA_KEYS, METADATA_NAME, METADATA_VALUE = 50, 40, 500
@@ -16,7 +16,7 @@ MAX_LENGTH = 5000
 
 
 def names(*lines: str) -> frozenset[str]:
-    """Return the words of these lines."""
+    """Split whitespace-separated names into a set."""
     return frozenset(" ".join(lines).split())
 
 
@@ -75,7 +75,7 @@ def _put(form: Form, name: str, value: str) -> None:
 
 
 def only(form: Form, known: Iterable[str]) -> None:
-    """Refuse a parameter that the endpoint does not have: 400 `parameter_unknown`."""
+    """Reject unknown parameters with 400 `parameter_unknown`."""
     unknown = [name for name in form if name not in known and name != "expand"]
     if unknown:
         raise invalid(
@@ -109,7 +109,7 @@ def filled(form: Form, name: str, *, max_length: int = MAX_LENGTH) -> str | None
 
 
 def required(form: Form, name: str) -> str:
-    """Return a string that must be there: else 400 `parameter_missing`."""
+    """Return a required string, or raise 400 `parameter_missing`."""
     value = filled(form, name)
     if value is None:
         raise missing(name)
@@ -117,12 +117,11 @@ def required(form: Form, name: str) -> str:
 
 
 def missing(name: str) -> Exception:
-    """Return the refusal of a request without this parameter."""
     return invalid(f"Missing required param: {name}.", param=name, code="parameter_missing")
 
 
 def integer(form: Form, name: str, *, least: int | None = None) -> int | None:
-    """Return an integer: else 400 `parameter_invalid_integer`."""
+    """Return an integer, or raise 400 `parameter_invalid_integer`."""
     value = form.get(name)
     if value is None:
         return None
@@ -157,7 +156,7 @@ def boolean(form: Form, name: str) -> bool:
 
 
 def one_of(form: Form, name: str, allowed: Iterable[str]) -> str | None:
-    """Return one of the allowed words, None when absent or empty."""
+    """Return an enum value, or None if it is absent or empty."""
     value = string(form, name)
     if value is not None and value not in allowed:
         raise invalid(f"Invalid {name}: must be one of {', '.join(allowed)}", param=name)
@@ -175,17 +174,17 @@ def many(form: Form, name: str) -> list[str]:
 
 
 def nested(form: Form, name: str, known: Iterable[str]) -> Form | None:
-    """Return a hash of the known members."""
+    """Return a nested hash, rejecting unknown fields."""
     value = form.get(name)
     if value is None or value == "":
         return None
     if not isinstance(value, dict):
         raise invalid(f"Invalid hash: {name}", param=name)
-    for member in value:
-        if member not in known:
+    for field in value:
+        if field not in known:
             raise invalid(
-                f"Received unknown parameter: {name}[{member}]",
-                param=f"{name}[{member}]",
+                f"Received unknown parameter: {name}[{field}]",
+                param=f"{name}[{field}]",
                 code="parameter_unknown",
             )
     return value

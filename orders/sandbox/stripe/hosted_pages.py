@@ -1,4 +1,4 @@
-"""The layout of the pages that stand in for those of Stripe or a bank."""
+"""The layout of simulated Stripe and issuer pages."""
 
 from __future__ import annotations
 

@@ -1,8 +1,8 @@
 """Stripe's v1 idempotency, as https://docs.stripe.com/api/idempotent_requests describes it.
 
-The first result of a key is kept, whatever it is, once the endpoint had begun to execute, and is
-replayed for the same endpoint and parameters. Refusals before that, conflicts with a request in
-progress, 401 and 429 are not kept.
+Once an endpoint starts executing, its result is stored under the key, even if it is an error. It is
+replayed for the same endpoint and parameters. Validation errors, conflicts with a request in
+progress, 401 and 429 are not stored.
 """
 
 from __future__ import annotations
@@ -31,16 +31,16 @@ class Keys:
         self._in_progress: dict[str, str] = {}  # key → fingerprint
 
     def begin(self, key: str, digest: str, *, now: int, keep_for: int = DAY) -> Kept | None:
-        """Reserve the key for a request, or return the key's kept result.
+        """Reserve the key for a request, or return its stored result.
 
-        Raises: Refused 400 when the key belongs to another request, 409 while that is in progress.
+        Raises: Refused 400 if a different request used the key, or 409 if the key is in use.
         """
         if len(key) > LONGEST:
             raise invalid(f"Idempotency keys have {LONGEST} characters at most")
         if not (key.isascii() and key.isprintable()):
             raise invalid("Idempotency keys are made of visible ASCII characters")
         self.seen.add(key)
-        self._forget(now - keep_for)
+        self._evict(now - keep_for)
         result = self.kept.get(key)
         in_progress = self._in_progress.get(key)
         if (result and result.fingerprint != digest) or (in_progress and in_progress != digest):
@@ -52,19 +52,19 @@ class Keys:
         return result
 
     def release(self, key: str) -> None:
-        """End the reservation; without a kept result the next request executes again."""
+        """Release the key. Without a stored result, a retry executes again."""
         self._in_progress.pop(key, None)
 
     def keep(self, result: Kept) -> None:
-        """Keep the first result of a key."""
+        """Store a key's first result."""
         self.kept[result.key] = result
         self.changed.append(result)
 
     def newer_than(self, time: int) -> list[Kept]:
-        """Return the results that were kept after a time."""
+        """Return the results stored after a Unix time."""
         return [result for result in self.kept.values() if result.created > time]
 
-    def _forget(self, before: int) -> None:
+    def _evict(self, before: int) -> None:
         while self.kept:
             oldest_key = next(iter(self.kept))
             if self.kept[oldest_key].created > before:

@@ -1,4 +1,4 @@
-"""Stripe's accounts as journal entries, and back."""
+"""Convert Stripe accounts to and from journal entries."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ from .records import TYPES_BY_PREFIX, Event, Kept
 
 
 def snapshot(account: Account) -> Iterator[dict[str, Any]]:
-    for shelf in account.shelves.values():
-        for record in shelf:
+    for records in account.shelves.values():
+        for record in records:
             yield entry_of(account, [record], [], [])
     for result in account.keys.newer_than(account.clock.now() - DAY):
         yield entry_of(account, [], [result], [])
@@ -27,13 +27,13 @@ def restore(account: Account, entry: dict[str, Any]) -> None:
     for prefix, record_type in TYPES_BY_PREFIX.items():
         if prefix not in entry:
             continue
-        # A journal may be older than this version, and know members that have gone.
+        # An older journal can contain fields that have since been removed.
         known = {field.name for field in fields(record_type)}
-        for members in entry[prefix]:
-            account.put(record_type(**{name: members[name] for name in known & members.keys()}))
-    for members in entry.get("keys", ()):
-        result = Kept(**{**members, "body": members["body"].encode()})
+        for values in entry[prefix]:
+            account.put(record_type(**{name: values[name] for name in known & values.keys()}))
+    for values in entry.get("keys", ()):
+        result = Kept(**{**values, "body": values["body"].encode()})
         account.keys.kept[result.key] = result
         account.keys.seen.add(result.key)
-    for members in entry.get("events", ()):
-        account.put_event(Event(**{**members, "body": members["body"].encode()}))
+    for values in entry.get("events", ()):
+        account.put_event(Event(**{**values, "body": values["body"].encode()}))

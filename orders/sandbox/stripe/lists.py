@@ -1,4 +1,4 @@
-"""Lists: newest first, by cursor, unmoved by what is added meanwhile.
+"""Cursor pagination, newest first.
 
 https://docs.stripe.com/api/pagination
 """
@@ -16,7 +16,7 @@ from .rendering import Document, render
 
 T = TypeVar("T", bound=Named)
 COMMON = frozenset({"limit", "starting_after", "ending_before", "created"})
-_FOREVER = 1 << 60
+_MAX_TIMESTAMP = 1 << 60
 
 
 def page(
@@ -32,34 +32,34 @@ def page(
         raise invalid("This value must be less than or equal to 100.", param="limit",
                       code="parameter_invalid_integer")  # fmt: skip
     earliest, latest = _created(form)
-    places = shelf.between(earliest, latest)
+    indexes = shelf.between(earliest, latest)
     exclusive(form, "starting_after", "ending_before")
     backwards = string(form, "ending_before") is not None
     param = "ending_before" if backwards else "starting_after"
     cursor = string(form, param)
     if cursor is not None:
-        place = shelf.place(cursor)
-        if place is None:
+        index = shelf.place(cursor)
+        if index is None:
             raise no_such("object", cursor, param=param, status=400)
         if backwards:
-            places = range(max(places.start, place + 1), places.stop)
+            indexes = range(max(indexes.start, index + 1), indexes.stop)
         else:
-            places = range(places.start, min(places.stop, place))
-    records = (shelf.items[place] for place in (places if backwards else reversed(places)))
+            indexes = range(indexes.start, min(indexes.stop, index))
+    records = (shelf.items[index] for index in (indexes if backwards else reversed(indexes)))
     matching = (
         record for record in records if earliest <= record.created <= latest and matches(record)
     )
-    shown = [show(record) for record in islice(matching, limit)]
+    documents = [show(record) for record in islice(matching, limit)]
     return {
         "object": "list",
-        "data": shown[::-1] if backwards else shown,
+        "data": documents[::-1] if backwards else documents,
         "has_more": next(matching, None) is not None,
         "url": url,
     }
 
 
 def filters(form: Form, *names: str) -> Callable[[Any], bool]:
-    """Return a test for records whose named fields equal the request's parameters."""
+    """Return a predicate that matches the named fields against the request's parameters."""
     wanted = [(name, value) for name in names if (value := string(form, name)) is not None]
     return lambda record: all(getattr(record, name) == value for name, value in wanted)
 
@@ -84,4 +84,6 @@ def _created(form: Form) -> tuple[int, int]:
     operators = ("gt", "gte", "lte", "lt")
     bounds = nested(form, "created", operators) or {}
     after, earliest, latest, before = (integer(bounds, name) for name in operators)
-    return max(earliest or 0, (after or 0) + 1), min(latest or _FOREVER, (before or _FOREVER) - 1)
+    return max(earliest or 0, (after or 0) + 1), min(
+        latest or _MAX_TIMESTAMP, (before or _MAX_TIMESTAMP) - 1
+    )

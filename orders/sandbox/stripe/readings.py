@@ -1,4 +1,4 @@
-"""Endpoints that only read: the account, its events, charges and single objects."""
+"""Read-only endpoints for the account, events, charges and single objects."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def retriever(record_type: type[Record]) -> Callable[[Call], Document]:
 
 
 def retrieve_account(call: Call) -> Document:
-    """Return the account that the key opens."""
+    """Return the API key's account."""
     only(call.form, ())
     return {
         "id": call.account.id,

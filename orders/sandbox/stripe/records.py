@@ -1,7 +1,7 @@
-"""What an account holds. Amounts are minor units, times are the sandbox's seconds since 1970.
+"""An account's stored records. Amounts are in minor units, and times in Unix seconds.
 
-Fields have Stripe's names, except the `internal` ones. A new field needs a default, so that older
-journals still load.
+Times follow the sandbox's clock. Fields have Stripe's names, except the `internal` ones. A new
+field needs a default, so that older journals still load.
 """
 
 from __future__ import annotations
@@ -109,7 +109,7 @@ class Refund:
     ends: str = internal("succeeded")
     reason: str | None = None
     failure_reason: str | None = None
-    # By which a bank finds it, once it has arrived there.
+    # The refund's reference at the buyer's bank, set once it has succeeded.
     trace_reference: str | None = internal()
     metadata: dict[str, str] = field(default_factory=dict)
     balance_transaction: str | None = None
@@ -273,7 +273,7 @@ class FraudWarning:
 @dataclass(slots=True)
 class AccountOptions:
     object: ClassVar[str] = "account_options"
-    id: str  # the account's
+    id: str  # the account's id
     created: int = 0
     charges_enabled: bool = True
     insufficient_balance: bool = False
@@ -293,7 +293,7 @@ class DeferredRequest:
     """A POST that got a 500 and has yet to be executed."""
 
     object: ClassVar[str] = "deferred_request"
-    id: str  # the request's
+    id: str  # the request's id
     created: int
     path: str
     form: dict[str, Any]
@@ -305,7 +305,7 @@ class DeferredRequest:
 
 @dataclass(slots=True)
 class Event:
-    """One thing that happened, with the body that webhooks carry, byte for byte."""
+    """An event with its exact webhook body."""
 
     id: str
     created: int
@@ -315,7 +315,7 @@ class Event:
 
 @dataclass(slots=True)
 class Kept:
-    """The first result of an idempotency key."""
+    """The stored response for an idempotency key."""
 
     key: str
     created: int

@@ -1,4 +1,4 @@
-"""Refunds: never more than was captured, pending refunds included."""
+"""Refunds. Their total, including pending ones, cannot exceed the captured amount."""
 
 from __future__ import annotations
 
@@ -27,16 +27,16 @@ from .rendering import Document, render
 
 CREATE = names("payment_intent charge amount reason metadata")
 REASONS = ("duplicate", "fraudulent", "requested_by_customer")
-FAILURE = "lost_or_stolen_card"  # why a refund fails unless somebody says otherwise
+FAILURE = "lost_or_stolen_card"  # the default failure reason
 INSUFFICIENT_FUNDS = "insufficient_funds"
-LOST = ("failed", "canceled")  # these refunds gave the money back to the merchant
+LOST = ("failed", "canceled")  # the amount returns to the merchant's balance
 
 
 def create(call: Call) -> Document:
-    """Send money back.
+    """Create a refund.
 
-    Raises: Refused 400 `charge_already_refunded`, `charge_disputed`, or on `amount` when more is
-    asked for than is left, or when nothing was captured.
+    Raises: Refused 400 if the charge is uncaptured, fully refunded (`charge_already_refunded`) or
+    disputed (`charge_disputed`), or if `amount` exceeds the refundable amount.
     """
     only(call.form, CREATE)
     amount = integer(call.form, "amount", least=1)
@@ -60,7 +60,7 @@ def refund_payment(
     reason: str | None = None,
     metadata: dict[str, str] | None = None,
 ) -> Refund:
-    """Refund a payment intent, all that is left by default.
+    """Refund a payment intent, by default for its whole refundable amount.
 
     Raises: Refused as `create` does.
     """
@@ -118,7 +118,7 @@ def _new_refund(call: Call, charge: Charge, amount: int, reason: str | None) -> 
 
 
 def _refundable(account: Account, charge: Charge, amount: int | None) -> int:
-    """Return the amount to send back, or refuse it."""
+    """Validate and return the amount to refund."""
     if not charge.paid or not charge.captured:
         raise cannot("Only a captured charge can be refunded; cancel the payment intent instead.")
     refundable = _unrefunded(account, charge)
@@ -161,14 +161,14 @@ def _recount(account: Account, charge: Charge) -> None:
 
 
 def _trace_reference(refund: Refund) -> str | None:
-    """Return the 23 digits by which the buyer's bank finds a refund, once it has succeeded."""
+    """Return a successful refund's 23-digit acquirer reference number."""
     if refund.status != "succeeded":
         return None
     return "7" + str(int(sha256(refund.id.encode()).hexdigest(), 16))[:22]
 
 
 def end(account: Account, refund: Refund, status: str, failure_reason: str = FAILURE) -> None:
-    """Give a refund another status, as a bank does days later."""
+    """Set a refund's status, simulating a later update from the bank."""
     was_debited = refund.status not in LOST and refund.pending_reason != INSUFFICIENT_FUNDS
     if was_debited != (status not in LOST):
         book = balance.refund_failed if status in LOST else balance.refunded
@@ -216,5 +216,5 @@ def cancel(call: Call) -> Document:
 
 
 def list_all(call: Call) -> Document:
-    """Return refunds, newest first, of everything or one payment intent."""
+    """List refunds, newest first, optionally filtered by payment."""
     return lists.page_of_payment(call.account.refunds, call.form, url="/v1/refunds")

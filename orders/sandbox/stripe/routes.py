@@ -1,4 +1,4 @@
-"""Which function answers a method and a path."""
+"""The Stripe simulator's route table."""
 
 from __future__ import annotations
 
@@ -83,9 +83,9 @@ API: dict[tuple[str, str], Endpoint] = {
 
 
 def find(table: Mapping[tuple[str, str], T], method: str, path: str) -> tuple[T, str]:
-    """Return the table's entry for a path, and the id that its `*` stands for.
+    """Return the matching route, and the id that its `*` matched.
 
-    Raises: Refused 404 for what the table does not have.
+    Raises: Refused 404 for an unknown route.
     """
     if found := match(table, method, path):
         return found

@@ -1,4 +1,4 @@
-"""Ending an authorisation: by capture, by cancelling or because it expired."""
+"""Capture, cancel and expire authorisations."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from .forms import boolean, integer, merged_metadata, one_of, only
 from .records import PaymentIntent
 from .rendering import Document, render
 
-# Accounts that may capture 15 % more than is held, as Stripe lets some of them.
+# The key prefix of accounts with Stripe's overcapture feature, which allows 15% more.
 OVERCAPTURING = "sk_test_overcapture"
 UNPAID = ("requires_payment_method", "requires_confirmation", "requires_action")
 CANCELABLE = (*UNPAID, "requires_capture")
@@ -20,9 +20,9 @@ RELEASE_REFUNDS_REMOVED_IN = "2025-03-31"
 
 
 def capture(call: Call) -> Document:
-    """Take the held money, all of it by default; what is not taken is released.
+    """Capture an authorisation, by default in full, and release any remainder.
 
-    Raises: Refused 400 when nothing is held, more is asked for than is held, or it has expired.
+    Raises: Refused 400 if the authorisation is missing or expired, or the amount is too large.
     """
     only(call.form, ("amount_to_capture", "final_capture", "metadata"))
     if "final_capture" in call.form and not boolean(call.form, "final_capture"):
@@ -85,14 +85,14 @@ def _lists_release_as_refund(call: Call) -> bool:
 
 
 def unexpected_state(intent: PaymentIntent, verb: str, allowed: tuple[str, ...]) -> Refused:
-    """Refuse what the intent's status does not allow, with the intent as it stands."""
-    refused = cannot(
+    """Return a state conflict error that includes the current intent."""
+    error = cannot(
         f"This PaymentIntent could not be {verb}: its status is {intent.status}; "
         f"it would have to be one of {', '.join(allowed)}.",
         code="payment_intent_unexpected_state",
     )
-    refused.error["payment_intent"] = render(intent)
-    return refused
+    error.error["payment_intent"] = render(intent)
+    return error
 
 
 def release(call: Call, intent: PaymentIntent, *, reason: str | None = None) -> None:
@@ -118,7 +118,7 @@ def release(call: Call, intent: PaymentIntent, *, reason: str | None = None) -> 
 
 
 def expire_if_due(call: Call, intent: PaymentIntent) -> None:
-    """Cancel an intent whose authorisation is over, as Stripe does by itself after seven days."""
+    """Cancel an intent whose authorisation has expired, as Stripe does after seven days."""
     if intent.status != "requires_capture":
         return
     charge = call.account.charge_of(intent)

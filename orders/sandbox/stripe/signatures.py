@@ -1,4 +1,4 @@
-"""How Stripe signs webhooks."""
+"""Stripe's webhook signatures."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What Stripe's accounts charged and refunded, counted from their objects."""
+"""Charge and refund totals, calculated from the accounts' stored objects."""
 
 from __future__ import annotations
 

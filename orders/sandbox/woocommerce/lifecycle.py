@@ -1,4 +1,4 @@
-"""What a change of status, a payment or a refund does to an order, the stock and the buyer."""
+"""Order status changes, payments and refunds, with their stock changes and emails."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The controls: what a shop's staff do in its dashboard. Amounts are decimal strings."""
+"""Control actions that simulate the shop's admin dashboard. Amounts are decimal strings."""
 
 from __future__ import annotations
 

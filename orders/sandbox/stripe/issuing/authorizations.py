@@ -52,7 +52,7 @@ async def create(world: World, call: Call) -> None:
 
 
 async def increment(world: World, call: Call) -> None:
-    """Ask for more under the same id. A declined increase leaves the rest authorized."""
+    """Request an incremental authorization. A decline leaves the earlier amount authorized."""
     only(call.form, ("increment_amount", "is_amount_controllable"))
     amount = positive(call.form, "increment_amount")
     await _request(world, call, _find(call, "pending"), amount)

@@ -73,7 +73,7 @@ class Authorization:
 
     @property
     def held(self) -> int:
-        """Return what is authorized and not yet captured."""
+        """The authorized amount that is not yet captured."""
         is_open = self.approved and self.status == "pending"
         return max(0, self.amount - self.captured) if is_open else 0
 

@@ -20,7 +20,7 @@ MAX_USD = 1_000_000
 
 
 def parse(form: Form, currency: str, current: Document | None = None) -> Document:
-    """Return a card's controls, with the request's members in place of the current ones."""
+    """Return a card's controls, updated with the request's fields."""
     given = qualified(form, "spending_controls", (*LISTS, "spending_limits"))
     controls = dict(current or {**dict.fromkeys(LISTS), "spending_limits": [DEFAULT_LIMIT]})
     for subject in SUBJECTS:
