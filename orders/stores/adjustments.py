@@ -10,7 +10,7 @@ CODES = "codes"
 
 
 def restocks(order: OrderSnapshot) -> list[Refund]:
-    """Return a refund of no money for each removal that puts units back in stock."""
+    """Return a zero-amount refund for each removal that restocks units."""
     refunds = []
     for removal in order.items.removals if order.items else ():
         units = {line.index: line.restocked for line in removal.lines}
@@ -31,7 +31,11 @@ def unrecorded_restocks(order: OrderSnapshot, stored: StoredOrder) -> list[Refun
 
 
 def can_restock(stored: StoredOrder) -> bool:
-    """Staff may have restocked with their own refund, and one after the last counts as full."""
+    """Whether a zero-amount refund can safely restock the copy.
+
+    A refund entered by staff may have restocked already. Once the order is fully refunded, the
+    store would treat another refund as a full refund.
+    """
     is_refunded = stored.status == StoredStatus.REFUNDED or stored.refunded >= (stored.total or 1)
     return not is_refunded and all(refund.reference for refund in stored.refunds)
 
@@ -58,7 +62,7 @@ def limited_codes(order: OrderSnapshot) -> list[str]:
 
 
 def are_codes_due(order: OrderSnapshot, stored: StoredOrder) -> bool:
-    """Whether their return has to be finished, or can begin because the copy has no money left."""
+    """Whether a return of discount codes is unfinished, or due after a full refund."""
     if progress := stored.adjustments.get(CODES):
         return progress == Progress.STARTED
     return bool(limited_codes(order)) and stored.refunded == stored.total

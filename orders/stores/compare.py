@@ -16,7 +16,7 @@ def is_closed(order: OrderSnapshot) -> bool:
 
 
 def differences(order: OrderSnapshot, stored: StoredOrder | None) -> list[str]:
-    """Return one sentence for each way in which the store's copy is wrong. None is no copy."""
+    """Describe each discrepancy in the store's copy. `stored` is None if it was deleted."""
     if stored is None or stored.status == StoredStatus.DELETED:
         where = "is in the store's trash" if stored else "was deleted in the store"
         return [] if is_closed(order) else [f"The order {where}."]
@@ -29,35 +29,37 @@ def differences(order: OrderSnapshot, stored: StoredOrder | None) -> list[str]:
 def unrecorded_refunds(order: OrderSnapshot, stored: StoredOrder) -> list[Refund]:
     """Return the refunds to write, oldest first.
 
-    The store's staff may have entered a refund by hand, and one that the bank returned stays
-    recorded. Either stands for our refunds of that sum, so the store's never exceeds ours. A refund
-    that they cover in part, or that would exceed the copy's total, is returned with the rest.
+    The store can have other refunds: those entered by its staff, and those that the bank later
+    returned. They offset Sarvex's refunds, so that the store's refunded total never exceeds
+    Sarvex's. A refund that is partly offset, or would exceed the copy's total, is reduced.
     """
-    ours = {refund.reference for refund in order.refunds}
+    own_references = {refund.reference for refund in order.refunds}
     recorded = {refund.reference for refund in stored.refunds}
-    others = Counter(refund.amount for refund in stored.refunds if refund.reference not in ours)
+    external_amounts = Counter(
+        refund.amount for refund in stored.refunds if refund.reference not in own_references
+    )
     absent = [refund for refund in order.refunds if refund.reference not in recorded]
-    room = order.refunded - stored.refunded
-    covered, unmatched, missing = sum(refund.amount for refund in absent) - room, [], []
+    remaining = order.refunded - stored.refunded
+    covered, unmatched, missing = sum(refund.amount for refund in absent) - remaining, [], []
     if stored.total is not None and stored.currency == order.currency:
-        room = min(room, stored.total - stored.refunded)
+        remaining = min(remaining, stored.total - stored.refunded)
     for refund in absent:
-        if others[refund.amount] and refund.amount <= covered:
-            others[refund.amount] -= 1
+        if external_amounts[refund.amount] and refund.amount <= covered:
+            external_amounts[refund.amount] -= 1
             covered -= refund.amount
         else:
             unmatched.append(refund)
     for refund in unmatched:
         share = min(max(covered, 0), refund.amount)
         covered -= share
-        if (amount := min(refund.amount - share, room)) > 0:
+        if (amount := min(refund.amount - share, remaining)) > 0:
             missing.append(replace(refund, amount=amount))
-            room -= amount
+            remaining -= amount
     return missing
 
 
 def digest(stored: StoredOrder) -> str:
-    """Return a value that changes whenever a sync could come to another result."""
+    """Return a hash of the fields that can affect a sync's result."""
     facts = (stored.number, stored.status.value, stored.is_paid, stored.currency, stored.total)
     parcel = (stored.carrier, stored.tracking_number)
     # A copy without these keeps the digest that release 0.3.0 stored, and is not synced again.
@@ -86,10 +88,10 @@ def _amount_differences(order: OrderSnapshot, stored: StoredOrder) -> list[str]:
 
 
 def _tax_difference(order: OrderSnapshot, stored: StoredOrder) -> str:
-    """Only a tax that the store itself quoted has to be a tax in its copy."""
+    """Compare the tax, but only if the store quoted it."""
     if order.quote is None or stored.tax is None or stored.currency != order.currency:
         return ""
-    # The share covers stores that round to fewer decimals than their currency has.
+    # The 0.5% tolerance covers stores that round to fewer decimals than their currency has.
     rounding = max(row_of(order.currency).step * (len(order.quote.lines) + 2), stored.tax // 200)
     if abs(stored.tax - order.tax_amount) <= (0 if stored.is_tax_exact else rounding):
         return ""

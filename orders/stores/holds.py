@@ -1,6 +1,6 @@
-"""What a store's staff must not ship, and what `StoreOrder.holds` remembers of it.
+"""Shipping holds and packing limits for a store, tracked in `StoreOrder.holds`.
 
-The holds are those of the order's last event, so every change of them schedules a sync.
+Holds come from the order's last event, so every change to them schedules a sync.
 """
 
 from __future__ import annotations
@@ -40,18 +40,18 @@ def holds_update(lease: Lease, stored: StoredOrder) -> HoldsUpdate | None:
 
 
 def packed_units(order: Order, row: StoreOrder, stored: StoredOrder) -> dict[int, int]:
-    """Return the units that a shipped copy stands for: all, unless it confirmed limits in time."""
+    """Return the units that the store shipped: all, unless it had confirmed packing limits."""
     units = {line.index: line.unshipped for line in units_of(order) if line.unshipped}
     if not row.holds or row.holds["reference"] != stored.holds_reference:
         return units
     limits = dict(row.holds["limits"])
     packed = {index: min(count, limits.get(index, count)) for index, count in units.items()}
-    # A store that was to pack nothing has shipped despite that.
+    # If the limits allowed nothing but the store shipped anyway, assume that it shipped all.
     return {index: count for index, count in packed.items() if count} or units
 
 
 def _limits(order: Order) -> dict[int, int]:
-    """These count what is left, since the store may or may not have a refund that has bounced."""
+    """Return absolute quantities to pack, since the store may or may not have a bounced refund."""
     if order.status not in Order.UNSHIPPED:
         return dict.fromkeys(range(len(order.line_items)), 0)
     owed = owed_units(order)

@@ -1,7 +1,7 @@
-"""An order's refunds as its store records them, and the units that those refunds do not name.
+"""Build the refunds and item updates to write to a store.
 
-A store cannot change a refund, and may get it before or after its amount is assigned. So a refund
-is always written as it was made, and an `ItemsUpdate` brings what was decided later.
+A store cannot change a refund, and may receive it before or after its amount is assigned to items.
+So a refund is always written in its original form, and an `ItemsUpdate` carries later assignments.
 """
 
 from __future__ import annotations
@@ -18,22 +18,24 @@ from orders.stores.records import ItemsUpdate, Refund, Removal, RemovedUnits
 def refunds_and_items(
     order: Order, returned_codes: tuple[str, ...]
 ) -> tuple[tuple[Refund, ...], ItemsUpdate | None]:
-    """Return the refunds to write, and the update if they do not say everything."""
+    """Return the refunds to write, and an update with any changes that they omit."""
     refunds, entries = _refunds(order), order.item_refunds or []
     at_capture = entries[:1] if _was_captured_by_item(order) else []
     later = entries[len(at_capture) :]
     # 0.4.0 stored no `paid`, and left such units to the store's staff.
     unlisted = (entry for entry in later if entry.get("paid") == 0 and entry["status"] != PENDING)
     removals = tuple(removal for removal in map(_removal, unlisted) if removal.lines)
-    as_made = refunds
+    original_refunds = refunds
     if any(entry.get("covers") for entry in later):
         unassigned = copy(order)
         uncovered: list[ItemRefund] = [{**entry, "covers": {}} for entry in later]
         unassigned.item_refunds = at_capture + uncovered
-        as_made = _refunds(unassigned)
-    is_restated = [refund.parts for refund in refunds] != [refund.parts for refund in as_made]
+        original_refunds = _refunds(unassigned)
+    is_restated = [refund.parts for refund in refunds] != [
+        refund.parts for refund in original_refunds
+    ]
     update = ItemsUpdate(removals=removals, refunds=refunds, returned_codes=returned_codes)
-    return as_made, update if removals or is_restated or returned_codes else None
+    return original_refunds, update if removals or is_restated or returned_codes else None
 
 
 def _refunds(order: Order) -> tuple[Refund, ...]:

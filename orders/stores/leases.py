@@ -1,4 +1,4 @@
-"""Choose the orders to sync next, so that each store has its share and none delays another."""
+"""Lease orders for syncing, with a concurrency limit so that no store delays another."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from orders.models.stores import FAILURES_BEFORE_PAUSE
 from orders.stores.records import OrderSnapshot
 from orders.stores.snapshots import shipping_update_of, snapshot_of
 
-# Orders of one store that are synced at once, by all processes together.
+# Maximum concurrent syncs per store, across all processes.
 SHARE = 4
 # Renewed while the sync runs. A lease that ends early costs time but cannot double a write.
 LEASE = timedelta(seconds=15)

@@ -38,7 +38,7 @@ def notes_for(order: OrderSnapshot, stored: StoredOrder) -> list[Note]:
 
 
 def note_for(order: OrderSnapshot, stored: StoredOrder) -> Note | None:
-    """Say that a refund or cancellation in the store moves no money, once for each."""
+    """Warn staff, once per refund or cancellation in the store, that it moved no money."""
     if is_closed(order) or not order.total or stored.status == StoredStatus.DELETED:
         return None
 
@@ -69,7 +69,7 @@ def note_for(order: OrderSnapshot, stored: StoredOrder) -> Note | None:
 
 
 def holds_note(order: OrderSnapshot, update: HoldsUpdate) -> Note:
-    """Give the whole state, so that staff need only the newest of these notes."""
+    """Describe all current holds, so that staff need to read only the newest note."""
     limits = []
     for index, count in update.limits.items():
         name = line_name(order.line_items[index])
@@ -86,7 +86,7 @@ def holds_note(order: OrderSnapshot, update: HoldsUpdate) -> Note:
 
 
 def _replaced_refunds(order: OrderSnapshot, stored: StoredOrder) -> Iterator[Note]:
-    """A refund that staff entered stands for Sarvex's, but may lack its tax and its restock."""
+    """Ask staff to check the tax and restock of a manual refund that replaces Sarvex's."""
     recorded = {refund.reference for refund in stored.refunds}
     for refund in order.refunds if "" in recorded else ():
         tax = sum(part.tax for part in refund.parts)
@@ -116,7 +116,7 @@ def _restocked(refund: Refund) -> list[ItemQuantity]:
 
 
 def item_notes(order: OrderSnapshot, restocks: list[Refund]) -> Iterator[Note]:
-    """Tell staff what to do by hand if their store takes no `ItemsUpdate`."""
+    """Yield manual instructions for staff whose store does not support `ItemsUpdate`."""
     if order.items is None:
         return
     for removal in order.items.removals:

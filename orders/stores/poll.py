@@ -26,7 +26,7 @@ log = structlog.get_logger(__name__)
 INTERVAL = timedelta(seconds=30)
 # Less than the interval, so that two polls of one store do not overlap.
 TIME_LIMIT = 25.0  # seconds
-# A store is polled for so long after its last order.
+# How long polling continues after a store's last order.
 ACTIVE_FOR = timedelta(days=180)
 
 
@@ -60,7 +60,7 @@ def poll(store: Store, now: datetime, database: Database) -> None:
 
 
 def _record(store: Store, changes: Changes) -> None:
-    """Wake the changed orders before the cursor moves, so that a crash loses none."""
+    """Schedule the syncs before advancing the cursor, so that a crash loses no change."""
     digests = {(copy.order_id, copy.id): digest(copy) for copy in changes.orders}
     rows = store.orders.filter(order_id__in={order_id for order_id, _ in digests})
     changed = [

@@ -66,7 +66,7 @@ class QuotedLine:
 
     @property
     def title(self) -> str:
-        """The name for people, with the product's options."""
+        """The display name, including the product's options."""
         return with_options(self.name or self.sku, self.options)
 
     @property

@@ -1,4 +1,4 @@
-"""An order as Sarvex has it, and as a store has it. Amounts are in Sarvex's minor units."""
+"""Order data exchanged with stores. Amounts are in Sarvex's minor units."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ ADDRESS_FIELDS = ("line1", "line2", "city", "postal_code")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Refund:
-    """Money that has already gone back. `reference` is empty if the store's staff recorded it.
+    """A completed refund. `reference` is empty if the store's staff recorded it.
 
     Sarvex's refunds have `parts`: one for each line, and then one for the shipping and fees. They
     add up to more than `amount` if the store can record only that much of the refund.
@@ -51,7 +51,7 @@ class Removal:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ItemsUpdate:
-    """What the store's refunds lack. `refunds` are the same ones, split as they were assigned."""
+    """Item changes missing from the store's refunds. `refunds` has their current split by line."""
 
     removals: tuple[Removal, ...]
     refunds: tuple[Refund, ...]
@@ -70,7 +70,7 @@ class ItemsUpdate:
 class HoldsUpdate:
     """Nothing may ship while there are `holds`. Every change has a new `reference`.
 
-    `limits` has the most units that are left to pack of some lines, by their index.
+    `limits` maps a line's index to the maximum number of units left to pack.
     """
 
     reference: str = ""
@@ -91,7 +91,7 @@ class AddressCorrection:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ShippingUpdate:
-    """What was shipped and corrected in Sarvex. It `is_complete` if Sarvex shipped everything.
+    """Shipments and corrections made in Sarvex. `is_complete` means Sarvex shipped everything.
 
     `parcels_reference` changes with each parcel and tracking correction made in Sarvex.
     """
@@ -143,7 +143,7 @@ class OrderSnapshot:
 
 
 class Progress(StrEnum):
-    """How far an adjustment has come. Only a started one is taken up again."""
+    """An adjustment's status. Only `STARTED` adjustments are resumed."""
 
     STARTED = "started"
     DONE = "done"
@@ -167,7 +167,7 @@ class StoredOrder:
     refunds, and None if it is not a whole number of minor units. `tax` is the part of the total
     that the store records as tax, or None if it does not say. Unless `is_tax_exact`, a rounding
     difference in it is not reported. Each of `problems` is a sentence for the merchant about
-    something else that is wrong with the copy, and how to end it. `shipping_reference` is that of
+    something else that is wrong with the copy, and how to fix it. `shipping_reference` is that of
     the last `ShippingUpdate` written: empty before the first, and None if the store takes none.
     `items_reference` is the same for an `ItemsUpdate`, and `holds_reference` for a `HoldsUpdate`.
     `address` has the store's values for `ADDRESS_FIELDS`, if it gives them.

@@ -1,4 +1,4 @@
-"""Record how a sync ended, and what the store's copy means for the order."""
+"""Record a sync's result, and apply the store's changes to the order."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ def record_copy(
         return
     is_current = order.event_sequence == lease.row.order.event_sequence
     if stored is not None and stored.status != StoredStatus.DELETED:
-        _take_changes(order, row, stored)
+        _apply_store_changes(order, row, stored)
     if stored is None or stored.is_paid or stored.status != StoredStatus.OPEN:
         _end_holds(order)
     if stored is not None:
@@ -85,7 +85,7 @@ def record_failure(lease: Lease, error: str) -> None:
 
 
 def record_waiting(lease: Lease) -> None:
-    """Look again soon, and at the latest when the write may be repeated."""
+    """Retry with backoff, but no later than the time when the write may be repeated."""
     _postpone(lease, Least(Now() + backoff(lease.row.failures), F("unconfirmed_until")), WAITING)
     health.record_success(lease.row.store)
 
@@ -104,12 +104,12 @@ def record_rejection(lease: Lease, error: str, stored: StoredOrder | None) -> No
     if order.payment_status == Order.Payment.REFUNDED:
         _end_holds(order)
     if is_own and stored is not None:
-        _take_changes(order, lease.row, stored)
+        _apply_store_changes(order, lease.row, stored)
     health.record_success(lease.row.store)
 
 
 def _postpone(lease: Lease, due_at: object, detail: str) -> None:
-    """Keep a state that a person must look at: a failed call says nothing new about it."""
+    """Reschedule a sync. A state that needs review is kept, since a failure does not resolve it."""
     is_open = lease.row.state in (State.PENDING, State.SYNCED)
     lease.own_row.update(
         due_at=due_at,
@@ -121,17 +121,17 @@ def _postpone(lease: Lease, due_at: object, detail: str) -> None:
 
 
 def verdict(snapshot: OrderSnapshot, stored: StoredOrder | None) -> tuple[str, str]:
-    """Return the state and its detail for a copy that has every write."""
-    sentences = differences(snapshot, stored)
-    if not sentences:
+    """Return the sync state and its detail for a fully written copy."""
+    discrepancies = differences(snapshot, stored)
+    if not discrepancies:
         return State.SYNCED, ""
     is_deleted = stored is None or stored.status == StoredStatus.DELETED
-    return State.MISSING if is_deleted else State.DIFFERS, " ".join(sentences)
+    return State.MISSING if is_deleted else State.DIFFERS, " ".join(discrepancies)
 
 
 def _end_holds(order: Order) -> None:
-    """Stop subtracting the order from the store's count, which has it now or never will."""
-    if order.status != Order.Status.CANCELLED:  # then the holds are those of a later purchase
+    """End the stock holds: the store has either deducted the order's stock or never will."""
+    if order.status != Order.Status.CANCELLED:  # a cancelled order's holds are a later purchase's
         holds = StockHold.objects.filter(checkout_id=order.checkout_id, taken_at=None)
         holds.update(taken_at=Now())
 
@@ -140,13 +140,13 @@ def _origin() -> Origin:
     return Origin(actor=ACTOR, request_id="", traceparent="", now=timezone.now())
 
 
-def _take_changes(order: Order, row: StoreOrder, stored: StoredOrder) -> None:
-    _take_number(order, stored)
-    _take_shipment(order, row, stored)
+def _apply_store_changes(order: Order, row: StoreOrder, stored: StoredOrder) -> None:
+    _apply_order_number(order, stored)
+    _apply_shipment(order, row, stored)
     note_stored_address(order, stored.address, now=timezone.now())
 
 
-def _take_number(order: Order, stored: StoredOrder) -> None:
+def _apply_order_number(order: Order, stored: StoredOrder) -> None:
     number = storable.text(stored.number, most=500) or stored.id
     if order.merchant_order_id == number:
         return
@@ -157,8 +157,8 @@ def _take_number(order: Order, stored: StoredOrder) -> None:
     write([entry, *events.order_updated(order, origin=origin)])
 
 
-def _take_shipment(order: Order, row: StoreOrder, stored: StoredOrder) -> None:
-    """Ship the order if the store has. That is a fact, so no warning stands in its way."""
+def _apply_shipment(order: Order, row: StoreOrder, stored: StoredOrder) -> None:
+    """Record the store's shipment. It has already happened, so it overrides any holds."""
     if stored.status != StoredStatus.SHIPPED or not is_captured(order):
         return
     origin = _origin()
@@ -170,7 +170,7 @@ def _take_shipment(order: Order, row: StoreOrder, stored: StoredOrder) -> None:
     is_confirmed = order.status == Order.Status.CONFIRMED
     is_recorded = any(parcel.get("source") == "store" for parcel in order.parcels or ())
     if is_confirmed and not is_recorded and (units := packed_units(order, row, stored)):
-        if number and not _is_new(order, number):  # it is that of an earlier parcel
+        if number and not _is_new(order, number):  # it belongs to an earlier parcel
             carrier = number = None
         holds = shipping_holds(order)
         rows = override_entries(order, holds, despite=[hold.code for hold in holds], origin=origin)

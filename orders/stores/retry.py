@@ -1,4 +1,4 @@
-"""Retry an order's sync at a person's request."""
+"""Manually retry an order's sync."""
 
 from __future__ import annotations
 
@@ -16,15 +16,15 @@ from orders.models import Order, Store, StoreOrder
 
 
 def writes_again(row: StoreOrder, order: Order) -> bool:
-    """Return whether a retry writes a new copy. That of a shipped order would be packed again."""
+    """Whether a retry recreates the copy. Never for a shipped order, which would ship twice."""
     return row.state == StoreOrder.State.MISSING and order.status != Order.Status.SHIPPED
 
 
 @transaction.atomic(durable=True)
 def retry_store_order(*, order_id: str, actor: str, now: datetime) -> None:
-    """Sync an order now. A `missing` one is searched for, and written again if it is not there.
+    """Sync an order now. If its copy is `missing`, search for it, and recreate it if necessary.
 
-    One that has shipped is only read. This never shortens the wait after an unconfirmed write.
+    A shipped order is only read. This never shortens the wait after an unconfirmed write.
 
     Raises:
         NotFound: the order has no store.

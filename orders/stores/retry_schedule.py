@@ -12,5 +12,5 @@ _random = SystemRandom()
 
 
 def backoff(failures: int) -> timedelta:
-    longest = min(2 ** min(failures, 10), MAX_BACKOFF)
-    return timedelta(seconds=longest * _random.uniform(0.5, 1))
+    max_delay = min(2 ** min(failures, 10), MAX_BACKOFF)
+    return timedelta(seconds=max_delay * _random.uniform(0.5, 1))

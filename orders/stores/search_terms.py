@@ -38,13 +38,13 @@ _POSSESSIVE = re.compile(r"['\u2019]s\b", re.IGNORECASE)
 
 
 class Rank(IntEnum):
-    """Where a product has all the terms of a query, the best place first."""
+    """The fields in which a product matches all of a query's terms, best rank first."""
 
     IDENTIFIER = 0  # The query is its SKU or GTIN.
     WHOLE_QUERY = 1  # In the name and options, even the fillers.
     NAME = 2  # In the name and options.
     LABELS = 3  # Also in the SKU, brand, categories and the names of options.
-    PREFIX = 4  # Also as the beginnings of those words.
+    PREFIX = 4  # Also as prefixes of those words.
     NAME_AND_DESCRIPTION = 5  # Also in the description, with at least one in the name.
     DESCRIPTION = 6
 
@@ -71,7 +71,7 @@ class Term:
 
     def is_in(self, text: str) -> bool:
         words = _words([text])
-        return self.is_among(set(map(_stem, words))) or _begins(self, words)
+        return self.is_among(set(map(_stem, words))) or _matches_prefix(self, words)
 
     def is_among(self, stems: set[str]) -> bool:
         return any(all(_stem(word) in stems for word in words) for words in self.readings)
@@ -119,7 +119,9 @@ class Query:
         stems = in_name | set(map(_stem, label_words))
         if not (missing := [term for term in missing if not term.is_among(stems)]):
             return Rank.LABELS
-        if not (missing := [t for t in missing if not _begins(t, name_words | label_words)]):
+        if not (
+            missing := [t for t in missing if not _matches_prefix(t, name_words | label_words)]
+        ):
             return Rank.PREFIX
         stems |= _stems(description)
         if all(term.is_among(stems) for term in missing):
@@ -158,14 +160,14 @@ def _stems(description: str) -> frozenset[str]:
     return frozenset(map(_stem, _words([description])))
 
 
-def _begins(term: Term, words: set[str]) -> bool:
+def _matches_prefix(term: Term, words: set[str]) -> bool:
     prefix = "".join(term.readings[0])
     return len(prefix) > 1 and any(word.startswith(prefix) for word in words)
 
 
 @lru_cache(maxsize=16384)
 def _stem(word: str) -> str:
-    """Return what an English noun's singular and plural have in common."""
+    """Return the stem shared by an English noun's singular and plural."""
     if len(word) < 3:
         return word
     word = re.sub(r"(?<=[^s])s$", "", word)

@@ -24,9 +24,9 @@ Result = TypeVar("Result")
 
 SYNC_THREADS, FAILING_THREADS, POLL_THREADS = 128, 32, 32
 BATCH_SIZE = 32
-# Seconds between two looks at what is due, and between two renewals and rounds of polls.
+# Intervals in seconds: IDLE for claiming due syncs, TICK for renewing leases and starting polls.
 IDLE, TICK = 0.25, 1.0
-# Seconds for running work when the process is asked to stop. The rest is taken over later.
+# The shutdown grace period in seconds. Unfinished work is claimed again later.
 GRACE = 2.0
 
 
@@ -42,7 +42,7 @@ class StoreSender:
         self._database_thread = ThreadPoolExecutor(1, "stores-database")
 
     def run(self, stop: Event, *, once: bool = False) -> int:
-        """Work until told to stop, or with `once` until nothing is due; return how many syncs."""
+        """Run until `stop` is set, or with `once` until idle. Return the number of syncs."""
         count, next_tick = 0, 0.0
         while not stop.is_set():
             try:
@@ -56,7 +56,7 @@ class StoreSender:
                 log.exception("store_work_not_claimed")  # it is still due when the database is back
             if self._syncs or self._polls:
                 wait([*self._syncs, *self._polls], IDLE, FIRST_COMPLETED)
-                self._forget_finished()
+                self._reap_finished()
             elif once:
                 break
             else:
@@ -74,8 +74,8 @@ class StoreSender:
 
     def _tick(self) -> None:
         self._database(partial(leases.renew, list(self._syncs.values())))
-        room = POLL_THREADS - len(self._polls)
-        claim = partial(poll.claim_due, limit=room, merchant_id=self._merchant_id)
+        free_threads = POLL_THREADS - len(self._polls)
+        claim = partial(poll.claim_due, limit=free_threads, merchant_id=self._merchant_id)
         for store, now in self._database(claim):
             self._polls.add(self._threads.submit(poll.poll, store, now, self._database))
 
@@ -93,7 +93,7 @@ class StoreSender:
             self._syncs[self._threads.submit(sync_order, lease, self._database)] = lease
         return len(claimed)
 
-    def _forget_finished(self) -> None:
+    def _reap_finished(self) -> None:
         for future in [future for future in (*self._syncs, *self._polls) if future.done()]:
             self._syncs.pop(future, None)
             self._polls.discard(future)

@@ -63,24 +63,28 @@ def shipping_update_of(order: Order) -> ShippingUpdate | None:
     parcels = order.parcels or []
     # An earlier release left shipping to the store's staff. Its parcel has no `shipped_at`, and is
     # stored only once it is corrected again.
-    ours = [each for each in parcels if each["shipped_at"] and each.get("source") != "store"]
+    own_parcels = [
+        parcel for parcel in parcels if parcel["shipped_at"] and parcel.get("source") != "store"
+    ]
     edits = sum(bool(parcels and PARCEL_FIELDS & row.corrected.keys()) for row in corrections)
-    moves = [row for row in corrections if "shipping_address" in row.corrected]
+    address_changes = [row for row in corrections if "shipping_address" in row.corrected]
     address = None
-    if moves and order.shipping_address and order.shipping_address.get("line1") != ERASED:
+    if address_changes and order.shipping_address and order.shipping_address.get("line1") != ERASED:
         address = AddressCorrection(
-            reference=moves[-1].mutation_id,
+            reference=address_changes[-1].mutation_id,
             address=order.shipping_address,
-            earlier=tuple(row.previous["shipping_address"] for row in moves),
-            is_after_shipping=_was_shipped_by(order, moves[-1].created_at),
+            earlier=tuple(row.previous["shipping_address"] for row in address_changes),
+            is_after_shipping=_was_shipped_by(order, address_changes[-1].created_at),
         )
-    if not (ours or edits or address):
+    if not (own_parcels or edits or address):
         return None
     return ShippingUpdate(
         address=address,
-        parcels=tuple(parcels_of(order)) if ours or edits else (),
-        parcels_reference=f"{len(ours)}.{edits}",
-        is_complete=order.status == Order.Status.SHIPPED and bool(ours) and ours == parcels,
+        parcels=tuple(parcels_of(order)) if own_parcels or edits else (),
+        parcels_reference=f"{len(own_parcels)}.{edits}",
+        is_complete=order.status == Order.Status.SHIPPED
+        and bool(own_parcels)
+        and own_parcels == parcels,
         is_pickup=is_pickup(order),
     )
 

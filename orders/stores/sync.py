@@ -84,7 +84,7 @@ class _Sync:
         self._has_holds_note = True
 
     def run(self, connector: Connector) -> StoredOrder | None:
-        """Return the copy as it is in the end, or None if the store has deleted it for good."""
+        """Return the updated copy, or None if the store has permanently deleted it."""
         self._connector = connector
         stored = self.stored = self._find_or_create()
         if stored is None or stored.status == StoredStatus.DELETED:
@@ -117,7 +117,7 @@ class _Sync:
         return copy and self._adjust(self._update_shipping(self._update_items(copy)))
 
     def _due_restocks(self, stored: StoredOrder) -> list[Refund]:
-        """Leave out those that staff have been asked to make."""
+        """Return the unrecorded restocks, except those that a note has assigned to staff."""
         connector, refunds = self._connector, adjustments.unrecorded_restocks(self.order, stored)
         if not (refunds and isinstance(connector, Adjustments) and adjustments.can_restock(stored)):
             return []
@@ -166,7 +166,7 @@ class _Sync:
         return self._write(f"shipping {update.reference}", send)
 
     def leave_notes(self, stored: StoredOrder) -> bool:
-        """Return False if a note is still to be written. Its failure must not hide the finding."""
+        """Return False if a note is unwritten. A note's failure must not hide the sync's result."""
         notes = notes_for(self.order, stored)
         return self._has_holds_note and all(self._leave_note(stored, note) for note in notes)
 
@@ -226,7 +226,7 @@ class _Sync:
 
 
 def _preference(copy: StoredOrder) -> tuple[bool, bool]:
-    """Of several copies, keep the one that the store's staff work with."""
+    """A sort key for duplicate copies that prefers uncancelled ones, then paid ones."""
     return copy.status == StoredStatus.CANCELLED, not copy.is_paid
 
 

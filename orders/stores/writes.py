@@ -1,4 +1,4 @@
-"""Announce each write to a store before it is sent, so that a crash cannot hide it."""
+"""Record each store write before sending it, so that it can be recovered after a crash."""
 
 from __future__ import annotations
 
@@ -25,9 +25,9 @@ def time_limit() -> timedelta:
 
 
 def announce(lease: Lease, name: str, stored: StoredOrder | None) -> None:
-    """Commit that a write is about to start. Raises `LeaseLost` or `WriteRejected`.
+    """Commit the intent to write. Raises `LeaseLost` or `WriteRejected`.
 
-    A live merchant's store gets no test order to ship. One without a copy stops syncing.
+    A live merchant's store must not ship test orders. A test order without a copy stops syncing.
     """
     if lease.row.order.livemode is False:
         excluded = lease.own_row.filter(store__merchant__is_live=True)
@@ -46,7 +46,7 @@ def announce(lease: Lease, name: str, stored: StoredOrder | None) -> None:
 
 
 def record_unconfirmed(lease: Lease) -> None:
-    """Count the wait from now, when the request was given up."""
+    """Restart the waiting period from the time that the request was abandoned."""
     lease.own_row.update(unconfirmed_until=Now() + settings.SARVEX_STALE_AFTER)
 
 

@@ -39,7 +39,7 @@ SYNONYMS = {
     "brand": "brands",
     "gtin": "barcode, ean, upc, isbn",
 }
-# Columns that describe a product but do not affect a purchase. A fault in one refuses nothing.
+# Descriptive columns that do not affect a purchase. An invalid value does not reject the row.
 DETAILS = frozenset({"group", "options", "category", "url", "brand", "gtin"})
 
 

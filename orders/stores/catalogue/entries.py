@@ -48,7 +48,7 @@ def create_entry(
     """Create an entry from model field values. `claim` links the audit entry to a request.
 
     Raises:
-        Invalid: its `errors` member maps field names to messages.
+        Invalid: its `errors` field maps field names to messages.
     """
     cleaned = _cleaned(values, merchant)
     entry: Any = kind(merchant=merchant, **cleaned | _known_states(kind(), cleaned))
@@ -182,5 +182,7 @@ def _audit(
         record([audit_lines.decided(claim, mutation_type, facts=facts, now=now)])
     else:
         merchant_id = entry.merchant_id
-        noted = audit_lines.noted
-        record([noted(mutation_type, actor=actor, now=now, facts=facts, merchant_id=merchant_id)])
+        audit_entry = audit_lines.noted
+        record(
+            [audit_entry(mutation_type, actor=actor, now=now, facts=facts, merchant_id=merchant_id)]
+        )

@@ -164,8 +164,10 @@ def _apply_batch(
         "created": created,
         "updated": updated,
     }
-    noted = audit_lines.noted
-    record([noted("import_products", actor=actor, now=now, facts=facts, merchant_id=merchant_id)])
+    audit_entry = audit_lines.noted
+    record(
+        [audit_entry("import_products", actor=actor, now=now, facts=facts, merchant_id=merchant_id)]
+    )
 
 
 def _write(statement: str, merchant_id: str, products: list[dict[str, Any]]) -> set[str]:

@@ -1,4 +1,4 @@
-"""The layout of a plain product file, and what the layouts of shops' exports share."""
+"""The layout of a plain product file, and the base class for shop export layouts."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ class Layout:
         return 0
 
     def plan(self, rows: Iterable[tuple[int, Texts]], *, room: int, mark: str) -> None:
-        """Settle what depends on several rows. Raises `UnreadableFile`.
+        """Resolve values that depend on several rows. Raises `UnreadableFile`.
 
         `room` is how many products the layout may add, and `mark` the file's decimal mark.
         """

@@ -55,7 +55,7 @@ class ProductFile:
 
 @dataclass(slots=True, kw_only=True)
 class _Survey:
-    """What a row's reader must know about the whole file."""
+    """File-wide properties that are needed to parse each row."""
 
     products: int = 0
     other_rows: int = 0
@@ -174,7 +174,7 @@ class _Collector:
             file.rows[sku] = number, values
 
     def add_draft(self, number: int, values: dict[str, Any], *, is_valid: bool) -> None:
-        """Deactivate the product whatever else the row has. Its errors refuse nothing."""
+        """Deactivate the product, even if the row's other values are invalid."""
         self._layout.notes.add("Drafts and other products that are not for sale", number)
         sku = values.get("sku")
         if sku and sku not in self._first_rows:

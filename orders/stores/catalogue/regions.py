@@ -10,7 +10,7 @@ from orders.models import ShippingOption, TaxRate
 
 
 def state_of(address: Mapping[str, str], known: Collection[str]) -> str | None:
-    """Return the code of the address's state, or None if it cannot be told.
+    """Return the code of the address's state, or None if it cannot be determined.
 
     `known` are the codes that the merchant uses, which the country's list of states may lack.
     A name could then mean one of those, so it counts only if it leads to a known code.

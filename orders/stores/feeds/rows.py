@@ -1,4 +1,4 @@
-"""What both feeds say about a product, and why a product cannot be in one."""
+"""Product fields and eligibility checks shared by both feeds."""
 
 from __future__ import annotations
 

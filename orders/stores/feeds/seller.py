@@ -35,7 +35,7 @@ def seller_of(
     """Combine the merchant's settings with the options of an export, as they were typed.
 
     Raises:
-        Invalid: its `errors` member maps the names of the options to messages.
+        Invalid: its `errors` field maps the names of the options to messages.
     """
     errors: dict[str, list[str]] = {}
 

@@ -23,14 +23,16 @@ def address_fields(address: Mapping[str, str]) -> dict[str, str]:
     """Include empty fields: a new cart starts with the store's own state and country."""
     if address.get("country") == "US" and address.get("state") in US_TERRITORIES:
         address = {**address, "country": address["state"], "state": ""}
-    return {theirs: address.get(ours) or "" for theirs, ours in FIELDS.items()}
+    return {
+        store_field: address.get(sarvex_field) or "" for store_field, sarvex_field in FIELDS.items()
+    }
 
 
 def stored_address(fields: Mapping[str, object]) -> dict[str, str]:
     return {
-        ours: plain_name(fields[theirs], most=500)
-        for theirs, ours in FIELDS.items()
-        if ours in ADDRESS_FIELDS and theirs in fields
+        sarvex_field: plain_name(fields[store_field], most=500)
+        for store_field, sarvex_field in FIELDS.items()
+        if sarvex_field in ADDRESS_FIELDS and store_field in fields
     }
 
 

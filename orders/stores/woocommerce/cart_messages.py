@@ -1,4 +1,4 @@
-"""What the buyer needs to know about the store's cart. Pure functions.
+"""Build the buyer's errors and warnings for the store's cart. Pure functions.
 
 `taken` has the cart's entry for each SKU that the store accepted.
 """
@@ -18,7 +18,7 @@ from orders.stores.woocommerce.values import plain_text
 
 
 def backordered(product: Product, entry: Mapping[str, Any]) -> int:
-    """Count the units that the store tells buyers are on backorder. It can choose not to tell."""
+    """Count the units shown as on backorder. A store can be set to hide backorders."""
     if entry.get("show_backorder_badge") or (product.on_hand is None and product.is_on_backorder):
         return max(int(entry["quantity"]) - (product.on_hand or 0), 0)
     return 0

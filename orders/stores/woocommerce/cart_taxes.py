@@ -1,4 +1,4 @@
-"""Add to a quote how the store's cart shows its tax. Pure functions."""
+"""Add the cart's tax breakdown and listed prices to a quote. Pure functions."""
 
 from __future__ import annotations
 
@@ -20,8 +20,8 @@ def with_taxes(
 ) -> Quote:
     """Return the quote with its tax lines and listed prices. `entries` are the cart's, by SKU."""
     listed = [_listed(line, entries.get(line.sku), price) for line in quote.lines]
-    answers = {includes_tax for _, includes_tax in listed} - {None}
-    includes_tax = any(answers) if answers else None
+    tax_modes = {includes_tax for _, includes_tax in listed} - {None}
+    includes_tax = any(tax_modes) if tax_modes else None
     lines = tuple(
         replace(line, subtotal_with_tax=amount if includes_tax else None)
         for line, (amount, _) in zip(quote.lines, listed, strict=True)

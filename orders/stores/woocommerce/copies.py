@@ -22,7 +22,7 @@ ADJUSTMENT_PREFIX = "_sarvex_adjustment_"
 # A custom field with a corrected address that Sarvex could not give the order.
 UNAPPLIED_ADDRESS_KEY = "Corrected address"
 TRACKING_KEY = "_wc_shipment_tracking_items"
-# What a rejected request leaves behind.
+# Statuses of the orders that rejected requests leave behind.
 DRAFTS = ("checkout-draft", "auto-draft")
 PAID = ("processing", "completed", "refunded")
 STATUSES = {

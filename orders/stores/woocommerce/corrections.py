@@ -126,12 +126,12 @@ def _pairs(order: OrderSnapshot, record: Record, *, will_be_exempt: bool = False
     if order.quote and order.tax_amount and _is_exempt(record):
         lines.append(tax_fee(order))
     for kind in (ITEMS, SHIPPING, FEES):
-        ours = [line for line in lines if line.kind == kind]
-        theirs = sorted(record[kind], key=lambda stored: stored["id"])
-        quantities = [line.fields.get("quantity") for line in ours]
-        if quantities != [stored.get("quantity") for stored in theirs]:
+        own_lines = [line for line in lines if line.kind == kind]
+        store_lines = sorted(record[kind], key=lambda stored: stored["id"])
+        quantities = [line.fields.get("quantity") for line in own_lines]
+        if quantities != [stored.get("quantity") for stored in store_lines]:
             return []
-        pairs += zip(ours, theirs, strict=True)
+        pairs += zip(own_lines, store_lines, strict=True)
     return pairs
 
 

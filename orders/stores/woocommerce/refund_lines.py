@@ -27,7 +27,7 @@ Record = dict[str, Any]
 
 @dataclass(slots=True, kw_only=True)
 class _Line:
-    """What is left of a store's line, and what the refund takes. Amounts are in major units."""
+    """A store line's refundable balance, and this refund's share of it, in major units."""
 
     kind: str
     record: Record
@@ -121,25 +121,25 @@ def _lines_left(record: Record, refunds: Sequence[Record]) -> list[_Line]:
     return list(lines.values())
 
 
-def _match_items(order: OrderSnapshot, theirs: list[_Line]) -> dict[int, _Line]:
+def _match_items(order: OrderSnapshot, store_lines: list[_Line]) -> dict[int, _Line]:
     """Return the store's line for each index: by product, or in order if staff replaced some."""
-    ours = [line for line in lines_of(order) if line.kind == ITEMS]
+    own_lines = [line for line in lines_of(order) if line.kind == ITEMS]
     matches = {}
-    for index, line in enumerate(ours):
+    for index, line in enumerate(own_lines):
         if order.quote:
             link = order.quote.reference["products"][index]
             wanted = {key: link[key] for key in ("product_id", "variation_id") if key in link}
         else:
             wanted = {"sku": line.sku} if line.sku else {"name": line.name.strip()}
-        for other in theirs:
+        for other in store_lines:
             sku = other.record.get("sku") or copies.meta_value(other.record, "SKU")
             if wanted.items() <= (other.record | {"sku": sku}).items():
                 matches[index] = other
-                theirs = [rest for rest in theirs if rest is not other]
+                store_lines = [rest for rest in store_lines if rest is not other]
                 break
-    unmatched = [index for index in range(len(ours)) if index not in matches]
-    if len(unmatched) == len(theirs):
-        matches.update(zip(unmatched, theirs, strict=True))
+    unmatched = [index for index in range(len(own_lines)) if index not in matches]
+    if len(unmatched) == len(store_lines):
+        matches.update(zip(unmatched, store_lines, strict=True))
     return matches
 
 
@@ -186,8 +186,8 @@ def _take_units(
         if (reduced := copies.meta_value(line.record, "_reduced_stock")) is not None:
             # Deleting a refund leaves its units in stock, and Sarvex then writes it again.
             held = int(decimal(reduced or 0))
-            ours = sum(r.parts[index].restocked for r in others if r.reference in recorded)
-            unexplained = max(int(line.record["quantity"]) - held - ours - by_staff, 0)
+            by_sarvex = sum(r.parts[index].restocked for r in others if r.reference in recorded)
+            unexplained = max(int(line.record["quantity"]) - held - by_sarvex - by_staff, 0)
             line.restocked = max(min(line.restocked - unexplained, held), 0)
 
 

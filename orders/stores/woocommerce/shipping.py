@@ -52,7 +52,7 @@ def address_update(
     # A new order has the buyer's spelling, and a corrected one the usual spelling.
     created = (shipping_fields(order, old) for old in (*correction.earlier, correction.address))
     corrected = (_fields(client, order, old) for old in correction.earlier)
-    if all(_changes(ours, record) for ours in chain(created, corrected)):
+    if all(_changes(known_address, record) for known_address in chain(created, corrected)):
         return {}
     return _meta({f"_shipping_{name}": address[name] for name in changes})
 

@@ -1,4 +1,4 @@
-"""SKUs for what the store's own SKUs cannot name. Pure functions over `wc/v3` records.
+"""Derived SKUs for products without a unique store SKU. Pure functions over `wc/v3` records.
 
 wc-21           product or variation 21, which has no SKU of its own
 TEE-RED:medium  a variation with an attribute set to "Any", and the value to pack

@@ -38,7 +38,7 @@ def find_count(client: Client, line: dict[str, Any]) -> Count | None:
 
 
 def deduct(client: Client, count: Count, name: str, quantity: int) -> None:
-    """A repeat would deduct again."""
+    """Deduct stock. Not idempotent."""
     body = {"inventory_delta": -quantity, "meta_data": [{"key": LAST_DEDUCTION_KEY, "value": name}]}
     product = client.write("PUT", count.route, FIELDS, body)
     with expected_shape(WriteUnconfirmed):
