@@ -16,7 +16,7 @@ from orders.models import Operation
 CALLS = Histogram(
     "sarvex_provider_call_duration_seconds",
     "Calls to payment providers, and the time until their outcome: succeeded, declined, not_sent"
-    " (proven to have moved nothing), pending, unknown, or error (a mistake of ours).",
+    " (proven to have moved nothing), pending, unknown, or error (an exception in Sarvex).",
     ["handler", "verb", "outcome"],
     buckets=(0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 20, 40),
 )

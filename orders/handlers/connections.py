@@ -114,7 +114,7 @@ class _DeadlineReader(io.RawIOBase):
         if seconds_left <= 0:
             raise TimeoutError("the response did not end in time")
         if self._bytes_left <= 0:
-            raise ResponseTooLong("more was sent than is read of a response")
+            raise ResponseTooLong("the response exceeds the size limit")
         self._socket.settimeout(seconds_left)
         count: int | None = self._raw.readinto(buffer)
         self._bytes_left -= count or 0

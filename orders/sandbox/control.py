@@ -21,7 +21,7 @@ from .world import World
 
 async def serve(world: World, request: web.BaseRequest) -> web.Response:
     if not _is_local(request.remote):
-        return _json(403, {"error": "the control path answers this machine only"})
+        return _json(403, {"error": "the control API accepts only loopback connections"})
     try:
         body = _json_object(await request.read())
         route, object_id = _route(world, request, body)

@@ -13,18 +13,18 @@ from .identifiers import new_id
 # Each action's effect, as the client sees it.
 ACTIONS = {
     "delay": "waits `ms`, before or after acting",
-    "hang": "waits longer than anybody else does (`ms`, ten minutes), before or after acting",
+    "hang": "waits `ms` (ten minutes by default), before or after acting",
     "gate": "waits until the gate is opened, before or after acting",
-    "drop_before": "closes the connection, nothing done",
+    "drop_before": "closes the connection without acting",
     "drop_after": "acts, then closes the connection",
     "drop_then_act": "closes the connection, and acts after `ms` or when `gate` is opened",
-    "error_before": "answers an error, nothing done",
-    "error_after": "acts, then answers an error",
+    "error_before": "returns an error without acting",
+    "error_after": "acts, then returns an error",
     "error_then_complete": "stores a 500 under the key, and acts on `deferred/complete`",
-    "in_use": "answers 409 idempotency_key_in_use, nothing done",
-    "rate_limited": "answers 429, nothing done",
-    "empty": "acts, then answers 200 with an empty body",
-    "wrong_amount": "acts on another amount than the one asked for",
+    "in_use": "returns 409 idempotency_key_in_use without acting",
+    "rate_limited": "returns 429 without acting",
+    "empty": "acts, then returns 200 with an empty body",
+    "wrong_amount": "acts on a different amount than requested",
 }
 # Faults and counts cover a Stripe account with this prefix only if they name it.
 SAMPLE_ACCOUNT = "sk_test_sandboxsamples"
@@ -84,7 +84,7 @@ def fault_from(settings: dict[str, Any]) -> Fault:
     known = {definition.name for definition in fields(Fault)} - {"matched", "hits"}
     unknown = settings.keys() - known
     if unknown:
-        raise ValueError(f"unknown member: {', '.join(sorted(unknown))}")
+        raise ValueError(f"unknown field: {', '.join(sorted(unknown))}")
     if settings.get("action") not in ACTIONS:
         raise ValueError(f"action must be one of {', '.join(ACTIONS)}")
     if settings.get("when", "before") not in {"before", "after"}:

@@ -135,7 +135,7 @@ class Exchange(Pipeline):
         except Refused as refused:
             return refusal(refused)
         except Exception:
-            log.exception("the sandbox broke on %s %s", arrival.method, arrival.path)
+            log.exception("the Stripe simulator failed on %s %s", arrival.method, arrival.path)
             return refusal(server_error())
         finally:
             arrival.acted = bool(self.account.changed)
