@@ -1,4 +1,4 @@
-"""The domain: checkouts, orders and the operations that move their money."""
+"""Django configuration of the `orders` app."""
 
 from __future__ import annotations
 
@@ -7,8 +7,6 @@ from django.db.models.signals import post_save
 
 
 class OrdersConfig(AppConfig):
-    """The app that knows money."""
-
     name = "orders"
     verbose_name = "Orders"
 

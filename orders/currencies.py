@@ -18,7 +18,7 @@ MOST = 99_999_999
 MAX_AMOUNT = 999_999_999_999
 # Currencies for which Stripe documents a higher maximum.
 MAXIMUMS = {"idr": MAX_AMOUNT, "cop": 9_999_999_999, "inr": 999_999_999}
-# The smallest charges that Stripe documents, in minor units. A refund may be of less.
+# The smallest charges that Stripe documents, in minor units. Refunds can be smaller.
 LEAST = {
     "usd": 50, "aed": 200, "ars": 50, "aud": 50, "brl": 50, "cad": 50, "chf": 50, "cop": 50,
     "czk": 1500, "dkk": 250, "eur": 50, "gbp": 30, "hkd": 400, "huf": 17500, "idr": 50, "ils": 50,
@@ -28,7 +28,7 @@ LEAST = {
 # Currencies whose unit at Stripe is not ISO's: code → decimals of the unit.
 UNIT_AT_STRIPE = {"isk": 2, "ugx": 2, "mga": 0}
 
-# Signs that people write for currencies; every other name is a code.
+# Currency symbols. Any other name is read as an ISO code.
 _DOLLARS = ("usd", "aud", "cad", "hkd", "mxn", "nzd", "sgd", "twd")
 _SIGNS = {
     "$": _DOLLARS, "us$": ("usd",), "€": ("eur",), "£": ("gbp",), "¥": ("jpy", "cny"),
@@ -54,10 +54,10 @@ _GROUPED = re.compile(
 
 @dataclass(frozen=True, slots=True)
 class Currency:
-    """One row of the table.
+    """A currency's precision and amount limits.
 
-    `exponent` says how many decimals an amount's unit stands for, `decimals` how many of them
-    people write, and `step` what every amount must be divisible by.
+    `exponent` is the number of decimal places in a stored amount, and `decimals` is the number
+    displayed. Every amount must be a multiple of `step`.
     """
 
     code: str
@@ -81,7 +81,7 @@ class Currency:
 
 
 class AmountUnreadable(ValueError):
-    """A person's text is no amount of the currency; the message says why, to that person."""
+    """The input is not a valid amount in the currency. The message can be shown to the user."""
 
 
 def _row(code: str, iso_decimals: int) -> Currency:
@@ -93,16 +93,16 @@ def _row(code: str, iso_decimals: int) -> Currency:
     return Currency(code, exponent, decimals, step, least, MAXIMUMS.get(code, MOST))
 
 
-# Funds, metals, bond units and test codes have no minor units and are nobody's price.
+# Funds, metals, bond units and test codes have no minor units, and are not used for prices.
 _ISO_EXPONENTS = {iso.code.lower(): int(iso.exponent) for iso in Iso if iso.exponent is not None}
 TABLE: dict[str, Currency] = {code: _row(code, digits) for code, digits in _ISO_EXPONENTS.items()}
 
-# How many decimals an amount's unit stands for: what turns 1.23 into 123.
+# The decimal places of each currency's minor unit: with 2, 1.23 is stored as 123.
 EXPONENTS = {code: row.exponent for code, row in TABLE.items()}
 
 
 def row_of(code: str) -> Currency:
-    """Return a currency's row. One that ISO has withdrawn lives on in old orders, in hundredths."""
+    """Return a currency. Withdrawn currencies still occur in old orders, and use two decimals."""
     return TABLE.get(code) or _row(code, 2)
 
 
@@ -127,7 +127,7 @@ def decimal_text(amount: int, currency: str) -> str:
 
 
 def format_amount(amount: int, currency: str) -> str:
-    """Return minor units as people read them: 1234567 usd is `12,345.67 USD`."""
+    """Format minor units for display: 1234567 usd is `12,345.67 USD`."""
     return f"{_decimals(amount, currency, grouping=',')} {currency.upper()}"
 
 
@@ -143,14 +143,13 @@ def _decimals(amount: int, currency: str, *, grouping: str) -> str:
 
 
 def read_amount(text: str, currency: str) -> int:
-    """Return the minor units of what a person wrote, and never round.
+    """Parse user input into minor units, without rounding.
 
-    This is how amounts are read everywhere. A point or a comma is before the decimals, `10.50` or
-    `10,50`, or parts thousands, as in `1,234.50`, `1.234,50` or `2,500`. The currency may be named
-    beside it.
+    A point or comma can be the decimal separator (`10.50`, `10,50`) or the thousands separator
+    (`1,234.50`, `1.234,50`, `2,500`). A currency code or symbol is optional.
 
     Raises:
-        AmountUnreadable: it is no number, of another currency, or has more decimals than there are.
+        AmountUnreadable: the text is not a number, names another currency or has too many decimals.
     """
     row = row_of(currency)
     match = _AMOUNT.fullmatch(_SPACES.sub(" ", text.strip()).translate(_TO_ASCII))
@@ -171,10 +170,7 @@ def read_amount(text: str, currency: str) -> int:
 
 
 def amounts_in(text: str) -> dict[int, list[str]]:
-    """Return what a text can be as an amount: minor units, and the currencies in which it is that.
-
-    Empty where it is no amount of any currency.
-    """
+    """Parse the text in every currency. Return the currency codes by amount in minor units."""
     amounts: dict[int, list[str]] = {}
     if not any(map(str.isdigit, text)):
         return amounts
@@ -187,9 +183,9 @@ def amounts_in(text: str) -> dict[int, list[str]]:
 
 
 def _number(text: str, decimals: int) -> tuple[str, str] | None:
-    """Return the digits before and after the decimal point, or None where it is no number.
+    """Return the digits before and after the decimal point, or None if the text is not a number.
 
-    Three digits behind a single mark are thousands, unless the currency has three decimals.
+    A single separator before three digits marks thousands, unless the currency has three decimals.
     """
     plain = _PLAIN.fullmatch(text)
     if plain and (len(plain["part"] or "") != 3 or decimals == 3):

@@ -1,4 +1,4 @@
-"""Prune: delete what has been kept for as long as it must be."""
+"""Delete records that are past their retention period."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ from orders.models import (
 from orders.platforms.profiles import MAX_STALENESS
 from orders.webhooks.prune import prune_events
 
-# Money is kept for good: an operation keeps the key that it was asked under. So does a free order.
+# Operations and free orders are never deleted, so their idempotency keys are kept too.
 NEEDED = Q(operations__isnull=False) | Q(route=COMPLETING)
 # An import that is finished, or was only previewed.
 NOT_RUNNING = Q(finished_at__isnull=False) | Q(done=0)
@@ -48,16 +48,17 @@ class Pruned:
 
 
 def prune(*, actor: str, now: datetime, legacy_guest_carts: bool = False) -> Pruned:
-    """Delete what is older than `SARVEX_AUDIT_RETENTION`: the trail, arrivals, events, keys,
-    mails, invitations, password reset requests, findings that have ended, shipment batches,
-    product imports and deducted stock holds.
+    """Delete expired records. Unfinished work is kept regardless of its age.
 
-    Orders, checkouts and operations stay, and so do the keys of operations, without the body of
-    their answers. Nothing unfinished goes, however old it is. What merchants were told goes after
-    30 days. Platform profiles and signing keys go once they can no longer be used, as do the card
-    and risk data of unsent charges. Buyers' sign-in codes go after a day.
-    Expired sessions and guests' abandoned carts go too, but the carts of earlier releases only
-    with `legacy_guest_carts`.
+    `SARVEX_AUDIT_RETENTION` applies to the audit log, request log, outbox events, idempotency keys,
+    emails, invitations, password reset requests, ended findings, shipment batches, product imports
+    and deducted stock holds. Orders, checkouts and operations are kept, as are the operations' keys
+    without their response bodies.
+
+    Merchant events are deleted after 30 days, and buyers' sign-in codes after a day. Platform
+    profiles, signing keys and the card and risk data of unsent charges are deleted once they can no
+    longer be used. Expired sessions and guests' abandoned carts are deleted too, but carts from
+    earlier releases only with `legacy_guest_carts`.
     """
     before = now - settings.SARVEX_AUDIT_RETENTION
     seal_trail()
@@ -78,12 +79,12 @@ def prune(*, actor: str, now: datetime, legacy_guest_carts: bool = False) -> Pru
     prune_oauth(now=now)
     prune_codes(now=now)
     sessions = _prune_sessions(now=now)
-    lines = prune_trail(before=before, actor=actor, now=now)
+    audit_entries = prune_trail(before=before, actor=actor, now=now)
     merchant_events = prune_events()
     rest = reap(before=before, needed=NEEDED)
     carts = prune_guest_carts(include_legacy=legacy_guest_carts, now=now)
     return Pruned(
-        lines=lines,
+        lines=audit_entries,
         merchant_events=merchant_events,
         rest=rest,
         guest_carts=carts,

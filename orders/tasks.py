@@ -1,4 +1,4 @@
-"""Periodic work on orders. Tasks carry nothing and are never retried."""
+"""Periodic Celery tasks. They read their work from the database and are never retried."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ from orders.search.unindexed import is_index_behind
 log = structlog.get_logger(__name__)
 
 ACTOR = "system:reconcile"
-# A worker has other things to do as well; beat comes by every few seconds.
+# The time limit per run, which frees the worker for other tasks. Beat soon schedules the next run.
 A_WHILE = timedelta(seconds=10)
 # On the urgent queue, where payments wait behind the task.
 A_MOMENT = timedelta(seconds=1)
@@ -41,9 +41,9 @@ A_MOMENT = timedelta(seconds=1)
 
 @shared_task(name="orders.reconcile_operations", ignore_result=True)
 def reconcile_operations() -> None:
-    """Look up every operation that is due for it, then take up the events that waited for that.
+    """Look up due operations, then apply the provider events that were waiting for them.
 
-    Several of these at once ask once each.
+    Concurrent runs do not repeat each other's look-ups.
     """
     release_stalled_operations()
     for _ in look_up.look_up_what_is_due(actor=ACTOR, at_most=A_WHILE):
@@ -77,10 +77,7 @@ def reconcile_stores() -> None:
 
 @shared_task(name="orders.read_balances", ignore_result=True)
 def read_balances() -> None:
-    """Read the next parts of what changed the merchants' balances at their providers.
-
-    Then bring those merchants' daily rollups up to date.
-    """
+    """Import the due batches of balance transactions, and update the daily rollups."""
     for merchant in read_what_is_due(at_most=A_WHILE):
         roll_up(merchant, now=timezone.now())
 
@@ -122,7 +119,7 @@ def announce_changed_holds() -> None:
 def write_down_anomalies() -> None:
     """Bring the merchants' modes up to date, then record current and ended anomalies.
 
-    Where a kind could not be looked for the task has not succeeded: an alert tells if it lasts.
+    If any check fails, the task does not count as successful. An alert fires if that persists.
     """
     update_modes()
     if missed := watch_anomalies():
@@ -145,17 +142,17 @@ def catch_up_index() -> None:
 
 @shared_task(name="orders.prune", ignore_result=True)
 def prune_what_is_old(*, legacy_guest_carts: bool = False) -> Pruned:
-    """Delete what has been kept for as long as it must be; returns how much, and the log tells."""
-    gone = prune(actor="system:prune", now=timezone.now(), legacy_guest_carts=legacy_guest_carts)
+    """Delete records past their retention period. Log and return the counts."""
+    pruned = prune(actor="system:prune", now=timezone.now(), legacy_guest_carts=legacy_guest_carts)
     log.info(
         "pruned",
-        lines=gone.lines,
-        merchant_events=gone.merchant_events,
-        arrivals=gone.rest.arrivals,
-        events=gone.rest.events,
-        keys=gone.rest.keys,
-        answers=gone.rest.answers,
-        guest_carts=gone.guest_carts,
-        sessions=gone.sessions,
+        lines=pruned.lines,
+        merchant_events=pruned.merchant_events,
+        arrivals=pruned.rest.arrivals,
+        events=pruned.rest.events,
+        keys=pruned.rest.keys,
+        answers=pruned.rest.answers,
+        guest_carts=pruned.guest_carts,
+        sessions=pruned.sessions,
     )
-    return gone
+    return pruned

@@ -1,4 +1,4 @@
-"""What an address needs for delivery and tax, and how its country lays it out.
+"""Normalise, validate and format postal addresses by their country's rules.
 
 An address is a mapping with the API's field names, any of which may be absent or blank.
 """

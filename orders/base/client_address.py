@@ -1,4 +1,4 @@
-"""Where a request comes from, as far as those can be believed who say so."""
+"""Determine a client's IP address behind trusted proxies."""
 
 from __future__ import annotations
 
@@ -7,14 +7,14 @@ from ipaddress import IPv6Address, ip_address, ip_network
 from django.conf import settings
 from django.http import HttpRequest
 
-HOUSEHOLD = 64  # bits: what one subscriber has at the least, with 2^64 addresses in it
-SITE = 48  # bits: the most that one subscriber usually gets
+HOUSEHOLD = 64  # prefix length of the smallest IPv6 allocation to a subscriber
+SITE = 48  # prefix length of the largest usual allocation
 
 
 def counted_address(request: HttpRequest) -> str | None:
-    """Return the address under which a client's failures are counted.
+    """Return the IP address under which a client's failures are counted.
 
-    Whoever has one IPv6 address has the whole /64 around it, so that is counted as one.
+    An IPv6 client controls its whole /64 network, so the network counts as one address.
     """
     return subscriber_address(client_address(request))
 
@@ -27,22 +27,21 @@ def subscriber_address(address: str | None, bits: int = HOUSEHOLD) -> str | None
 
 
 def client_address(request: HttpRequest) -> str | None:
-    """Return the client's IP address, or None when it is not known.
+    """Return the client's IP address, or None if it is unknown.
 
-    Each of the `SARVEX_PROXIES` in front appends the address that it was called from, so the one
-    that ours vouch for stands that many places from the right; what stands to the left of it is
-    the client's own claim.
+    Each trusted proxy appends its peer to `X-Forwarded-For`, so the client is `SARVEX_PROXIES`
+    entries from the right. The client can forge any entries before that.
     """
     address = request.META.get("REMOTE_ADDR", "")
     if settings.SARVEX_PROXIES:
         forwarded_for = request.META.get("HTTP_X_FORWARDED_FOR", "").split(",")
         if len(forwarded_for) >= settings.SARVEX_PROXIES:
             address = forwarded_for[-settings.SARVEX_PROXIES]
-    return _plain(address)
+    return _normalize_ip(address)
 
 
-def _plain(text: str) -> str | None:
-    """Return an address without port and zone, an IPv4 address as such; None when it is none."""
+def _normalize_ip(text: str) -> str | None:
+    """Strip the port and zone, and unwrap an IPv4-mapped address. Return None if invalid."""
     text = text.strip()
     if text.startswith("["):
         text = text[1:].partition("]")[0]

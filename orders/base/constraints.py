@@ -1,4 +1,4 @@
-"""The rules that the database holds, by the names that it refuses with."""
+"""Identify the database constraint behind an integrity error."""
 
 from __future__ import annotations
 
@@ -7,6 +7,6 @@ from psycopg import Error
 
 
 def violated_rule(error: IntegrityError) -> str:
-    """Return the name of the constraint that refused a statement, or nothing."""
+    """Return the name of the violated constraint, or an empty string."""
     cause = error.__cause__
     return (cause.diag.constraint_name or "") if isinstance(cause, Error) else ""

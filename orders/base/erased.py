@@ -1,4 +1,4 @@
-"""What the erasure of a buyer leaves in place of personal data."""
+"""The placeholder for erased personal data."""
 
 from __future__ import annotations
 

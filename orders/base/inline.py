@@ -1,8 +1,8 @@
-"""Values that belong to a statement's text, and not beside it.
+"""SQL literals and settings for the query planner.
 
-Recurring statements are prepared, and after a few times PostgreSQL plans them without looking at
-their values. Where a value decides the plan (whether a partial index will do, how many rows have
-these words) that plan can be a walk through everything, so the value is spelt out.
+After a few executions of a prepared statement, PostgreSQL may switch to a generic plan. If the best
+plan depends on a value, as with a partial index or a search term, the generic plan can scan the
+whole table. Such values are therefore inlined.
 """
 
 from __future__ import annotations
@@ -54,11 +54,10 @@ class _PlanCacheMode:
 
 @contextmanager
 def planned_for_a_page() -> Iterator[None]:
-    """Have PostgreSQL plan the statements of a block for the few rows that a page needs.
+    """Tune the planner for queries that return one page of rows. The block must not write.
 
-    By their values, however often they come, and by indexes: with many conditions it guesses too
-    low how many rows meet them, and would rather read all of a table and sort it.
-    The block must not write.
+    This forces custom plans and index scans. With many conditions, PostgreSQL underestimates the
+    number of matching rows, and would otherwise scan and sort the whole table.
     """
     if any(isinstance(wrapper, _PlanCacheMode) for wrapper in connection.execute_wrappers):
         yield
@@ -98,7 +97,6 @@ class Inline(Value):
     def as_sql(
         self, compiler: SQLCompiler, connection: BaseDatabaseWrapper
     ) -> tuple[str, tuple[str | int, ...]]:
-        """Return the quoted value."""
         sql, params = super().as_sql(compiler, connection)
         return _compose_cached(sql, *params), ()
 

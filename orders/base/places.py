@@ -1,4 +1,4 @@
-"""Recognise an address that a person or a model has written down a second time."""
+"""Match addresses that were entered with different spellings."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ def may_be_same_place(first: Mapping[str, str] | None, second: Mapping[str, str]
 
     An order without a street, such as a pickup or a download, matches any address.
     """
-    one, other = place_of(first), place_of(second)
-    if not (one.get("line1") and other.get("line1")):
+    left, right = place_of(first), place_of(second)
+    if not (left.get("line1") and right.get("line1")):
         return True
-    is_same_town = any(one.get(name) == other.get(name) for name in ("postal_code", "city"))
-    if one.get("country") != other.get("country") or not is_same_town:
+    is_same_town = any(left.get(name) == right.get(name) for name in ("postal_code", "city"))
+    if left.get("country") != right.get("country") or not is_same_town:
         return False
-    streets = [" ".join([*place["line1"], *place.get("line2", ())]) for place in (one, other)]
+    streets = [" ".join([*place["line1"], *place.get("line2", ())]) for place in (left, right)]
     ours, theirs = (Counter(re.findall(r"\d+", street)) for street in streets)
     names = [re.findall(r"[^\d ]+", street) for street in streets]
     return (ours <= theirs or theirs <= ours) and _may_be_same_name(*names)

@@ -1,4 +1,4 @@
-"""What providers say, cut to what can be stored: nothing that they say may stop its recording."""
+"""Sanitise provider data, so that no value can prevent a response from being stored."""
 
 from __future__ import annotations
 
@@ -8,41 +8,38 @@ from hashlib import sha256
 from math import isfinite
 from typing import Any
 
-# No payment of any currency comes near it, and sums of such amounts still fit into a column.
+# Far above any real payment, yet low enough that sums fit in a column.
 MOST = 10**15
-# ISO 4217's code where no currency is meant.
+# The ISO 4217 code for "no currency".
 NO_CURRENCY = "xxx"
 MAX_DEPTH = 32
 
 
 def text(value: object, *, most: int | None = None) -> str:
-    """Return a text without what PostgreSQL cannot hold, cut to its column."""
+    """Remove or replace characters that PostgreSQL rejects, and truncate to `most` characters."""
     string = "" if value is None else str(value)
     return string.encode("utf-8", "replace").decode().replace("\0", "")[:most]
 
 
 def name(value: str, *, most: int) -> str:
-    """Return an id that fits its column; two different ones stay different."""
+    """Return an id that fits its column. Long ids are hashed, so that they stay distinct."""
     full_name = text(value)
     return full_name if len(full_name) <= most else sha256(full_name.encode()).hexdigest()[:most]
 
 
 def amount(value: Any) -> int | None:
-    """Return an amount, or the most that is told apart where it is beyond all reason.
-
-    What is no whole number is no amount.
-    """
+    """Clamp an integer to ±`MOST`. Return None for any other type."""
     return max(-MOST, min(MOST, value)) if isinstance(value, int) else None
 
 
 def currency(value: str) -> str:
-    """Return a currency's code; what is too long to be one is none."""
+    """Return the currency code, or `NO_CURRENCY` if it is too long."""
     code = text(value)
     return code if len(code) <= 3 else NO_CURRENCY
 
 
 def document(value: Any, *, depth: int = 0) -> Any:
-    """Return a JSON value in which every text and number can be stored, and shown again."""
+    """Sanitise a JSON value recursively, so that it can be stored and serialised again."""
     if value is None or isinstance(value, bool):
         return value
     if isinstance(value, int):
@@ -71,7 +68,7 @@ def _payment_method(value: Any) -> dict[str, Any]:
     }
 
 
-# What members are called that come from a provider, and what their columns hold.
+# The sanitiser for each field of provider data, by field name.
 COLUMNS: dict[str, Callable[[Any], Any]] = {
     "amount": amount,
     "captured_amount": amount,
@@ -103,11 +100,10 @@ COLUMNS: dict[str, Callable[[Any], Any]] = {
 
 
 class Storable:
-    """A frozen dataclass of what a provider says; its members are cut as it is made."""
+    """A mixin for frozen dataclasses of provider data. Sanitises their fields on creation."""
 
     __slots__ = ()
 
     def __post_init__(self) -> None:
-        """Cut each member to its column."""
-        for member in COLUMNS.keys() & self.__dataclass_fields__.keys():  # type: ignore[attr-defined]
-            object.__setattr__(self, member, COLUMNS[member](getattr(self, member)))
+        for field in COLUMNS.keys() & self.__dataclass_fields__.keys():  # type: ignore[attr-defined]
+            object.__setattr__(self, field, COLUMNS[field](getattr(self, field)))

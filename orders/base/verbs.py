@@ -1,4 +1,4 @@
-"""What can be done with an order and its money, and what programs and people call it."""
+"""Display labels and audit types for operations and order actions."""
 
 from __future__ import annotations
 
@@ -6,12 +6,11 @@ from typing import NamedTuple
 
 
 class Verb(NamedTuple):
-    """The words for one verb.
+    """The labels of one action.
 
-    `noun` is the thing ("refund of 5.00 USD"); `money` what happened to the money ("nothing was
-    refunded"); `order` what the order cannot be ("cannot be refunded"); `trail` the mutation type
-    of the audit trail, and `entry` what the history calls it; `request` is what people are told of
-    a request for it.
+    `noun` is used in "refund of 5.00 USD", `money` in "nothing was refunded", and `order` in
+    "cannot be refunded". `trail` is the mutation type in the audit log. `entry` labels the action
+    in the history, and `request` labels its request.
     """
 
     noun: str

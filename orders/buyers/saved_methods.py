@@ -24,7 +24,7 @@ log = structlog.get_logger(__name__)
 
 # How long a provider may take to name the method, and a failed charge to turn out late.
 PATIENCE = timedelta(days=3)
-# The longest pause while a payment's outcome is unknown. Checking that needs no provider.
+# The maximum backoff while a payment's outcome is unknown. That check makes no provider call.
 RECHECK = timedelta(minutes=1)
 
 

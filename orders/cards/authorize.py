@@ -117,12 +117,12 @@ def _record(
     *,
     now: datetime,
 ) -> str:
-    """Store a decision that holds nothing, unless one exists, and return the one that stands."""
+    """Store a decision without a hold, unless one exists. Return the stored decision."""
     locks.limit_waiting(LOCK_TIMEOUT)
     authorization = lock_authorization(card, request.reference, now=now)
     if earlier := authorization.entries.get(request.sequence):
-        stands = earlier.response and earlier.approved and card.status == Card.Status.ACTIVE
-        return APPROVED if stands and earlier.amount == request.amount else "duplicate"
+        is_approved = earlier.response and earlier.approved and card.status == Card.Status.ACTIVE
+        return APPROVED if is_approved and earlier.amount == request.amount else "duplicate"
     code, message = reason
     entry = RequestEntry(
         sequence=request.sequence,
@@ -135,7 +135,7 @@ def _record(
     _add(authorization, entry, request.seller, now)
     rows: Rows = [authorization]
     if code:
-        line = audit_lines.refused(
+        audit_entry = audit_lines.refused(
             claim,
             mutation_type=Operation.Type.CARD_SPEND,
             code=code,
@@ -143,8 +143,8 @@ def _record(
             preconditions=[{"name": "allowed_by_mandate", "passed": False}],
             now=now,
         )
-        line.handler_response |= {"card_id": card.id, "mandate_id": card.mandate_id}
-        rows.append(line)
+        audit_entry.handler_response |= {"card_id": card.id, "mandate_id": card.mandate_id}
+        rows.append(audit_entry)
     write(rows)
     return code
 
@@ -171,7 +171,7 @@ class _Spend:
         if request.sequence in authorization.entries:
             raise Declined("duplicate", "The request has already been decided.")
         _check(card, turn.mandate, request, turn.claim, now=turn.key.told_at)
-        so_far = authorization.total_held + authorization.captured
+        previous_amount = authorization.total_held + authorization.captured
         entry = RequestEntry(
             sequence=request.sequence,
             amount=request.amount,
@@ -189,7 +189,7 @@ class _Spend:
             changed=[authorization],
             subject=card,
             mandate=turn.mandate,
-            spend=Spend(increases=so_far, seller=request.seller),
+            spend=Spend(increases=previous_amount, seller=request.seller),
             inbound=True,
         )
 

@@ -20,7 +20,7 @@ NOT_OURS = "no card of ours"
 
 
 def apply_event(merchant: Merchant, handler: str, notice: ProviderEventData, *, actor: str) -> str:
-    """Read what the event is about, and describe the effect. Raises `ProviderSilent` to retry."""
+    """Sync the event's resource, and describe the effect. Raises `ProviderSilent` to retry."""
     if not merchant.cards.filter(handler=handler).exists():
         return NOT_OURS
     try:
@@ -44,8 +44,8 @@ def _read(
     if notice.resource == "card_transaction":
         issuer = issuer_for(handler_for(handler, merchant))
         connection.close()
-        seen = issuer.read_transaction(notice.reference)
-        return ledger.record_transaction(merchant, handler, seen, actor=actor) if seen else None
+        entry = issuer.read_transaction(notice.reference)
+        return ledger.record_transaction(merchant, handler, entry, actor=actor) if entry else None
     writes = merchant.operations.filter(type__in=CARD_WRITES, status__in=IN_FLIGHT)
     write: Operation | None = writes.filter(root_id=notice.operation_id).first()
     if write is not None:

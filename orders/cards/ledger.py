@@ -53,14 +53,14 @@ def read_authorization(
     for _ in range(MAX_READS):
         version = stored.values_list("version", flat=True).first() or 0
         connection.close()
-        seen = issuer.read_authorization(reference)
-        card = _card_of(merchant, handler, seen)
+        snapshot = issuer.read_authorization(reference)
+        card = _card_of(merchant, handler, snapshot)
         if card is None:
             return None
         if capture:
-            seen = replace(seen, transactions=(*seen.transactions, capture))
-        _settle_approvals(card, seen, actor=actor)
-        if (authorization := _record(card.id, seen, version=version, actor=actor)) is not None:
+            snapshot = replace(snapshot, transactions=(*snapshot.transactions, capture))
+        _settle_approvals(card, snapshot, actor=actor)
+        if (authorization := _record(card.id, snapshot, version=version, actor=actor)) is not None:
             if authorization.unapproved:
                 postings.record_unapproved(card, reference, actor=actor)
             return card
@@ -93,57 +93,57 @@ def record_transaction(
 
 
 def _card_of(
-    merchant: Merchant, handler: str, seen: ProviderAuthorization | ProviderTransaction
+    merchant: Merchant, handler: str, snapshot: ProviderAuthorization | ProviderTransaction
 ) -> Card | None:
-    card = Card.objects.filter(merchant=merchant, handler=handler, reference=seen.card).first()
-    if card is not None and seen.currency != card.currency:
-        raise ProviderUnreadable(f"{seen.reference} is not in the card's currency.")
+    card = Card.objects.filter(merchant=merchant, handler=handler, reference=snapshot.card).first()
+    if card is not None and snapshot.currency != card.currency:
+        raise ProviderUnreadable(f"{snapshot.reference} is not in the card's currency.")
     return card
 
 
-def _settle_approvals(card: Card, seen: ProviderAuthorization, *, actor: str) -> None:
+def _settle_approvals(card: Card, snapshot: ProviderAuthorization, *, actor: str) -> None:
     """Settle the open operations that the provider has decided, each under its own key's lock."""
-    stored = CardAuthorization.objects.filter(card=card, reference=seen.reference).first()
+    stored = CardAuthorization.objects.filter(card=card, reference=snapshot.reference).first()
     entries = {entry.operation_id: entry for entry in stored.entries.values()} if stored else {}
     for operation in Operation.objects.filter(id__in=entries).exclude(status__in=Operation.FINAL):
-        outcome = outcome_of(seen, entries[operation.id].sequence, amount=operation.amount)
+        outcome = outcome_of(snapshot, entries[operation.id].sequence, amount=operation.amount)
         if outcome.result is not Result.UNKNOWN:
             settle(operation.id, outcome, actor=actor, now=database_now())
 
 
 @transaction.atomic(durable=True)
 def _record(
-    card_id: str, seen: ProviderAuthorization, *, version: int, actor: str
+    card_id: str, snapshot: ProviderAuthorization, *, version: int, actor: str
 ) -> CardAuthorization | None:
     """Store a read. Returns None if it may be older than what is stored."""
     card, now = lock_card(card_id), database_now()
-    authorization = lock_authorization(card, seen.reference, now=now)
+    authorization = lock_authorization(card, snapshot.reference, now=now)
     if authorization.version != version:
         return None
     before = _facts(authorization)
-    own = [item for item in seen.transactions if item.card == seen.card]
-    added = _store(card, [replace(item, authorization=seen.reference) for item in own], now=now)
-    _add_decisions(authorization, seen)
-    hold_ends_at = hold_end(authorization, seen.status, now=now)
-    authorization.seller = seen.seller or authorization.seller
-    authorization.captured = _captured(card, seen.reference)
+    own = [item for item in snapshot.transactions if item.card == snapshot.card]
+    added = _store(card, [replace(item, authorization=snapshot.reference) for item in own], now=now)
+    _add_decisions(authorization, snapshot)
+    hold_ends_at = hold_end(authorization, snapshot.status, now=now)
+    authorization.seller = snapshot.seller or authorization.seller
+    authorization.captured = _captured(card, snapshot.reference)
     authorization.held = amounts.amount_held(
-        seen,
+        snapshot,
         captured=authorization.captured,
         released=authorization.released,
         is_overdue=hold_ends_at <= now,
     )
-    if authorization.held and seen.status != "pending":
+    if authorization.held and snapshot.status != "pending":
         authorization.hold_ends_at = hold_ends_at
     entries = authorization.entries.values()
-    was_approved = seen.approved or any(entry.approved for entry in entries)
-    if was_approved or authorization.captured or seen.is_deciding:
-        authorization.status = seen.status
+    was_approved = snapshot.approved or any(entry.approved for entry in entries)
+    if was_approved or authorization.captured or snapshot.is_deciding:
+        authorization.status = snapshot.status
     else:
         authorization.status = CardAuthorization.Status.DECLINED
     if _facts(authorization) != before:
         authorization.version, authorization.updated_at = version + 1, now
-    is_open = seen.status == "pending" or not all(entry.is_final for entry in entries)
+    is_open = snapshot.status == "pending" or not all(entry.is_final for entry in entries)
     postings.post(card, authorization, is_open=is_open, actor=actor, now=now)
     for refund in filter(lambda item: item.is_refund, added):
         postings.restore(card, refund, now=now)
@@ -154,10 +154,10 @@ def _facts(authorization: CardAuthorization) -> tuple[object, ...]:
     return authorization.status, authorization.requests, authorization.held, authorization.captured
 
 
-def _add_decisions(authorization: CardAuthorization, seen: ProviderAuthorization) -> None:
+def _add_decisions(authorization: CardAuthorization, snapshot: ProviderAuthorization) -> None:
     """Merge the provider's decisions into the requests, keeping the reason for our own declines."""
     entries = authorization.entries
-    for sequence, decision in enumerate(seen.decisions):
+    for sequence, decision in enumerate(snapshot.decisions):
         entry = entries.pop(sequence, None) or RequestEntry(
             sequence=sequence, amount=decision.amount, approved=decision.approved
         )
@@ -169,20 +169,20 @@ def _add_decisions(authorization: CardAuthorization, seen: ProviderAuthorization
             entry = replace(entry, reason=decision.reason, message=message)
         authorization.put(replace(entry, approved=decision.approved, is_final=True))
     for entry in entries.values():
-        if outcome_of(seen, entry.sequence, amount=entry.amount).result is Result.DECLINED:
+        if outcome_of(snapshot, entry.sequence, amount=entry.amount).result is Result.DECLINED:
             authorization.put(replace(entry, approved=False, is_final=True))
 
 
 @transaction.atomic(durable=True)
-def _record_force_capture(card_id: str, seen: ProviderTransaction, *, actor: str) -> bool:
+def _record_force_capture(card_id: str, snapshot: ProviderTransaction, *, actor: str) -> bool:
     """Store a capture that has no authorisation. Returns whether any of it is unapproved."""
     card, now = lock_card(card_id), database_now()
-    _store(card, [replace(seen, authorization=seen.reference)], now=now)
-    captured = _captured(card, seen.reference)
+    _store(card, [replace(snapshot, authorization=snapshot.reference)], now=now)
+    captured = _captured(card, snapshot.reference)
     if not captured:  # it reverses an earlier capture, or is counted with an authorisation
         return False
-    authorization = lock_authorization(card, seen.reference, now=now)
-    authorization.is_force_capture, authorization.seller = True, seen.seller
+    authorization = lock_authorization(card, snapshot.reference, now=now)
+    authorization.is_force_capture, authorization.seller = True, snapshot.seller
     authorization.status, authorization.captured = CardAuthorization.Status.CLOSED, captured
     postings.post(card, authorization, is_open=False, actor=actor, now=now)
     return True

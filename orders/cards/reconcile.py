@@ -16,11 +16,11 @@ from orders.models import Card, CardAuthorization, CardTransaction, Merchant
 
 
 class CardDiscrepancy(NamedTuple):
-    """Something that the provider had and Sarvex lacked."""
+    """A card change or transaction that was missing from Sarvex's records."""
 
     reference: str
     detail: str
-    mended: bool  # otherwise a person must look at it
+    mended: bool  # otherwise it needs manual review
 
 
 def reconcile_cards(
@@ -45,14 +45,16 @@ def reconcile_cards(
             ledger.read_authorization(merchant, handler, reference, actor=actor)
             yield CardDiscrepancy(reference, f"Recorded an authorisation of {ours[card]}.", True)
     connection.close()
-    for seen in list(issuer.transactions_made(begin, end)):
-        stored = CardTransaction.objects.filter(reference=seen.reference)
-        if seen.card not in ours:
-            others.add(seen.card)
-        elif not stored.filter(card=ours[seen.card]).exists():
-            ledger.record_transaction(merchant, handler, seen, actor=actor)
-            kind = "refund" if seen.is_refund else "capture"
-            yield CardDiscrepancy(seen.reference, f"Recorded a {kind} of {ours[seen.card]}.", True)
+    for snapshot in list(issuer.transactions_made(begin, end)):
+        stored = CardTransaction.objects.filter(reference=snapshot.reference)
+        if snapshot.card not in ours:
+            others.add(snapshot.card)
+        elif not stored.filter(card=ours[snapshot.card]).exists():
+            ledger.record_transaction(merchant, handler, snapshot, actor=actor)
+            kind = "refund" if snapshot.is_refund else "capture"
+            yield CardDiscrepancy(
+                snapshot.reference, f"Recorded a {kind} of {ours[snapshot.card]}.", True
+            )
     yield from _lost_cards(merchant, issuer, others)
     if merchant.restored_since:
         yield from _changed_cards(list(cards), actor=actor)

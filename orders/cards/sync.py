@@ -71,20 +71,20 @@ def sync_card(card_id: str, *, actor: str, read_only: bool = False) -> None:
 
 
 @transaction.atomic(durable=True)
-def _record(read_before: Card, seen: ProviderCard, *, actor: str) -> bool:
+def _record(read_before: Card, snapshot: ProviderCard, *, actor: str) -> bool:
     """Store a read. Returns False if it may be older than the card's last change."""
     card, now = card_status.lock_card(read_before.id), database_now()
     if card.event_sequence != read_before.event_sequence or card_status.open_writes(card.id):
         return False
     from_status, before = card.status, _facts(card)
-    card_status.observe(card, seen, now=now)
+    card_status.observe(card, snapshot, now=now)
     if _facts(card) == before and card_status.status_of(card, (), now=now) == card.status:
         if not card_status.needed_write(card):
             card_status.schedule(card, is_busy=False, now=now)
             write([card])
         return True
     rows = card_status.updated(card, now=now)
-    facts = {"card_id": card.id, "card": asdict(seen)}
+    facts = {"card_id": card.id, "card": asdict(snapshot)}
     entry = audit_lines.noted(
         "sync_card", actor=actor, facts=facts, merchant_id=card.merchant_id, now=now
     )

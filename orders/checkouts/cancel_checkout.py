@@ -1,4 +1,4 @@
-"""Cancel a checkout: make sure that nobody will buy it."""
+"""Cancel a checkout so that it can no longer be paid."""
 
 from __future__ import annotations
 
@@ -22,15 +22,14 @@ from orders.payments.retries.keys import Change
 def cancel_checkout(
     *, claim: Claim, respond: CheckoutResponder | None = None, base_url: str = "", now: datetime
 ) -> Answer:
-    """Close an open checkout for good; 200 with the session. Canceling twice changes nothing.
+    """Cancel an open checkout permanently; 200 with the session. Safe to repeat.
 
-    A claim that changes nothing is not remembered, nor is one whose key is empty. `respond` is
-    called only if this request cancels the checkout.
+    No idempotency record is stored if nothing changes or the key is empty. `respond` is called only
+    if this request cancels the checkout.
 
     Raises:
-        NotFound, CheckoutAlreadyCompleted, CheckoutInProgress, CheckoutExpired: as for completing.
-        ClosedAfterRestore: it may have been paid for before the database was restored.
-        KeyReused: the key stands for something else.
+        NotFound, CheckoutAlreadyCompleted, CheckoutInProgress, CheckoutExpired, KeyReused
+        ClosedAfterRestore: the checkout may have been paid before the database was restored.
     """
 
     def render(checkout: CheckoutSession) -> Answer:
@@ -40,21 +39,21 @@ def cancel_checkout(
     def cancel(key: ClaimedKey | None) -> Change:
         checkout = access.locked_checkout(claim)
         if checkout.status == CheckoutSession.Status.CANCELED:
-            # Else whoever cancels a dead checkout again could use up the keys of others.
+            # Leave the key free, or repeated cancellations could use up other callers' keys.
             request_log.remember(claim, "changed_nothing", now=now)
             return Change(answer=render(checkout), is_nothing=True)
         refuse_unless_open(read_checkout(checkout), actor=claim.actor, now=now)
         refuse_after_restore(checkout.merchant)
         checkout.cancel()
-        line = audit_lines.of_checkout(
+        entry = audit_lines.of_checkout(
             claim, mutation_type="cancel_checkout", to_status="canceled", now=now
         )
-        answer = respond(checkout) if respond else render(checkout)
-        return Change(rows=[checkout, line], answer=answer, result_id=checkout.id)
+        response = respond(checkout) if respond else render(checkout)
+        return Change(rows=[checkout, entry], answer=response, result_id=checkout.id)
 
     try:
-        answer = keys.change_once(claim, cancel, now=now)
+        response = keys.change_once(claim, cancel, now=now)
     except Refusal as refusal:
         keys.note_checkout_refusal(claim, refusal, mutation_type="cancel_checkout", now=now)
         raise
-    return keys.finish(claim, answer, now=now)
+    return keys.finish(claim, response, now=now)

@@ -1,4 +1,4 @@
-"""Create a checkout: freeze a priced basket."""
+"""Create a checkout with fixed prices."""
 
 from __future__ import annotations
 
@@ -38,12 +38,12 @@ _READ_KEY = "SELECT " + KEY_IS_USED.format(merchant="$1", key="$2")
 
 
 class AmountNotChargeable(Invalid):
-    """The basket comes to what no handler could ever charge in its currency."""
+    """No handler can charge the basket's total in its currency."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Basket:
-    """What is to be bought. Amounts are integers in minor units of `currency`."""
+    """The contents of a new checkout. Amounts are integers in minor units of `currency`."""
 
     currency: str
     line_items: list[dict[str, Any]]
@@ -59,25 +59,23 @@ class Basket:
 
     @property
     def subtotal(self) -> int:
-        """The line items' sum in minor units."""
         return sum(int(item["quantity"]) * int(item["unit_amount"]) for item in self.line_items)
 
     @property
     def total(self) -> int:
-        """What is to be charged, in minor units."""
         extras = self.shipping_amount + self.tax_amount - self.discount_amount
         return self.subtotal + extras
 
 
 def create_checkout(*, claim: Claim, basket: Basket, base_url: str = "", now: datetime) -> Answer:
-    """Open a checkout with a price that no longer changes; 201 with the session.
+    """Open a checkout with a fixed price; 201 with the session.
 
-    An equal request under the same key gets the first one's answer; a claim whose key is empty
-    is not remembered. `base_url` is the start of the response's `buyer_url`.
+    A retry under the same key replays the first response. Without a key, no idempotency record is
+    stored. `base_url` is the start of the response's `buyer_url`.
 
     Raises:
-        AmountNotChargeable: the total is too large, or no whole step of the currency.
-        KeyReused: the key stands for something else.
+        AmountNotChargeable: the total is too large, or not a multiple of the currency's step.
+        KeyReused: the key was used for a different request.
     """
     refuse_unchargeable(claim.merchant, basket.total, basket.currency)
     create = partial(_open, claim, basket, base_url=base_url, now=now)
@@ -138,16 +136,16 @@ def open_checkout(
     checkout.id, checkout.created_at = new_checkout_id(), now
     checkout.queue_for_indexing()
     checkout_claim = replace(claim, subject=checkout.id)
-    line = audit_lines.of_checkout(
+    entry = audit_lines.of_checkout(
         checkout_claim, mutation_type="create_checkout", to_status="open", now=now
     )
     if respond:
-        answer = respond(checkout)
+        response = respond(checkout)
     else:
         document = checkout_document(checkout, now=now, for_merchant=True)
         document = with_buyer_url(document, actor=claim.actor, base_url=base_url)
-        answer = created(document, location=f"/checkout/{checkout.id}")
-    return Change(rows=[checkout, line], answer=answer, result_id=checkout.id)
+        response = created(document, location=f"/checkout/{checkout.id}")
+    return Change(rows=[checkout, entry], answer=response, result_id=checkout.id)
 
 
 def refuse_unchargeable(merchant_id: str, total: int, currency: str) -> None:

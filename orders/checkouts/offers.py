@@ -153,7 +153,7 @@ def take_offer(checkout: CheckoutSession, offer: Offer) -> Rows:
 
 
 def withdraw_quote(claim: Claim, error: Refusal, quoter: Quoter) -> None:
-    """Remember a store's objection, so that its silence at a retry does not revive the quote."""
+    """Store the objection, so that a retry cannot use the old quote if the store is down."""
     if quoter.has_response and isinstance(error, OutOfStock | CheckoutNotReady | PriceChanged):
         with transaction.atomic(durable=True):
             checkout = locks.checkout(merchant_id=claim.merchant, checkout_id=claim.subject)

@@ -144,10 +144,10 @@ def take_up_orphan(*, orphan_id: int, claim: Claim, now: datetime) -> Answer:
 def _claim_behind(operation: Operation) -> Claim:
     """Rebuild the operation's claim, with an internal key if its own has a final response."""
     record = operation.record
-    is_answered = record.state == State.ANSWERED
+    has_response = record.state == State.ANSWERED
     return Claim(
         merchant=record.merchant,
-        key=f"{TAKEN_UP}{operation.id}" if is_answered else record.key,
+        key=f"{TAKEN_UP}{operation.id}" if has_response else record.key,
         actor=record.actor,
         fingerprint=record.fingerprint,
         route=record.route,

@@ -1,4 +1,4 @@
-"""One errand is one charge: buying the same again within a day must name the earlier purchase.
+"""Prevent accidental repeats: buying the same items within a day must name the earlier purchase.
 
 A buyer is an account, proved by a connected assistant or a session. If the merchant refuses
 repeats, a buyer is also an email that one API client gives. A typed email proves nothing.

@@ -171,11 +171,11 @@ def update_checkout(
         if not by_buyer:
             mark_seen(checkout, actor=claim.actor)
         if respond:
-            answer = respond(checkout)
+            response = respond(checkout)
         else:
             document = checkout_as_it_stands(checkout, actor=claim.actor, now=now)
-            answer = done(with_buyer_url(document, actor=claim.actor, base_url=base_url))
-        return Change(rows=rows, answer=answer, result_id=checkout.id)
+            response = done(with_buyer_url(document, actor=claim.actor, base_url=base_url))
+        return Change(rows=rows, answer=response, result_id=checkout.id)
 
     try:
         response = keys.change_once(claim, update, now=now)

@@ -1,4 +1,4 @@
-"""What an order's failed refunds were for, and which later money may repay them."""
+"""The items of an order's failed refunds, and the later payments that may replace them."""
 
 from __future__ import annotations
 
@@ -104,12 +104,12 @@ def most_repaid(order: Order, entry: ItemRefund, *, retry_of: str = "") -> int |
 
     The entry must not be on the order yet. Its own earlier attempts do not count.
     """
-    failures = [one for one in failed_refunds_of(order) if one.reference != retry_of]
+    failures = [failure for failure in failed_refunds_of(order) if failure.reference != retry_of]
     if not failures or any(failure.is_unassigned for failure in failures):
         return None
     unreplaced = [failure for failure in failures if not failure.is_replaced(order)]
     # The units of a refund that bounced are marked as `repeated` instead.
-    released = {index for one in unreplaced if not one.bounced for index in one.indexes}
+    released = {index for failure in unreplaced if not failure.bounced for index in failure.indexes}
     same = sum(
         line["amount"] for line in entry["lines"] if line["repeated"] or line["index"] in released
     )

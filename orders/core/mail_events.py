@@ -35,7 +35,7 @@ ID_FIELDS = {
 RETRY_GRACE = timedelta(minutes=10)
 # Most unknown outcomes resolve by themselves within this time.
 HOLD_GRACE = timedelta(minutes=10)
-# A dashboard refund that Sarvex finds later than this is no news to the buyer.
+# Buyers are not emailed about dashboard refunds that Sarvex detects later than this.
 OLD_REFUND = timedelta(days=2)
 
 

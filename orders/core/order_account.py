@@ -1,4 +1,4 @@
-"""The one account of an order's units and money. Makes no query.
+"""Account for an order's units and amounts. Makes no query.
 
 Refunds are replayed in the order in which they succeeded. After a full refund, each line's parts
 add up to what the buyer paid for it.
@@ -189,7 +189,9 @@ def _split(order: Order, left: list[Paid], refunds: list[SplitRefund]) -> Iterat
     """Give each refund its parts. Money that names no item is shared out by what is left."""
     step, size = currencies.row_of(order.currency).step, len(left)
     units = [item["quantity"] for item in order.line_items] + [0]
-    shares = _shares(order, size, step, {one.reference for one in refunds if not one.counts})
+    shares = _shares(
+        order, size, step, {refund.reference for refund in refunds if not refund.counts}
+    )
     for refund in refunds:
         share = shares.get(refund.reference, [RefundPart(amount=0, tax=0)] * size)
         totals = [part.total for part in left]

@@ -1,4 +1,4 @@
-"""Capture an order: take the money that completing its checkout had reserved."""
+"""Capture an order's authorised payment."""
 
 from __future__ import annotations
 
@@ -23,13 +23,13 @@ def capture_order(
 ) -> Answer:
     """Capture the payment of the claim's order, and confirm it; 200 with the operation.
 
-    `amount` is in minor units, and the provider releases the rest; None captures everything.
-    With `items`, it defaults to their price, and the other units are released.
-    An authorisation that the provider has given up meanwhile is a 402, and the order cancelled.
+    `amount` is in minor units, and the provider releases the rest; None captures everything. With
+    `items`, it defaults to their price, and the other units are released. If the provider has
+    already released the authorisation, the response is a 402 and the order is cancelled.
 
     Raises:
-        InvalidTransition: nothing is reserved, or the order is past it.
-        OperationInProgress: another capture or void is under way.
+        InvalidTransition: there is no active authorisation, or the status is not `created`.
+        OperationInProgress: another capture or void is in progress.
         Invalid: `amount` exceeds the authorisation, or is not valid in the order's currency.
         NotFound, KeyReused, RequestInProgress
     """

@@ -1,4 +1,4 @@
-"""Confirm an order by hand: the money is taken, the goods are there, the merchant stands by it."""
+"""Manually confirm an order that is paid and in stock."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ from orders.payments.retries.keys import Change
 
 
 def confirm_order(*, claim: Claim, stock_available: bool | None = None, now: datetime) -> Answer:
-    """Confirm the claim's order, whose money is captured; 200 with the order.
+    """Confirm the claim's captured order; 200 with the order.
 
-    `stock_available` is what the merchant says of the goods; None when it says nothing new. An
-    order whose goods are missing is not confirmed, and what was said is kept when it is refused.
+    `stock_available` updates the order's stock flag, unless it is None. An out-of-stock order
+    cannot be confirmed. The flag is saved even if the confirmation is rejected.
 
     Raises:
-        InvalidTransition: not captured, not in stock, or past it.
-        ClosedAfterRestore: its money may have gone back before the database was restored.
+        InvalidTransition: the order is not captured, not in stock or no longer `created`.
+        ClosedAfterRestore: the order may have been refunded before the database was restored.
         NotFound, KeyReused
     """
 
@@ -43,14 +43,14 @@ def confirm_order(*, claim: Claim, stock_available: bool | None = None, now: dat
         document = order_document(order, holds=shipping_holds(order))
         return Change(rows=rows, answer=done(document), result_id=order.id)
 
-    def keep_stock() -> None:
+    def save_stock() -> None:
         if stock_available is not None:
             origin = keys.origin(claim, None, now=now)
             write(balance.tell_stock(order_of(claim), stock_available, origin=origin))
 
     try:
-        answer = keys.change_once(claim, confirm, now=now)
+        response = keys.change_once(claim, confirm, now=now)
     except Refusal as refusal:
-        note_refusal(claim, refusal, verb="confirm", also_write=keep_stock, now=now)
+        note_refusal(claim, refusal, verb="confirm", also_write=save_stock, now=now)
         raise
-    return keys.finish(claim, answer, now=now)
+    return keys.finish(claim, response, now=now)

@@ -1,4 +1,4 @@
-"""Ship many orders together: each line by itself, and once, however often the batch is sent."""
+"""Ship a batch of orders. Each line ships independently and at most once."""
 
 from __future__ import annotations
 
@@ -24,8 +24,8 @@ def ship_batch(
 ) -> int:
     """Ship the lines that are ready, for about `at_most`; return how many are left.
 
-    `claim_of` gives each line a key that is always the same. So a line that was shipped just before
-    the process died, and was not marked, is found shipped when the batch is sent again.
+    `claim_of` gives each line a stable idempotency key. If the process crashes between shipping a
+    line and marking it, resubmitting the batch replays the result.
     """
     ShipmentBatch.objects.filter(id=batch.id, confirmed_at=None).update(confirmed_at=now)
     lines = list(batch.lines.filter(status=Status.READY).select_related("order").order_by("number"))
@@ -58,7 +58,7 @@ def _ship(line: ShipmentLine, claim: Claim, *, now: datetime) -> None:
             now=now,
         )
     except Refusal as refusal:
-        # What may be asked again stays ready.
+        # After a retryable error, the line stays ready.
         status = Status.READY if refusal.kind.retryable else Status.REFUSED
         detail = refusal.detail
     ShipmentLine.objects.filter(id=line.id, status=Status.READY).update(

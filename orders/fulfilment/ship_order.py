@@ -1,4 +1,4 @@
-"""Ship an order: the goods are on their way."""
+"""Ship all or part of an order."""
 
 from __future__ import annotations
 
@@ -63,17 +63,17 @@ def ship_order(
     `replaces` is the id of a parcel whose units are sent again. A batch's `parcels` ship together,
     in place of the single one. A shipped order still takes replacements and additional boxes.
 
-    `expected_amount_disputed` is what a person has seen disputed before deciding, in minor units,
-    and None where the caller does not mind; `despite_refund` is whether the goods go although their
-    money is going back. Either of these, or `despite_dispute`, also accepts a dispute.
-    `despite_holds` names the shipping holds to override; with `is_by_user`, all others refuse.
+    `expected_amount_disputed` is the disputed amount that the caller saw, in minor units; None
+    skips the check. `despite_refund` ships the items even if they are being refunded. Either of
+    these, or `despite_dispute`, also accepts a dispute.
+    `despite_holds` names the shipping holds to override. With `is_by_user`, any other hold blocks.
 
     Raises:
-        InvalidTransition: not confirmed, or past it; or the order has a shipping hold;
-            or the units are shipped or refunded, or not as seen.
-        AmountDisputedChanged: another amount is disputed than the person has seen.
+        InvalidTransition: the order is not `confirmed` or has a shipping hold,
+            or the units are shipped or refunded, or `is_as_seen` fails.
+        AmountDisputedChanged: the disputed amount differs from the expected amount.
         BeingRefunded: the order or the units are being refunded; not with `despite_refund`.
-        ClosedAfterRestore: its money may have gone back before the database was restored.
+        ClosedAfterRestore: the order may have been refunded before the database was restored.
         Invalid: a spreadsheet has damaged the tracking number, or `quantities` names no line.
         NotFound, KeyReused
     """
@@ -118,25 +118,25 @@ def ship_order(
         return Change(rows=rows, answer=done(document), result_id=order.id)
 
     try:
-        answer = keys.change_once(claim, ship, now=now)
+        response = keys.change_once(claim, ship, now=now)
     except Refusal as refusal:
         note_refusal(claim, refusal, verb="ship", now=now)
         raise
-    return keys.finish(claim, answer, now=now)
+    return keys.finish(claim, response, now=now)
 
 
 def _contents(
     order: Order, quantities: Mapping[int, int] | None, despite: Collection[str]
 ) -> dict[int, int]:
     # A first parcel has passed the holds, so owed units can fill it, unless they may be repaid.
-    is_meant = Code.REFUND_FAILED in despite or not (
+    may_ship_owed = Code.REFUND_FAILED in despite or not (
         order.parcels or account_of(order).may_ship_unpaid
     )
     return parcel_contents(
         order,
         quantities,
         despite_refund=Code.REFUND_PENDING in despite,
-        with_owed=bool(quantities) or (is_meant and is_only_owed(order)),
+        with_owed=bool(quantities) or (may_ship_owed and is_only_owed(order)),
     )
 
 

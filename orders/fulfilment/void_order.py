@@ -1,4 +1,4 @@
-"""Void an order: release the money that completing its checkout had reserved."""
+"""Void an order's authorised payment."""
 
 from __future__ import annotations
 
@@ -13,13 +13,14 @@ from orders.payments.modify import Modification
 
 
 def void_order(*, claim: Claim, respond_async: bool = False, now: datetime) -> Answer:
-    """Release all the reserved money of the claim's order, and cancel it; 200 with the operation.
+    """Release the authorisation and cancel the claim's order; 200 with the operation.
 
-    Money that turns out to be captured at the provider is a 409, and the order says so.
+    If the provider has already captured the payment, the response is a 409 and the order records
+    the capture.
 
     Raises:
-        InvalidTransition: nothing is reserved, or the order is past it.
-        OperationInProgress: another void or capture is under way.
+        InvalidTransition: there is no active authorisation, or the status is not `created`.
+        OperationInProgress: another void or capture is in progress.
         NotFound, KeyReused, RequestInProgress
     """
     void = Modification(type=Operation.Type.VOID, hold=partial(all_reserved, verb="void"), now=now)

@@ -1,4 +1,4 @@
-"""End what a person may do here: somebody has left, or has lost a password to somebody else."""
+"""Close the account of a user who has left or whose password is compromised."""
 
 from __future__ import annotations
 
@@ -22,13 +22,16 @@ from orders.models import ApiKey, Invitation, Member
 
 
 class NoSuchPerson(Exception):
-    """Nobody has that name."""
+    """No user has this username."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EndedAccess:
-    """Prefixes of API keys: those that were revoked, those the person knows and that still work,
-    and those of the person's merchant of which nobody wrote down who was shown their secret."""
+    """The prefixes of the API keys to report after closing an account.
+
+    The user created the `revoked` and `kept` keys, and the latter still work. `of_unknown_origin`
+    lists the merchant's active keys without a recorded creator.
+    """
 
     revoked: list[str]
     kept: list[str]
@@ -37,11 +40,11 @@ class EndedAccess:
 
 @transaction.atomic(durable=True)
 def end_access(*, username: str, keep_keys: bool, actor: str, now: datetime) -> EndedAccess:
-    """Close an account, and revoke the API keys and pending invitations that the person created.
+    """Close an account, and revoke the API keys and pending invitations that the user created.
 
-    Every sign-in ends with the next request: an account that is closed is nobody's, and the
-    session's proof of the password is gone. The name stays taken, so that the trail stays true.
-    Doing it again ends what was kept the first time.
+    Sessions end on their next request, because the account is inactive and its password hash has
+    changed. The username stays reserved, so the audit log remains unambiguous. A second call can
+    revoke keys that the first one kept.
 
     Raises:
         NoSuchPerson

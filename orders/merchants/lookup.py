@@ -7,7 +7,7 @@ from orders.models import Merchant
 
 
 class NoSuchMerchant(Exception):
-    """There is no merchant of that id."""
+    """No merchant has this id."""
 
 
 def find_merchant(merchant_id: str, *, lock: bool = False) -> Merchant:

@@ -1,4 +1,4 @@
-"""Merchants and the keys of their machines."""
+"""Create merchants, and create and revoke their API keys."""
 
 from __future__ import annotations
 
@@ -31,19 +31,19 @@ from orders.merchants.public_keys import inherits_requirement
 from orders.models import ApiKey, Merchant
 from orders.models.merchants import new_api_key
 
-LONGEST_NAME = 100  # of a key
+LONGEST_NAME = 100  # maximum length of an API key's name
 
 
 class AlreadyThere(Exception):
-    """There is a merchant of that id."""
+    """A merchant with this id already exists."""
 
 
 class NameReserved(Exception):
-    """No key can act under that name: it belongs to people, or cannot stand in a line."""
+    """The API key name is reserved or invalid."""
 
 
 class NoSuchKey(Exception):
-    """There is no key of that prefix that could be revoked."""
+    """No matching API key has this prefix."""
 
 
 @transaction.atomic(durable=True)
@@ -60,13 +60,13 @@ def create_merchant(
     order_payments: str = Merchant.OrderPayments.ONE,
     after_store: Callable[[], None] | None = None,
 ) -> dict[str, str]:
-    """Create a merchant and return its whole API keys by role; they cannot be shown again.
+    """Create a merchant and return its full API keys by role. They cannot be retrieved later.
 
     `after_store` runs in the same transaction, so nothing is stored if it raises.
 
     Raises:
-        ValidationError: the id or another value is not one that a merchant can have.
-        AlreadyThere: there is a merchant of that id; it is left as it is.
+        ValidationError: the id or another field is invalid.
+        AlreadyThere: the id is taken. The existing merchant is unchanged.
     """
     merchant = Merchant(
         id=merchant_id,
@@ -101,7 +101,7 @@ def insert_merchant(merchant: Merchant) -> None:
 
 
 def check_settings(merchant: Merchant) -> None:
-    """Demand that a merchant, saved or not, has values that it can have.
+    """Validate a saved or unsaved merchant. Raises `ValidationError` with messages by field.
 
     Raises:
         ValidationError: with the messages of each value.
@@ -142,17 +142,17 @@ def create_api_key(
     intent: str = "",
     requires_mandate: bool = False,
 ) -> tuple[str, ApiKey]:
-    """Create a key and return it whole, once, with its row. Without a name it gets one of its own.
+    """Create an API key, and return the full key and its row. An empty name is generated.
 
-    The same intent creates one key, and returns that one again. `requires_mandate` applies to all
-    agent keys with the name; without it, the new key inherits their requirement. It also inherits
-    the public keys of its role and name.
+    Repeating an `intent` returns the same key. `requires_mandate` applies to all agent keys with
+    the name; without it, the new key inherits their requirement. It also inherits the public keys
+    of its role and name.
 
     Raises:
         NoSuchMerchant
         NotAnAgent: only an agent key can require a mandate.
-        NameReserved: the name reads like those under which people act, is too long, or is not one
-            line of text that can be seen. A name that a valid key of the role has is always taken.
+        NameReserved: the name resembles a user's, is too long or is not one line of visible text. A
+            one-line name that an active key of the role already has is accepted.
     """
     merchant = find_merchant(merchant_id, lock=True)
     if requires_mandate and role != ApiKey.Role.AGENT:
@@ -176,7 +176,7 @@ def create_api_key(
 
 
 def refusal_of_name(name: str) -> str:
-    """Return why no new client can have the name, or nothing."""
+    """Return why a new client cannot use the name, or an empty string."""
     if reads_as_person(name):
         return f"names that end in {PEOPLE} or a lookalike are reserved for users"
     if name.endswith((CONNECTIONS, GUESTS)):
@@ -206,9 +206,9 @@ def _new_key(
 
 @transaction.atomic(durable=True)
 def revoke_api_key(*, prefix: str, actor: str, now: datetime, merchant_id: str = "") -> ApiKey:
-    """Revoke a key; every process refuses it within five seconds.
+    """Revoke an API key. Every process rejects it within five seconds.
 
-    With a merchant named, only that one's keys are found.
+    `merchant_id` restricts the search to that merchant's keys.
 
     Raises:
         NoSuchKey: no unrevoked key has that prefix.

@@ -21,7 +21,7 @@ def onboard_merchant(
     Submitting the same form again returns the first result.
 
     Raises:
-        ValidationError: a value is not one that a merchant can have.
+        ValidationError: a field is invalid.
         AlreadyThere: another merchant has the ID.
     """
     merchant.refuses_repeats = merchant.enforces_all_holds = True

@@ -1,4 +1,4 @@
-"""Rotate secrets: have the newest keys open and vouch for everything that is stored."""
+"""Re-encrypt and re-sign stored data with the newest keys."""
 
 from __future__ import annotations
 
@@ -28,12 +28,12 @@ from orders.models import (
 )
 from orders.models.secrets import SecretUnreadable, needs_former_key, rotate
 
-SEALED = "_sealed"  # how the columns end that hold secrets
+SEALED = "_sealed"  # the suffix of encrypted columns
 
 
 @dataclass(slots=True)
 class Rotation:
-    """What was sealed anew, and what still needs a former key."""
+    """The result of a rotation, including the data that still needs an old key."""
 
     merchants: int = 0
     unreadable: list[str] = field(default_factory=list)
@@ -43,87 +43,89 @@ class Rotation:
 
     @property
     def is_complete(self) -> bool:
-        """Whether nothing that is stored needs a former key."""
+        """Whether the old keys can be removed."""
         return not (self.unreadable or self.trail_needs_former_key or self.sign_ins)
 
 
 def rotate_secrets(*, actor: str, now: datetime) -> Rotation:
-    """Seal merchants' secrets with the newest key, and sign the trail with the present one.
+    """Re-encrypt merchants' secrets and sign the audit log with the newest keys.
 
-    People's sign-ins go over by themselves, with the next page that they open.
+    Sessions move to the new key automatically, on their next request.
     """
     rotation = Rotation()
     for merchant_id in Merchant.objects.order_by("id").values_list("id", flat=True):
-        _seal_anew(merchant_id, rotation)
-    _seal_hand_offs(rotation)
+        _reencrypt_merchant(merchant_id, rotation)
+    _reencrypt_hand_offs(rotation)
     with transaction.atomic():
         facts = {"merchants": rotation.merchants, "unreadable": len(rotation.unreadable)}
         record([noted("rotate_secrets", actor=actor, now=now, facts=facts)])
     renew_evidence(actor=actor, now=now)
     seal_trail()
     rotation.trail_needs_former_key = needs_former_secret()
-    _count_sign_ins(rotation)
+    _count_old_sessions(rotation)
     return rotation
 
 
 @transaction.atomic(durable=True)
-def _seal_anew(merchant_id: str, rotation: Rotation) -> None:
+def _reencrypt_merchant(merchant_id: str, rotation: Rotation) -> None:
     """Re-encrypt a merchant's credentials, store settings, webhook secrets and signing keys."""
     merchant = locks.merchant(merchant_id)
     if merchant is None:
         return
     endpoints = WebhookEndpoint.objects.select_for_update().filter(merchant=merchant)
     credentials = merchant.provider_credentials.all()
-    changed = [_seal_credentials(row, row.handler, rotation) for row in credentials]
-    changed += [_seal_credentials(row, row.kind, rotation) for row in merchant.stores.all()]
-    changed += [_seal_row(row, merchant_id, rotation) for row in endpoints]
-    changed += [_seal_row(row, merchant_id, rotation) for row in merchant.signing_keys.all()]
+    changed = [_reencrypt_credentials(row, row.handler, rotation) for row in credentials]
+    changed += [_reencrypt_credentials(row, row.kind, rotation) for row in merchant.stores.all()]
+    changed += [_reencrypt_row(row, merchant_id, rotation) for row in endpoints]
+    changed += [_reencrypt_row(row, merchant_id, rotation) for row in merchant.signing_keys.all()]
     rotation.merchants += any(changed)
 
 
-def _seal_hand_offs(rotation: Rotation) -> None:
+def _reencrypt_hand_offs(rotation: Rotation) -> None:
     """Re-encrypt the URLs of open challenges."""
     unresolved = Operation.objects.filter(status=Operation.Status.INDETERMINATE)
     for operation_id in unresolved.exclude(action_url_sealed="").values_list("id", flat=True):
         with transaction.atomic(durable=True):
             operation = locks.operation(operation_id)
-            _seal_row(operation, operation.merchant_id, rotation)
+            _reencrypt_row(operation, operation.merchant_id, rotation)
 
 
-def _seal_credentials(row: ProviderCredential | Store, prefix: str, rotation: Rotation) -> bool:
-    """Re-encrypt one handler's or store's values; whether any needed it.
+def _reencrypt_credentials(
+    row: ProviderCredential | Store, prefix: str, rotation: Rotation
+) -> bool:
+    """Re-encrypt one handler's or store's values. Return whether any used an old key.
 
     A trigger copies Stripe's to the merchant's columns. `updated_at` stays: no value changes.
     """
-    former = [name for name, sealed in row.sealed.items() if needs_former_key(sealed)]
-    for name in former:
+    outdated = [name for name, ciphertext in row.sealed.items() if needs_former_key(ciphertext)]
+    for name in outdated:
         try:
             row.sealed[name] = rotate(row.sealed[name])
         except SecretUnreadable:
             rotation.unreadable.append(f"{row.merchant_id} ({prefix}_{name})")
-    if former:
+    if outdated:
         row.save(update_fields=["sealed"])
-    return bool(former)
+    return bool(outdated)
 
 
-def _seal_row(
+def _reencrypt_row(
     row: WebhookEndpoint | SigningKey | Operation, merchant_id: str, rotation: Rotation
 ) -> bool:
-    """Seal the secrets of one row anew; whether any needed it."""
+    """Re-encrypt a row's secrets. Return whether any used an old key."""
     names = [field.name for field in row._meta.fields if field.name.endswith(SEALED)]
-    former = [name for name in names if needs_former_key(getattr(row, name))]
-    for name in former:
+    outdated = [name for name in names if needs_former_key(getattr(row, name))]
+    for name in outdated:
         try:
             setattr(row, name, rotate(getattr(row, name)))
         except SecretUnreadable:
             rotation.unreadable.append(f"{merchant_id} ({name.removesuffix(SEALED)})")
-    if former:
-        row.save(update_fields=former)
-    return bool(former)
+    if outdated:
+        row.save(update_fields=outdated)
+    return bool(outdated)
 
 
-def _count_sign_ins(rotation: Rotation) -> None:
-    """Count the sessions that only a former key opens."""
+def _count_old_sessions(rotation: Rotation) -> None:
+    """Count the sessions that are still signed with an old key."""
     for session in Session.objects.filter(expire_date__gt=Now()).iterator():
         try:
             signing.loads(

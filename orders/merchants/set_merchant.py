@@ -1,4 +1,4 @@
-"""Set what a merchant was created with: its name, its choices, and its secrets at the provider."""
+"""Change a merchant's name, settings and provider secrets."""
 
 from __future__ import annotations
 
@@ -74,19 +74,18 @@ def set_merchant(
     actor: str,
     now: datetime,
 ) -> Accounts | None:
-    """Change some of `SETTINGS` and secrets, all or none, and return what a new key opens.
+    """Change `SETTINGS` and secrets atomically, and return a new key's provider account.
 
-    What was paid before counts for `order_payments` too. `refund_limits` are what support may
-    refund of one order alone: currency → minor units; those that are not named stay.
-
-    The provider is asked which account a new key opens, so no transaction may be open.
+    `order_payments` also applies to earlier payments. `refund_limits` maps currencies to the
+    amount, in minor units, that support may refund per order without approval. Other currencies
+    keep their limits. A new key is checked at the provider, so no transaction may be open.
 
     Raises:
         NoSuchMerchant
-        ValidationError: a value is not one that a merchant can have.
-        Invalid: a limit is none.
-        CredentialsRefused: the provider knows no such key.
-        MayBeAnotherAccount: unless the caller takes that.
+        ValidationError: a setting is invalid.
+        Invalid: a refund limit is invalid.
+        CredentialsRefused: the provider rejects the key.
+        MayBeAnotherAccount: unless `takes_other_account` is set.
         KeyUnusable: only with `requires_usable_key`.
         KeyReplacedMeanwhile
     """
@@ -155,7 +154,7 @@ def _announce_address_holds(merchant: Merchant) -> None:
 
 
 def _apply(merchant: Merchant, changes: Mapping[str, str]) -> dict[str, dict[str, Any]]:
-    """Change a merchant that is not saved yet, and return what to note of each change."""
+    """Change the merchant in memory, and return the audit details of each change."""
     facts: dict[str, dict[str, Any]] = {}
     currency = merchant.currency
     for name, value in changes.items():

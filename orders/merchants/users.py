@@ -1,4 +1,4 @@
-"""People who sign in: a merchant's members, and the back office's staff."""
+"""User accounts of merchants' members and back-office staff."""
 
 from __future__ import annotations
 
@@ -27,21 +27,21 @@ STAFF_GROUPS = ["support", "finance", "auditor"]
 
 
 class UsernameTaken(Exception):
-    """Somebody has that name."""
+    """Another user has this username."""
 
 
 class UsernameUnusable(Exception):
-    """Nobody can sign in by that name."""
+    """The username is invalid."""
 
 
 def create_member(
     *, merchant_id: str, username: str, password: str, role: str, email: str = ""
 ) -> str:
-    """Create a person who may use one merchant's order pages, and return the password.
+    """Create a user with access to one merchant's order pages, and return the password.
 
     Raises:
         NoSuchMerchant, UsernameTaken, UsernameUnusable
-        ValidationError: the password is too easy to guess, or `email` is no address.
+        ValidationError: the password is too weak, or `email` is invalid.
     """
     merchant = Merchant.objects.filter(id=merchant_id).first()
     if merchant is None:
@@ -52,18 +52,20 @@ def create_member(
         change = f"added {user.username} to the team as a {role}"
         notify_managers(merchant_id, change, actor=COMMAND, now=timezone.now())
         Member.objects.create(user=user, merchant=merchant, role=role)
-        _note("create_member", {"username": user.username, "role": role}, merchant_id=merchant_id)
+        _audit_creation(
+            "create_member", {"username": user.username, "role": role}, merchant_id=merchant_id
+        )
     return password
 
 
 def create_staff(
     *, username: str, password: str, group: str, email: str = "", may_set_provider: bool = False
 ) -> str:
-    """Create a person for the back office, in one of its groups, and return the password.
+    """Create a back-office user in a staff group, and return the password.
 
     Raises:
         UsernameTaken, UsernameUnusable
-        ValidationError: the password is too easy to guess, or `email` is no address.
+        ValidationError: the password is too weak, or `email` is invalid.
     """
     user, password = _new_user(username, password, email, is_staff=True)
     with transaction.atomic(durable=True):
@@ -73,7 +75,7 @@ def create_staff(
         if may_set_provider:
             user.user_permissions.add(Permission.objects.get(codename="set_provider"))
             facts["permission"] = "set_provider"
-        _note("create_staff", facts)
+        _audit_creation("create_staff", facts)
     return password
 
 
@@ -86,21 +88,21 @@ def is_valid_username(username: str) -> bool:
 
 
 def hold_account(user: User) -> None:
-    """Lock an account and read whether it is still open, before a password of it is saved.
+    """Lock an account and refresh `is_active` before saving its password.
 
-    Saving writes the whole row: without this it could open an account that was closed meanwhile.
+    Saving writes the whole row, so a stale value could reopen an account that was just closed.
     """
     user.refresh_from_db(fields=["is_active"], from_queryset=User.objects.select_for_update())
 
 
 def password_changed(actor: str, *, now: datetime, merchant_id: str = "") -> None:
-    """Put into the trail that somebody has changed their own password."""
+    """Audit a user's change of their own password, and send the security notice."""
     record([noted("change_password", actor=actor, now=now, facts={}, merchant_id=merchant_id)])
     _notify_account(username_of(actor), "changed their password", actor=actor, now=now)
 
 
 def set_email(user: User, email: str, *, actor: str, now: datetime, merchant_id: str = "") -> None:
-    """Set where somebody gets mails, or "" for nowhere. Raises `ValidationError`: no address."""
+    """Set a user's email address, or remove it with "". Raises `ValidationError` if invalid."""
     if email == user.email:
         return
     if email:
@@ -116,7 +118,7 @@ def set_email(user: User, email: str, *, actor: str, now: datetime, merchant_id:
 
 
 def second_factor_changed(actor: str, *, now: datetime, to: str) -> None:
-    """Record that somebody has `set up` or `given up` a second factor of their own."""
+    """Audit a user's change of their second factor. `to` is `set up` or `given up`."""
     record([noted("change_second_factor", actor=actor, now=now, facts={"second_factor": to})])
     log_for_user(Kind.END_SECOND_FACTOR, User.objects.get(username=username_of(actor)))
     change = f"turned {'on' if to == 'set up' else 'off'} their two-factor authentication"
@@ -135,24 +137,24 @@ def _notify_account(username: str, change: str, *, actor: str, now: datetime) ->
         notify_managers(merchant_id or "", change, actor=actor, now=now, copy_to=email)
 
 
-def _note(mutation_type: str, facts: dict[str, str], *, merchant_id: str = "") -> None:
-    """People are made by commands, by whoever may run them on the machine."""
-    line = noted(
+def _audit_creation(mutation_type: str, facts: dict[str, str], *, merchant_id: str = "") -> None:
+    """Attribute the entry to the management command, whose operator is unknown."""
+    entry = noted(
         mutation_type,
         actor=COMMAND,
         now=timezone.now(),
         facts=facts,
         merchant_id=merchant_id,
     )
-    record([line])
+    record([entry])
 
 
 def _new_user(username: str, password: str, email: str, *, is_staff: bool) -> tuple[User, str]:
-    """Return a person who is yet to be saved, and the password.
+    """Return an unsaved user and the password.
 
-    Deriving what is kept of it takes long on purpose: no transaction waits for that.
+    Password hashing is deliberately slow, so call this outside a transaction.
     """
-    # As the sign-in spells it: a name in another width would let nobody in.
+    # Normalise as the sign-in form does, or a full-width username could never sign in.
     username = User.normalize_username(username)
     user = User(username=username, email=email, is_staff=is_staff)
     if not is_valid_username(username):

@@ -1,6 +1,6 @@
-"""Hold every lifecycle forward-only for whoever comes by SQL, and keep money rows for good.
+"""Enforce status transitions in the database, and prevent deletion of payment records.
 
-Each trigger names the rule it holds in the error's constraint field, as a constraint would.
+Each trigger reports its rule in the error's constraint field, as a constraint would.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from django.db import migrations
 
 from orders.migrations._lifecycles import backward, forward
 
-# table, the rule's name, statuses a row may begin in, allowed edges, columns that never change
+# Table, rule name, initial statuses, allowed transitions and immutable columns.
 LIFECYCLES = [
     (
         "orders_order",
@@ -70,8 +70,6 @@ LIFECYCLES = [
 
 
 class Migration(migrations.Migration):
-    """One trigger for each lifecycle."""
-
     dependencies = [("orders", "0001_initial")]
     operations = [
         migrations.RunSQL(forward(rule, table, first, edges, fixed), backward(rule, table))

@@ -10,14 +10,13 @@ GROUPS = ["support", "finance", "auditor"]
 
 
 def create(apps: StateApps, schema_editor: BaseDatabaseSchemaEditor) -> None:
-    """Make the groups that are not there yet."""
     group = apps.get_model("auth", "Group")
     for name in GROUPS:
         group.objects.get_or_create(name=name)
 
 
 class Migration(migrations.Migration):
-    """Three groups; what each may do comes with the pages that it may use."""
+    """Later migrations grant the groups' permissions."""
 
     dependencies = [
         ("orders", "0002_forward_only"),

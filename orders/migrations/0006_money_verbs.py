@@ -7,7 +7,7 @@ from django.db import migrations, models
 
 
 class Migration(migrations.Migration):
-    """What captures, refunds and voids write down, and what others send back."""
+    """Add storage for captures, refunds, voids and external reversals."""
 
     dependencies = [
         ("idempotency", "0002_answers_stand"),

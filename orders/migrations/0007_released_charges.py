@@ -1,4 +1,4 @@
-"""Let a checkout be bought again whose reserved money the provider gave up."""
+"""Let a checkout reopen after the provider releases its authorisation."""
 
 from __future__ import annotations
 
@@ -18,8 +18,6 @@ FIXED = ["merchant_id", "currency", "amount_total", "line_items", "capture"]
 
 
 class Migration(migrations.Migration):
-    """One edge more: completed to open."""
-
     dependencies = [("orders", "0006_money_verbs")]
     operations = [
         migrations.RunSQL(

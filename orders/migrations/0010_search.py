@@ -1,4 +1,4 @@
-"""Index what people search by, beside the code that writes: nobody waits for these indexes."""
+"""Add search indexes concurrently, so that writes continue."""
 
 from __future__ import annotations
 
@@ -65,8 +65,6 @@ INDEXES = [
 
 
 class Migration(migrations.Migration):
-    """One index after the other, each without a lock that writers feel."""
-
     atomic = False
     dependencies = [("orders", "0007_released_charges")]
     operations = [

@@ -1,4 +1,4 @@
-"""Where a merchant's days begin and end, for its people."""
+"""Add the merchant's time zone."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What support may refund alone, and names for what staff may do."""
+"""Add the support refund limit and staff permissions."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from django.db import migrations, models
 
 
 class Migration(migrations.Migration):
-    """Nothing is refunded without a second person until a merchant's limit is set."""
+    """Support refunds need approval until the merchant's limit is set."""
 
     dependencies = [("orders", "0011_merchant_time_zone")]
     operations = [

@@ -1,4 +1,4 @@
-"""Refunds that wait for a second person."""
+"""Add refund requests, which need a second user's approval."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from orders.migrations._lifecycles import backward, forward
 
 RULE, TABLE = "refund_requests_move_forward_only", "orders_refundrequest"
 EDGES = [("waiting", "approved"), ("waiting", "refused")]
-# What was asked does not change, or the second person has looked at something else.
+# A request is immutable, so that the approval applies to the values that were reviewed.
 FIXED = [
     "merchant_id",
     "order_id",
@@ -27,8 +27,6 @@ FIXED = [
 
 
 class Migration(migrations.Migration):
-    """Requests, and what holds them to one decision by somebody else."""
-
     dependencies = [("orders", "0012_support_refund_limit")]
     operations = [
         migrations.CreateModel(

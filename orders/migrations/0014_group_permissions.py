@@ -1,4 +1,4 @@
-"""What each group of the back office may do."""
+"""Grant permissions to the back office's groups."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from django.db import migrations
 from django.db.backends.base.schema import BaseDatabaseSchemaEditor
 from django.db.migrations.state import StateApps
 
-# Everybody of the back office sees everything: (app, model).
+# The models that all staff can view: (app, model).
 SEEN = [
     ("orders", "order"),
     ("orders", "operation"),
@@ -22,7 +22,7 @@ SEEN = [
     ("idempotency", "outboxevent"),
     ("audit", "mutationattempt"),
 ]
-# What is done for a customer every day, and undone as easily or bounded by a limit.
+# Routine customer service actions, which are reversible or have a limit.
 SUPPORT = [
     ("order", "refund_order"),
     ("order", "confirm_order"),
@@ -31,7 +31,7 @@ SUPPORT = [
     ("operation", "cancel_operation"),
     ("merchant", "redeliver_events"),
 ]
-# What decides about money, and answers for it.
+# Actions that need financial authority.
 FINANCE = [
     *SUPPORT,
     ("order", "refund_order_without_limit"),
@@ -47,32 +47,29 @@ GROUPS = {"support": SUPPORT, "finance": FINANCE, "auditor": AUDITOR}
 
 
 def grant(apps: StateApps, schema_editor: BaseDatabaseSchemaEditor) -> None:
-    """Give the groups their permissions; Django names them only after all migrations."""
+    """Create the permissions here, because Django does so only after all migrations."""
     content_type = apps.get_model("contenttypes", "ContentType")
     permission = apps.get_model("auth", "Permission")
     group = apps.get_model("auth", "Group")
-    for name, doings in GROUPS.items():
+    for name, actions in GROUPS.items():
         wanted = [(app, model, f"view_{model}") for app, model in SEEN]
-        wanted += [("orders", model, codename) for model, codename in doings]
+        wanted += [("orders", model, codename) for model, codename in actions]
         for app, model, codename in wanted:
-            kind, _ = content_type.objects.get_or_create(app_label=app, model=model)
-            right, _ = permission.objects.get_or_create(
-                content_type=kind,
+            model_type, _ = content_type.objects.get_or_create(app_label=app, model=model)
+            granted, _ = permission.objects.get_or_create(
+                content_type=model_type,
                 codename=codename,
                 defaults={"name": f"Can {codename.replace('_', ' ')}"},
             )
-            group.objects.get(name=name).permissions.add(right)
+            group.objects.get(name=name).permissions.add(granted)
 
 
 def revoke(apps: StateApps, schema_editor: BaseDatabaseSchemaEditor) -> None:
-    """Take the permissions away from the groups."""
-    for one in apps.get_model("auth", "Group").objects.filter(name__in=GROUPS):
-        one.permissions.clear()
+    for staff_group in apps.get_model("auth", "Group").objects.filter(name__in=GROUPS):
+        staff_group.permissions.clear()
 
 
 class Migration(migrations.Migration):
-    """Rights by group; a person has the rights of the group that they were created in."""
-
     dependencies = [
         ("orders", "0013_refund_requests"),
         ("audit", "0001_initial"),

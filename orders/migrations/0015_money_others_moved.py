@@ -1,6 +1,6 @@
-"""Say of an order what the provider has else, and let its payment status follow more refunds.
+"""Record an order's discrepancy with its provider, and allow for excess external refunds.
 
-Nobody waits for a large table to be read. Each step can be taken again after an interruption.
+No table scan blocks writes. Each step is safe to repeat after an interruption.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ WHERE NOT provider_differs = ''"""
 
 
 def rule(all_refunded: str) -> str:
-    """Return the SQL that puts the rule in the place of the one before, for new rows only."""
+    """Return the SQL that replaces the constraint without validating existing rows."""
     return f"""
 ALTER TABLE orders_order DROP CONSTRAINT IF EXISTS {RULE}, ADD CONSTRAINT {RULE} CHECK (
     (amount_captured <= 0 AND payment_status = 'authorized')
@@ -34,8 +34,6 @@ ALTER TABLE orders_order DROP CONSTRAINT IF EXISTS {RULE}, ADD CONSTRAINT {RULE}
 
 
 class Migration(migrations.Migration):
-    """A column, its index, and the rule: written first, and then checked beside the writers."""
-
     atomic = False
     dependencies = [("orders", "0014_group_permissions")]
     operations = [

@@ -1,4 +1,4 @@
-"""When the money of a contradicted charge was back."""
+"""Record when a late charge was fully returned."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Let rows hold what providers tell: constraints guard what we intend."""
+"""Relax constraints so that any amount that a provider reports can be stored."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ IN_RANGE = "order_amounts_are_in_range"
 
 
 class Migration(migrations.Migration):
-    """More than agreed may have been captured, and an external movement may be of nothing.
+    """Allow overcaptures, and external movements with a zero amount.
 
-    The rows are checked by the next migration, which holds up nobody.
+    The next migration validates existing rows without blocking writes.
     """
 
     dependencies = [("orders", "0017_contradictions_end")]

@@ -1,4 +1,4 @@
-"""Check the rows, find captures beyond the total, and know a movement by its order and kind."""
+"""Validate constraints, index overcaptures, and scope external references by order and kind."""
 
 from __future__ import annotations
 

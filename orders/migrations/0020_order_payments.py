@@ -1,6 +1,6 @@
-"""One payment for one order of a merchant's own shop, or as many as it takes today.
+"""Add the setting for one or many payments per merchant order.
 
-Merchants that are there take as many as before; what was paid before holds nothing.
+Existing merchants keep allowing many, and earlier payments take no hold.
 """
 
 from __future__ import annotations

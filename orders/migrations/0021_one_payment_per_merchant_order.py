@@ -1,4 +1,4 @@
-"""Let the database refuse a second checkout that is paid for one order of a shop."""
+"""Add a unique index that allows one paid checkout per merchant order."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ RULE = "one_paid_checkout_per_merchant_order"
 
 
 class Migration(migrations.Migration):
-    """The index is made beside running purchases."""
+    """Built concurrently, so writes continue."""
 
     atomic = False
 

@@ -1,4 +1,4 @@
-"""Index what people look purchases up by, and the few that are disputed, beside running code."""
+"""Index purchases' identifiers and disputed orders, while writes continue."""
 
 from __future__ import annotations
 
@@ -41,8 +41,6 @@ INDEXES = [
 
 
 class Migration(migrations.Migration):
-    """One index after the other."""
-
     atomic = False
     dependencies = [("orders", "0021_one_payment_per_merchant_order")]
     operations = [

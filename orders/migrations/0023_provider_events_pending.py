@@ -1,4 +1,4 @@
-"""What an event needs to take effect later, and when it is due for it; empty for older rows."""
+"""Store the data and due time of pending provider events. Both are empty for older rows."""
 
 from django.db import migrations, models
 

@@ -1,4 +1,4 @@
-"""Find the events that are due without reading those that have taken effect."""
+"""Index pending provider events by due time."""
 
 from django.contrib.postgres.operations import AddIndexConcurrently
 from django.db import migrations, models

@@ -1,4 +1,4 @@
-"""How far each merchant's payments have been compared with its provider's."""
+"""Add each merchant's reconciliation cursor."""
 
 from datetime import timedelta
 

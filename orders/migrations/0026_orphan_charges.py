@@ -1,4 +1,4 @@
-"""Write down the charges whose operation was lost, and let the back office see them."""
+"""Add orphan charges, and let staff view them."""
 
 from __future__ import annotations
 
@@ -12,17 +12,17 @@ GROUPS = ("support", "finance", "auditor")
 
 
 def grant(apps: StateApps, schema_editor: BaseDatabaseSchemaEditor) -> None:
-    """Give every group the permission; Django names it only after all migrations."""
-    kind, _ = apps.get_model("contenttypes", "ContentType").objects.get_or_create(
+    """Create the permission here, because Django does so only after all migrations."""
+    content_type, _ = apps.get_model("contenttypes", "ContentType").objects.get_or_create(
         app_label="orders", model="orphancharge"
     )
-    right, _ = apps.get_model("auth", "Permission").objects.get_or_create(
-        content_type=kind,
+    permission, _ = apps.get_model("auth", "Permission").objects.get_or_create(
+        content_type=content_type,
         codename="view_orphancharge",
         defaults={"name": "Can view orphan charge"},
     )
     for group in apps.get_model("auth", "Group").objects.filter(name__in=GROUPS):
-        group.permissions.add(right)
+        group.permissions.add(permission)
 
 
 class Migration(migrations.Migration):

@@ -1,4 +1,4 @@
-"""Let an operation take over the names of the lost one that has made its movement."""
+"""Let an operation adopt the ids of the lost operation that it recovers."""
 
 from __future__ import annotations
 
@@ -49,8 +49,6 @@ DROP FUNCTION operations_keep_their_names();
 
 
 class Migration(migrations.Migration):
-    """The trigger, and what a refund is recognised by."""
-
     dependencies = [("orders", "0026_orphan_charges")]
     operations = [
         migrations.RunSQL(

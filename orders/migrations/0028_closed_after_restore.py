@@ -1,4 +1,4 @@
-"""Let merchants be closed after a restore, until their payments are compared."""
+"""Let a merchant's payments be paused after a restore, until they are reconciled."""
 
 from __future__ import annotations
 
@@ -6,8 +6,6 @@ from django.db import migrations, models
 
 
 class Migration(migrations.Migration):
-    """Three columns that are empty as long as nothing was restored."""
-
     dependencies = [("orders", "0027_names_of_lost_operations")]
     operations = [
         migrations.AddField(

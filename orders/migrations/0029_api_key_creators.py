@@ -1,4 +1,4 @@
-"""Keep with each API key who created it, as the trail forgets it after some months."""
+"""Store each API key's creator, because audit entries are eventually pruned."""
 
 from __future__ import annotations
 
@@ -6,8 +6,6 @@ from django.db import migrations, models
 
 
 class Migration(migrations.Migration):
-    """One column with a constant default."""
-
     dependencies = [("orders", "0028_closed_after_restore")]
     operations = [
         migrations.AddField(

@@ -1,4 +1,4 @@
-"""Let finance end what people of merchants may do."""
+"""Let finance staff close the accounts of merchants' users."""
 
 from __future__ import annotations
 
@@ -8,29 +8,26 @@ from django.db.migrations.state import StateApps
 
 
 def grant(apps: StateApps, schema_editor: BaseDatabaseSchemaEditor) -> None:
-    """Give the permission; Django names it only after all migrations."""
-    kind, _ = apps.get_model("contenttypes", "ContentType").objects.get_or_create(
+    """Create the permission here, because Django does so only after all migrations."""
+    content_type, _ = apps.get_model("contenttypes", "ContentType").objects.get_or_create(
         app_label="orders", model="member"
     )
-    right, _ = apps.get_model("auth", "Permission").objects.get_or_create(
-        content_type=kind,
+    permission, _ = apps.get_model("auth", "Permission").objects.get_or_create(
+        content_type=content_type,
         codename="end_access",
         defaults={"name": "Can end what people of merchants may do"},
     )
-    apps.get_model("auth", "Group").objects.get(name="finance").permissions.add(right)
+    apps.get_model("auth", "Group").objects.get(name="finance").permissions.add(permission)
 
 
 def revoke(apps: StateApps, schema_editor: BaseDatabaseSchemaEditor) -> None:
-    """Take the permission away."""
-    rights = apps.get_model("auth", "Permission").objects.filter(
+    permissions = apps.get_model("auth", "Permission").objects.filter(
         content_type__app_label="orders", codename="end_access"
     )
-    apps.get_model("auth", "Group").objects.get(name="finance").permissions.remove(*rights)
+    apps.get_model("auth", "Group").objects.get(name="finance").permissions.remove(*permissions)
 
 
 class Migration(migrations.Migration):
-    """A right of its own, for one group."""
-
     dependencies = [("orders", "0030_known_api_key_creators")]
     operations = [
         migrations.AlterModelOptions(

@@ -1,4 +1,4 @@
-"""At which account, and when by the provider's clock, an operation was sent."""
+"""Record each operation's provider account, and its send time by the provider's clock."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from django.db.models.functions import Now
 
 
 class Migration(migrations.Migration):
-    """Of operations of before neither is known: that they cannot be found never proves anything."""
+    """Older operations have neither, so an empty look-up alone does not prove them unsent."""
 
     dependencies = [("orders", "0031_end_access")]
     operations = [

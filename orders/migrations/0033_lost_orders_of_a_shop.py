@@ -1,4 +1,4 @@
-"""Keep with a lost charge which order of the merchant's own shop it was for."""
+"""Record the merchant order of an orphan charge."""
 
 from __future__ import annotations
 
@@ -6,8 +6,6 @@ from django.db import migrations, models
 
 
 class Migration(migrations.Migration):
-    """One column with a constant default."""
-
     dependencies = [("orders", "0032_what_proves_an_absence")]
     operations = [
         migrations.AddField(

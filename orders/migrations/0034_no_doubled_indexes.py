@@ -1,14 +1,14 @@
-"""Drop the indexes that double another one: each is written with every row and finds nothing more.
+"""Drop redundant indexes, which only slow down writes.
 
-Django adds one for LIKE to every text that is a primary or foreign key, and nobody searches those
-by how they begin. Others hold a foreign key alone that another index begins with.
+Django adds a LIKE index to every text primary or foreign key, but no query searches these by
+prefix. The other indexes cover a foreign key that already leads a composite index.
 """
 
 from __future__ import annotations
 
 from django.db import migrations, models
 
-# Table and column, and how the names end that Django gave their indexes.
+# Table, column and the suffix of Django's index name.
 FOR_LIKE = [
     ("orders_apikey", "merchant_id", "f3db3a7e"),
     ("orders_checkoutsession", "id", "1a7308af"),
@@ -34,7 +34,7 @@ FOR_LIKE = [
     ("orders_refundrequest", "merchant_id", "c23f6047"),
     ("orders_refundrequest", "order_id", "395c6566"),
 ]
-# Foreign keys that another index begins with: model and field, what it leads to, its name there.
+# Foreign keys that lead another index: model, field, target and related name.
 ALONE = [
     ("checkoutsession", "merchant", "merchant", "checkouts", "96070925"),
     ("externalmovement", "order", "order", "external_movements", "0120daaa"),
@@ -48,13 +48,13 @@ ALONE = [
 
 
 def without(name: str, on: str) -> tuple[str, list[str]]:
-    """Return the SQL that drops an index beside running requests, and what makes it again."""
+    """Return a reversible operation that drops an index concurrently."""
     drop = f"DROP INDEX CONCURRENTLY IF EXISTS {name}"
     return drop, [drop, f"CREATE INDEX CONCURRENTLY {name} ON {on}"]
 
 
 def without_like(table: str, column: str, ending: str) -> migrations.RunSQL:
-    """Return what drops a column's index for LIKE."""
+    """Return the operation that drops a column's LIKE index."""
     name = f"{table}_{column}_{ending}_like"
     return migrations.RunSQL(*without(name, f"{table} ({column} varchar_pattern_ops)"))
 
@@ -62,7 +62,7 @@ def without_like(table: str, column: str, ending: str) -> migrations.RunSQL:
 def without_alone(
     model: str, field: str, target: str, related_name: str, ending: str
 ) -> migrations.RunSQL:
-    """Return what drops the index of a foreign key alone."""
+    """Return the operation that drops a foreign key's single-column index."""
     key = models.ForeignKey(
         f"orders.{target}", models.PROTECT, related_name=related_name, db_index=False
     )
@@ -73,7 +73,7 @@ def without_alone(
 
 
 class Migration(migrations.Migration):
-    """One index after the other; what is left serves the code before this as well."""
+    """The remaining indexes also serve the previous release."""
 
     atomic = False
     dependencies = [("orders", "0033_lost_orders_of_a_shop")]

@@ -1,4 +1,4 @@
-"""Number what each merchant is told, and let nobody change it or leave a number out."""
+"""Add immutable merchant events with gapless sequence numbers."""
 
 from __future__ import annotations
 
@@ -63,8 +63,6 @@ DROP FUNCTION merchant_events_stand();
 
 
 class Migration(migrations.Migration):
-    """Two tables and their triggers."""
-
     dependencies = [("orders", "0034_no_doubled_indexes")]
     operations = [
         migrations.CreateModel(

@@ -1,4 +1,4 @@
-"""Merchants' endpoints, the deliveries to them, and each attempt at one."""
+"""Add webhook endpoints, deliveries and attempts."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import orders.models.webhooks
 
 
 def belongs_to(model: str, related_name: str) -> models.ForeignKey[models.Model, models.Model]:
-    """Return a foreign key that some other index begins with."""
+    """Return a foreign key without its own index, because it leads a composite index."""
     return models.ForeignKey(f"orders.{model}", PROTECT, related_name=related_name, db_index=False)
 
 

@@ -1,6 +1,6 @@
-"""Drop what Django adds for LIKE to every text that is a key: nobody searches those by it.
+"""Drop the unused LIKE indexes that Django adds to the webhook tables' keys.
 
-A migration of its own, since Django makes such indexes at the end of the one that adds the table.
+This is a separate migration, because Django creates them at the end of the one that adds the table.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Write down what is found, from when it was first seen until its end."""
+"""Add findings, which track anomalies from detection until they end."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from django.db.migrations.state import StateApps
 from django.db.models import Q
 from django.db.models.functions import Now
 
-RIGHTS = {
+PERMISSIONS = {
     "view_finding": ("Can view finding", ("support", "finance", "auditor")),
     "close_finding": ("Can close findings", ("finance",)),
 }
-STAND = """
+TRIGGER = """
 CREATE FUNCTION ended_findings_stand() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     RAISE EXCEPTION 'ended_findings_stand: finding % ended %', OLD.id, OLD.ended_at
@@ -23,27 +23,27 @@ END $$;
 CREATE TRIGGER ended_findings_stand BEFORE UPDATE ON orders_finding
     FOR EACH ROW WHEN (OLD.ended_at IS NOT NULL) EXECUTE FUNCTION ended_findings_stand();
 """
-NO_LONGER = """
+DROP_TRIGGER = """
 DROP TRIGGER ended_findings_stand ON orders_finding;
 DROP FUNCTION ended_findings_stand();
 """
 
 
 def grant(apps: StateApps, schema_editor: BaseDatabaseSchemaEditor) -> None:
-    """Give the groups their permissions; Django names them only after all migrations."""
-    kind, _ = apps.get_model("contenttypes", "ContentType").objects.get_or_create(
+    """Create the permissions here, because Django does so only after all migrations."""
+    content_type, _ = apps.get_model("contenttypes", "ContentType").objects.get_or_create(
         app_label="orders", model="finding"
     )
-    for codename, (name, groups) in RIGHTS.items():
-        right, _ = apps.get_model("auth", "Permission").objects.get_or_create(
-            content_type=kind, codename=codename, defaults={"name": name}
+    for codename, (name, groups) in PERMISSIONS.items():
+        permission, _ = apps.get_model("auth", "Permission").objects.get_or_create(
+            content_type=content_type, codename=codename, defaults={"name": name}
         )
         for group in apps.get_model("auth", "Group").objects.filter(name__in=groups):
-            group.permissions.add(right)
+            group.permissions.add(permission)
 
 
 class Migration(migrations.Migration):
-    """One table, and a trigger that keeps what has ended as it was."""
+    """A trigger makes ended findings immutable."""
 
     dependencies = [("orders", "0037_no_doubled_indexes_of_webhooks")]
     operations = [
@@ -114,6 +114,6 @@ class Migration(migrations.Migration):
                 ],
             },
         ),
-        migrations.RunSQL(STAND, NO_LONGER),
+        migrations.RunSQL(TRIGGER, DROP_TRIGGER),
         migrations.RunPython(grant, migrations.RunPython.noop),
     ]

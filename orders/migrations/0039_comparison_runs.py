@@ -1,4 +1,4 @@
-"""Let the comparison of a day go on where it was killed."""
+"""Add checkpoints, so that an interrupted reconciliation can resume."""
 
 from __future__ import annotations
 
@@ -7,8 +7,6 @@ from django.db import migrations, models
 
 
 class Migration(migrations.Migration):
-    """One table, which is empty while nobody compares a day."""
-
     dependencies = [("orders", "0038_findings")]
     operations = [
         migrations.CreateModel(

@@ -1,7 +1,7 @@
-"""Let nobody count an event as delivered that merchants are told of, and that has no number yet.
+"""Prevent a merchant event from being marked as delivered before it has a sequence number.
 
-Workers of the version before did: nobody listened to such events then. While they run beside newer
-processes their update changes nothing, and the event still gets its number.
+The previous release's workers did that, because these events had no subscribers. During a rolling
+upgrade their update now has no effect, and the event is still numbered.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
-"""Let the senders find an endpoint's pending deliveries without reading past its parked ones.
+"""Index pending webhook deliveries separately from dead-lettered ones.
 
-Those stay for 30 days, in front: a shop that refuses some of its events collects many of them.
+Dead-lettered deliveries are kept for 30 days and sort first, so senders had to scan past them.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from django.db.models import Q
 
 
 class Migration(migrations.Migration):
-    """One index in the place of another, without a lock that writers feel."""
+    """The index is replaced concurrently, so writes continue."""
 
     atomic = False
     dependencies = [("orders", "0040_old_workers_deliver_no_merchant_events")]

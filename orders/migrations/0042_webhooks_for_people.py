@@ -1,6 +1,6 @@
-"""Let people disable endpoints, and see what was sent to them.
+"""Let users disable webhook endpoints and inspect their deliveries.
 
-The endpoints' rows are checked by the next migration, which holds up nobody.
+The next migration validates existing endpoints without blocking writes.
 """
 
 from __future__ import annotations
@@ -11,10 +11,10 @@ from django.db.backends.base.schema import BaseDatabaseSchemaEditor
 from django.db.migrations.state import StateApps
 from django.db.models import Q
 
-SAY_WHY = "disabled_endpoints_say_why"
+REASON_CHECK = "disabled_endpoints_say_why"
 DISABLE = ("disable_webhookendpoint", "Can disable webhook endpoints, and enable them again")
-# Of a model, by which groups.
-RIGHTS = [
+# Each permission with its model and groups.
+PERMISSIONS = [
     ("webhookendpoint", "view_webhookendpoint", ["support", "finance", "auditor"]),
     ("webhookdelivery", "view_webhookdelivery", ["support", "finance", "auditor"]),
     ("webhookendpoint", DISABLE[0], ["support", "finance"]),
@@ -22,33 +22,30 @@ RIGHTS = [
 
 
 def grant(apps: StateApps, schema_editor: BaseDatabaseSchemaEditor) -> None:
-    """Give the groups their permissions; Django names them only after all migrations."""
-    for model, codename, groups in RIGHTS:
-        kind, _ = apps.get_model("contenttypes", "ContentType").objects.get_or_create(
+    """Create the permissions here, because Django does so only after all migrations."""
+    for model, codename, groups in PERMISSIONS:
+        content_type, _ = apps.get_model("contenttypes", "ContentType").objects.get_or_create(
             app_label="orders", model=model
         )
-        right, _ = apps.get_model("auth", "Permission").objects.get_or_create(
-            content_type=kind,
+        permission, _ = apps.get_model("auth", "Permission").objects.get_or_create(
+            content_type=content_type,
             codename=codename,
             defaults={"name": f"Can {codename.replace('_', ' ')}"},
         )
         for group in apps.get_model("auth", "Group").objects.filter(name__in=groups):
-            group.permissions.add(right)
+            group.permissions.add(permission)
 
 
 def revoke(apps: StateApps, schema_editor: BaseDatabaseSchemaEditor) -> None:
-    """Take the permissions away."""
-    codenames = [codename for _, codename, _ in RIGHTS]
-    rights = apps.get_model("auth", "Permission").objects.filter(
+    codenames = [codename for _, codename, _ in PERMISSIONS]
+    permissions = apps.get_model("auth", "Permission").objects.filter(
         content_type__app_label="orders", codename__in=codenames
     )
     for group in apps.get_model("auth", "Group").objects.all():
-        group.permissions.remove(*rights)
+        group.permissions.remove(*permissions)
 
 
 class Migration(migrations.Migration):
-    """Two reasons more, the headers of each request, and the rights of the back office."""
-
     dependencies = [("orders", "0041_parked_webhooks_apart")]
     operations = [
         migrations.AddField(
@@ -71,7 +68,7 @@ class Migration(migrations.Migration):
                 max_length=10,
             ),
         ),
-        migrations.RemoveConstraint(model_name="webhookendpoint", name=SAY_WHY),
+        migrations.RemoveConstraint(model_name="webhookendpoint", name=REASON_CHECK),
         AddConstraintNotValid(
             model_name="webhookendpoint",
             constraint=models.CheckConstraint(
@@ -80,7 +77,7 @@ class Migration(migrations.Migration):
                     disabled_at__isnull=False,
                     disabled_reason__in=["gone", "failing", "merchant", "staff"],
                 ),
-                name=SAY_WHY,
+                name=REASON_CHECK,
             ),
         ),
         migrations.AlterModelOptions(

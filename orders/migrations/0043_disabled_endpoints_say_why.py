@@ -1,4 +1,4 @@
-"""Check the endpoints that were disabled before people could do it."""
+"""Validate the constraint on endpoints' `disabled_reason`."""
 
 from __future__ import annotations
 

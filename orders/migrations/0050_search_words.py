@@ -1,4 +1,4 @@
-"""Give purchases the words that people search them by; rows of before get theirs later."""
+"""Add search vectors to purchases. Existing rows are indexed later."""
 
 from __future__ import annotations
 
@@ -9,8 +9,6 @@ from django.db import migrations, models
 
 
 class Migration(migrations.Migration):
-    """Two empty columns, and a small table of its own."""
-
     dependencies = [("orders", "0061_comments")]
     operations = [
         migrations.AddField(

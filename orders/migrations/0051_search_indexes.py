@@ -1,4 +1,4 @@
-"""Index the words of purchases, in place of those of buyers alone."""
+"""Replace the buyer search index with indexes on purchases' search vectors."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from django.db.models import Q
 
 
 class Migration(migrations.Migration):
-    """Nobody waits for an index that is made concurrently."""
+    """Built concurrently, so writes continue."""
 
     atomic = False
 

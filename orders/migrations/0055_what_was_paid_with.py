@@ -1,6 +1,6 @@
-"""Keep what was paid with, by what a bank finds a refund, and until when a dispute is answered.
+"""Store payment methods, refund trace references and dispute response deadlines.
 
-Every column has its default in the database, so that code from before can go on writing.
+Every column has a database default, so the previous release can still insert rows.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from django.db import migrations, models
 
 
 class Migration(migrations.Migration):
-    """Columns only; none of them rewrites its table."""
+    """No table is rewritten."""
 
     dependencies = [("orders", "0043_disabled_endpoints_say_why")]
     operations = [

@@ -1,4 +1,4 @@
-"""Keep what each merchant's provider says of its balance, and let nobody change it."""
+"""Add immutable balance transactions, as reported by providers."""
 
 from __future__ import annotations
 
@@ -32,8 +32,6 @@ DROP FUNCTION balance_transactions_stand();
 
 
 class Migration(migrations.Migration):
-    """Two tables and a trigger."""
-
     dependencies = [
         ("orders", "0060_mails"),
     ]

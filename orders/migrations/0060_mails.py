@@ -1,4 +1,4 @@
-"""Mails to buyers, staff and merchants' people, each of them sent at most once by itself."""
+"""Add emails to buyers, staff and merchants' users."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from django.db.migrations.state import StateApps
 from django.db.models import Q
 from django.db.models.functions import Now
 
-RIGHTS = {
+PERMISSIONS = {
     "view_mail": ("Can view mail", ("support", "finance", "auditor")),
     "send_receipt": ("Can send receipts to buyers", ("support", "finance")),
 }
-ONCE = """
+TRIGGER = """
 CREATE FUNCTION mails_are_sent_once() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     RAISE EXCEPTION 'mails_are_sent_once: % ended as %', OLD.id, OLD.status
@@ -24,27 +24,27 @@ CREATE TRIGGER mails_are_sent_once BEFORE UPDATE ON orders_mail FOR EACH ROW
     WHEN (OLD.ended_at IS NOT NULL AND NEW.status IN ('queued', 'sending'))
     EXECUTE FUNCTION mails_are_sent_once();
 """
-NO_LONGER = """
+DROP_TRIGGER = """
 DROP TRIGGER mails_are_sent_once ON orders_mail;
 DROP FUNCTION mails_are_sent_once();
 """
 
 
 def grant(apps: StateApps, schema_editor: BaseDatabaseSchemaEditor) -> None:
-    """Give the groups their permissions; Django names them only after all migrations."""
-    kind, _ = apps.get_model("contenttypes", "ContentType").objects.get_or_create(
+    """Create the permissions here, because Django does so only after all migrations."""
+    content_type, _ = apps.get_model("contenttypes", "ContentType").objects.get_or_create(
         app_label="orders", model="mail"
     )
-    for codename, (name, groups) in RIGHTS.items():
-        right, _ = apps.get_model("auth", "Permission").objects.get_or_create(
-            content_type=kind, codename=codename, defaults={"name": name}
+    for codename, (name, groups) in PERMISSIONS.items():
+        permission, _ = apps.get_model("auth", "Permission").objects.get_or_create(
+            content_type=content_type, codename=codename, defaults={"name": name}
         )
         for group in apps.get_model("auth", "Group").objects.filter(name__in=groups):
-            group.permissions.add(right)
+            group.permissions.add(permission)
 
 
 class Migration(migrations.Migration):
-    """One table, and a trigger that lets nothing be sent again."""
+    """A trigger prevents an email from being sent twice."""
 
     dependencies = [("orders", "0055_what_was_paid_with")]
     operations = [
@@ -131,6 +131,6 @@ class Migration(migrations.Migration):
                 ],
             },
         ),
-        migrations.RunSQL(ONCE, NO_LONGER),
+        migrations.RunSQL(TRIGGER, DROP_TRIGGER),
         migrations.RunPython(grant, migrations.RunPython.noop),
     ]

@@ -1,4 +1,4 @@
-"""Comments on purchases, by staff and by the people of merchants."""
+"""Add comments on purchases, by staff and merchants' users."""
 
 from __future__ import annotations
 
@@ -9,28 +9,26 @@ from django.db.migrations.state import StateApps
 from django.db.models import Q
 from django.db.models.functions import Now
 
-RIGHTS = {
+PERMISSIONS = {
     "view_comment": ("Can view comment", ("support", "finance", "auditor")),
     "add_comment": ("Can add comment", ("support", "finance")),
 }
 
 
 def grant(apps: StateApps, schema_editor: BaseDatabaseSchemaEditor) -> None:
-    """Give the groups their permissions; Django names them only after all migrations."""
-    kind, _ = apps.get_model("contenttypes", "ContentType").objects.get_or_create(
+    """Create the permissions here, because Django does so only after all migrations."""
+    content_type, _ = apps.get_model("contenttypes", "ContentType").objects.get_or_create(
         app_label="orders", model="comment"
     )
-    for codename, (name, groups) in RIGHTS.items():
-        right, _ = apps.get_model("auth", "Permission").objects.get_or_create(
-            content_type=kind, codename=codename, defaults={"name": name}
+    for codename, (name, groups) in PERMISSIONS.items():
+        permission, _ = apps.get_model("auth", "Permission").objects.get_or_create(
+            content_type=content_type, codename=codename, defaults={"name": name}
         )
         for group in apps.get_model("auth", "Group").objects.filter(name__in=groups):
-            group.permissions.add(right)
+            group.permissions.add(permission)
 
 
 class Migration(migrations.Migration):
-    """One table, and who of the back office may comment."""
-
     dependencies = [("orders", "0056_balance_transactions")]
     operations = [
         migrations.CreateModel(

@@ -1,4 +1,4 @@
-"""Remember which purchases were meant to be alike, and when anomalies were last looked for."""
+"""Record intentional repeat purchases, and the time of each anomaly check."""
 
 from __future__ import annotations
 
@@ -9,28 +9,26 @@ from django.db.migrations.state import StateApps
 from django.db.models import F, Q
 from django.db.models.functions import Now
 
-RIGHTS = {
+PERMISSIONS = {
     "view_intendedrepeat": ("Can view intended repeat", ("support", "finance", "auditor")),
     "add_intendedrepeat": ("Can add intended repeat", ("finance",)),
 }
 
 
 def grant(apps: StateApps, schema_editor: BaseDatabaseSchemaEditor) -> None:
-    """Give the groups their permissions; Django names them only after all migrations."""
-    kind, _ = apps.get_model("contenttypes", "ContentType").objects.get_or_create(
+    """Create the permissions here, because Django does so only after all migrations."""
+    content_type, _ = apps.get_model("contenttypes", "ContentType").objects.get_or_create(
         app_label="orders", model="intendedrepeat"
     )
-    for codename, (name, groups) in RIGHTS.items():
-        right, _ = apps.get_model("auth", "Permission").objects.get_or_create(
-            content_type=kind, codename=codename, defaults={"name": name}
+    for codename, (name, groups) in PERMISSIONS.items():
+        permission, _ = apps.get_model("auth", "Permission").objects.get_or_create(
+            content_type=content_type, codename=codename, defaults={"name": name}
         )
         for group in apps.get_model("auth", "Group").objects.filter(name__in=groups):
-            group.permissions.add(right)
+            group.permissions.add(permission)
 
 
 class Migration(migrations.Migration):
-    """Two tables, and who of the back office may say that both purchases were meant."""
-
     dependencies = [("orders", "0052_words_of_unpaid_checkouts")]
     operations = [
         migrations.CreateModel(

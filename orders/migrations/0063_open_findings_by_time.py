@@ -1,4 +1,4 @@
-"""Read likely duplicates from the findings, newest first."""
+"""Index open findings by time, to list likely duplicates."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from django.db.models import Q
 
 
 class Migration(migrations.Migration):
-    """One index, without a lock that writers feel."""
+    """Built concurrently, so writes continue."""
 
     atomic = False
     dependencies = [("orders", "0062_intended_repeats")]

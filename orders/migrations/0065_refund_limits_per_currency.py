@@ -1,11 +1,11 @@
-"""What support may refund alone, in each currency."""
+"""Store the support refund limit per currency."""
 
 from __future__ import annotations
 
 from django.contrib.postgres.operations import AddConstraintNotValid
 from django.db import migrations, models
 
-# What was set stands, in the merchant's own currency. Merchants are few.
+# Keep the existing limit, in the merchant's own currency. The table is small.
 COPY = """
 UPDATE orders_merchant
 SET support_refund_limits = jsonb_build_object(currency, support_refund_limit)
@@ -18,7 +18,7 @@ SET support_refund_limit = COALESCE((support_refund_limits ->> currency)::bigint
 
 
 class Migration(migrations.Migration):
-    """The former column stays for the code that still runs; a later release drops it."""
+    """The old column stays, because the previous release may still be running."""
 
     dependencies = [("orders", "0063_open_findings_by_time")]
     operations = [

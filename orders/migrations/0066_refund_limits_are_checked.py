@@ -1,4 +1,4 @@
-"""Hold the limits that were there before against the rule."""
+"""Validate the constraint on existing refund limits."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from django.db import migrations
 
 
 class Migration(migrations.Migration):
-    """In a migration of its own, so that nobody waits for it."""
+    """A separate migration, so that validation does not block writes."""
 
     dependencies = [("orders", "0065_refund_limits_per_currency")]
     operations = [ValidateConstraint("merchant", "support_refund_limits_are_amounts")]

@@ -1,4 +1,4 @@
-"""Find what waits for a person by indexes that hold nothing else."""
+"""Add partial indexes for the work queues."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from django.db.models import F, Q
 
 
 class Migration(migrations.Migration):
-    """Indexes, without a lock that writers feel."""
+    """Built concurrently, so writes continue."""
 
     atomic = False
     dependencies = [("orders", "0066_refund_limits_are_checked")]

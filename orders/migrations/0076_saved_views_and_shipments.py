@@ -1,4 +1,4 @@
-"""Keep the views that people have named, and the orders that they ship together."""
+"""Add saved views and shipment batches."""
 
 from __future__ import annotations
 

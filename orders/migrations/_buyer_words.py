@@ -1,4 +1,4 @@
-"""What buyers were searched by until purchases had words of their own."""
+"""The buyer search expression that preceded the `search` column. Only migrations use it."""
 
 from __future__ import annotations
 

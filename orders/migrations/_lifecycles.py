@@ -1,11 +1,11 @@
-"""The SQL of the triggers that hold a lifecycle forward-only."""
+"""SQL for the triggers that enforce status transitions."""
 
 from __future__ import annotations
 
 
-def _raise(rule: str, what: str) -> str:
+def _raise(rule: str, message: str) -> str:
     return (
-        f"RAISE EXCEPTION '{rule}: {what}' USING"
+        f"RAISE EXCEPTION '{rule}: {message}' USING"
         f" ERRCODE = 'integrity_constraint_violation', CONSTRAINT = '{rule}';"
     )
 
@@ -26,7 +26,7 @@ def forward(
     """
     deletion = f" IF {deletable} THEN RETURN OLD; END IF;" if deletable else ""
     other_changes = f" OR ({also_forbidden})" if also_forbidden else ""
-    begins = ", ".join(f"'{status}'" for status in first)
+    initial = ", ".join(f"'{status}'" for status in first)
     allowed = ", ".join(f"('{old}', '{new}')" for old, new in edges)
     new, old = (", ".join(f"{row}.{column}" for column in fixed) for row in ("NEW", "OLD"))
     return f"""
@@ -36,7 +36,7 @@ BEGIN
         {_raise(rule, f"{table} keeps its rows")}
     END IF;
     IF TG_OP = 'INSERT' THEN
-        IF NEW.status NOT IN ({begins}) THEN
+        IF NEW.status NOT IN ({initial}) THEN
             {_raise(rule, "a row may not begin in this status")}
         END IF;
         RETURN NEW;
@@ -57,5 +57,5 @@ CREATE OR REPLACE TRIGGER {rule} BEFORE INSERT OR UPDATE OR DELETE ON {table}
 
 
 def backward(rule: str, table: str) -> str:
-    """Return the SQL that takes one lifecycle's triggers away."""
+    """Return the SQL that drops one lifecycle's triggers."""
     return f"DROP TRIGGER {rule} ON {table}; DROP FUNCTION {rule}();"

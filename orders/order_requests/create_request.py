@@ -78,8 +78,8 @@ def create_request(
         )
         last = next((row for row in earlier if row.type == new.type), None)
         if last and _repeats(request, new.quantities, last, retry_window):
-            answer = done(request_document(results_of([last])[0]))
-            return keys.Change(answer=answer, result_id=last.id)
+            response = done(request_document(results_of([last])[0]))
+            return keys.Change(answer=response, result_id=last.id)
         if obstacle := request_obstacle(order, new.type, earlier):
             raise RequestRefused(obstacle, order)
         request.line_items = _returned_lines(order, new.quantities)

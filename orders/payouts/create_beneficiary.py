@@ -87,7 +87,7 @@ class Onboarding:
 
 
 class _RecipientNotRead(Exception):
-    """The provider must be asked first, which no transaction waits for."""
+    """The recipient must first be read from the provider, outside the transaction."""
 
 
 def payout_handlers(merchant_id: str) -> list[str]:

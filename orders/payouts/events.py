@@ -10,7 +10,7 @@ from orders.payouts.sync import Sync, read_payout, sync_payout
 
 
 def apply_event(merchant: Merchant, handler: str, notice: ProviderEventData, *, actor: str) -> str:
-    """Read what the event is about, and describe the effect. Raise `ProviderSilent` to retry."""
+    """Sync the event's resource, and describe the effect. Raises `ProviderSilent` to retry."""
     if notice.resource == "beneficiary":
         return _refresh(merchant, handler, notice.reference)
     known = Operation.objects.filter(merchant=merchant, handler=handler, reference=notice.reference)

@@ -103,7 +103,7 @@ class Execution:
         )
 
     def decide(self, seen: ExecutionSnapshot) -> Plan:
-        """Send the payout, unless the provider has already made it: then take that one over."""
+        """Plan the payout, or its recovery if the provider has already made it."""
         turn, payout, earlier = seen.turn, seen.payout, seen.turn.earlier
         if earlier is not None and earlier.contradicted_by:
             return payout_plan(payout, turn, earlier=earlier, now=self.now)
@@ -196,7 +196,7 @@ def payout_plan(
 
 
 def _lost_attempt(orphan: OrphanPayout) -> Operation:
-    """Return an unsaved stand-in for the lost operation, for the next attempt to take over."""
+    """Return an unsaved operation that represents the lost one, for the next attempt to recover."""
     return Operation(
         type=Operation.Type.PAYOUT,
         handler=orphan.handler,

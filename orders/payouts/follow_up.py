@@ -26,12 +26,12 @@ RECOVERED = "sarvex:recovered:"
 
 
 class AlreadyRecovered(Exception):
-    """Another attempt has taken the provider's object over."""
+    """Another attempt has already recovered the provider's object."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Recovery:
-    """An attempt that takes over what the provider made for `late`, and sends nothing."""
+    """An attempt that recovers the provider's object for `late`, and sends nothing."""
 
     late: Operation
     now: datetime
@@ -55,7 +55,7 @@ class Recovery:
         return seen
 
     def note(self, claim: Claim, refusal: Refusal) -> None:
-        """No client has sent this request, so there is no arrival to log."""
+        """Do nothing: there is no client request to log."""
 
 
 def follow_up(operation: Operation, *, actor: str) -> None:

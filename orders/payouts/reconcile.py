@@ -1,4 +1,4 @@
-"""Reconcile a merchant's payouts with a provider's, for whatever the webhooks have missed."""
+"""Reconcile a merchant's payouts with the provider, in case webhooks were missed."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ RETURN_WINDOW = timedelta(days=35)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PayoutDiscrepancy:
-    """A difference about the provider's payout `reference`. `detail` is a sentence for staff."""
+    """A discrepancy in the provider's payout `reference`. `detail` is a message for staff."""
 
     kind: str
     reference: str
@@ -61,7 +61,7 @@ def reconcile_payouts(
     """Sync the payouts made or returned in a period, and the accounts that are still onboarding.
 
     Raises:
-        ProviderUnreadable: a list could not be read to its end. What was synced stands.
+        ProviderUnreadable: a list is incomplete. Changes synced so far are kept.
     """
     if handler not in settings.PAYOUT_PROVIDERS:
         return []

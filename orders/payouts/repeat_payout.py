@@ -45,7 +45,7 @@ class NotRepeatable(Refusal):
 
 
 def why_not_repeatable(operation: Operation, *, now: datetime) -> str:
-    """Return why staff cannot repeat an operation now, or nothing if they can. Calls nobody."""
+    """Return why staff cannot repeat the operation now, or "". Makes no provider call."""
     payout = operation.payout
     window = provider_class(operation.handler).repeat_window if payout else None
     if payout is None or window is None:
@@ -70,7 +70,7 @@ def repeat_payout(
     accept_stopped_mandate: bool = False,
     now: datetime,
 ) -> Answer:
-    """Audit the order, send the payout again once, and return the operation as it then stands.
+    """Audit the request, resend the payout once, and return the operation's current state.
 
     A retry with the same key sends nothing. If the mandate is suspended, revoked or expired, the
     person must accept that the repeat may pay.

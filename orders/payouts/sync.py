@@ -1,4 +1,4 @@
-"""Bring Sarvex's records in line with one payout as the provider has it now."""
+"""Sync a payout with its current state at the provider."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ Status = Operation.Status
 
 
 class Sync(StrEnum):
-    """What a sync found."""
+    """The result of syncing a payout."""
 
     NOT_OURS = "no payout of ours"
     UNCHANGED = "nothing new"
@@ -65,7 +65,7 @@ def sync_payout(merchant: Merchant, handler: str, current: ProviderPayout, *, ac
         look_up.look_up(operation.id, actor=actor, now=database_now(), reference=current.reference)
         operation, result = attempt.newest_try(), Sync.SETTLED
         if not operation.is_final:
-            return _of_open(operation, current)
+            return _result_for_open_operation(operation, current)
     if operation.status == Status.SUCCEEDED and operation.reference == current.reference:
         if not operation.is_of(current.amount, current.currency):
             return Sync.MISMATCH
@@ -74,14 +74,16 @@ def sync_payout(merchant: Merchant, handler: str, current: ProviderPayout, *, ac
         return Sync.RETURNED if _record_return(operation, current, actor=actor) else result
     if current.state is PayoutState.FAILED or operation.contradicted_by == current.reference:
         return result
-    has_failed_there = operation.reference == current.reference and operation.error_code != BY_HAND
-    if current.state is PayoutState.PENDING and has_failed_there:
+    failed_at_provider = (
+        operation.reference == current.reference and operation.error_code != BY_HAND
+    )
+    if current.state is PayoutState.PENDING and failed_at_provider:
         return result  # read just before it failed
     settle(operation.id, _outcome(current), actor=actor, now=database_now())
     return Sync.LATE
 
 
-def _of_open(operation: Operation, current: ProviderPayout) -> Sync:
+def _result_for_open_operation(operation: Operation, current: ProviderPayout) -> Sync:
     if not operation.is_of(current.amount, current.currency) and operation.reference:
         return Sync.MISMATCH
     is_known = operation.is_waiting and current.state is PayoutState.PENDING
@@ -100,7 +102,7 @@ def _outcome(current: ProviderPayout) -> Outcome:
 
 
 def _record_return(paid: Operation, current: ProviderPayout, *, actor: str) -> bool:
-    """Record what has come back of a paid payout, and return whether that is news.
+    """Record a paid payout's returned amount, and return whether it increased.
 
     The total only grows, so an older read cannot undo a newer one.
     """

@@ -32,7 +32,7 @@ ALL_BACK = "the provider took it besides, and all of it is back"
 
 
 class EventNotSettledYet(ServiceUnavailable):
-    """What the event is about has not ended, and the event has to wait for that."""
+    """The event must wait until its operation is settled."""
 
 
 def apply_event(
@@ -59,16 +59,16 @@ def apply_event(
             effect = follow_contradiction(operation.id, payment, now=database_now())
             require_reversal(notice, payment)
             return effect
-        effects.append(_work_on_operation(operation, notice, actor=actor))
-        # It may have made the order.
+        effects.append(_apply_to_operation(operation, notice, actor=actor))
+        # Settling the operation may have created the order.
         order = order or _order_paid_by(merchant, event.handler, notice.payment)
-    if order is None and operation is None and _is_of_a_lost_charge(merchant, notice):
+    if order is None and operation is None and _may_be_orphan(merchant, notice):
         payment = _read(event, notice.payment)
         finding = compare_payment(merchant, event.handler, payment, actor=actor)
         return f"its operation is lost: {finding.kind if finding else NOTHING_NEW}"
     if order is None and operation is not None and notice.reverses:
-        effects.append(_hear_of_money_without_an_order(operation, notice, actor=actor))
-    if order is not None and _tells_something_new(order, notice):
+        effects.append(_apply_reversal_without_order(operation, notice, actor=actor))
+    if order is not None and _needs_sync(order, notice):
         payment, effect = read_and_sync(order, actor=actor, request_id=request_id)
         require_reversal(notice, payment)
         effects.append(effect)
@@ -81,8 +81,8 @@ def apply_event(
     return "; ".join(effects) or "not a Sarvex payment"
 
 
-def _work_on_operation(operation: Operation, notice: ProviderEventData, *, actor: str) -> str:
-    """Look an operation up that has not ended; keep hold of money that moved after its end."""
+def _apply_to_operation(operation: Operation, notice: ProviderEventData, *, actor: str) -> str:
+    """Look up an open operation, or record a late charge for a finished one."""
     is_charge = operation.type == Operation.Type.CHARGE
     outcome = notice.outcome if is_charge else None
     if operation.is_final:
@@ -105,7 +105,7 @@ def _work_on_operation(operation: Operation, notice: ProviderEventData, *, actor
 
 
 def _look_up(operation: Operation, reference: str, *, actor: str) -> str:
-    """Look an operation up and return its status.
+    """Look up an operation and return its status.
 
     Raises:
         EventNotSettledYet: a response that may be older than the event is still in flight.
@@ -128,7 +128,7 @@ def _look_up(operation: Operation, reference: str, *, actor: str) -> str:
 
 def _record_late_charge(operation: Operation, snapshot: Outcome, *, actor: str) -> str:
     """Record a payment that its ended operation does not account for, unless it is released."""
-    if _is_anothers(operation, snapshot.reference):
+    if _belongs_to_other_order(operation, snapshot.reference):
         return "the payment is recorded for another order"
     needs_order = can_have_order(operation, snapshot.amount, snapshot.currency)
     try:
@@ -149,26 +149,26 @@ def _record_late_charge(operation: Operation, snapshot: Outcome, *, actor: str) 
     return f"contradicts an operation that had already {operation.status}"
 
 
-def _is_anothers(operation: Operation, payment: str) -> bool:
-    """Whether a person has settled another charge with a payment that was made for this one."""
+def _belongs_to_other_order(operation: Operation, payment: str) -> bool:
+    """Whether another charge was manually resolved with this operation's payment."""
     order = _order_paid_by(operation.merchant, operation.handler, payment)
     return order is not None and order.id != operation.order_id
 
 
 def _contradicts(operation: Operation, outcome: Outcome) -> bool:
-    """Whether the charge was made although it had ended otherwise, or was made once more."""
-    ended_so = operation.status == Operation.Status.SUCCEEDED
-    same = ended_so and outcome.reference == operation.reference
-    return outcome.result is Result.SUCCEEDED and not same
+    """Whether the outcome is a late success or a second payment for a finished charge."""
+    succeeded = operation.status == Operation.Status.SUCCEEDED
+    is_same_payment = succeeded and outcome.reference == operation.reference
+    return outcome.result is Result.SUCCEEDED and not is_same_payment
 
 
-def _hear_of_money_without_an_order(
+def _apply_reversal_without_order(
     operation: Operation, notice: ProviderEventData, *, actor: str
 ) -> str:
-    """Take nothing for read that goes back of a payment before its order is there.
+    """Apply a refund or dispute of a payment that has no order.
 
-    While the charge has not ended, the event has to wait. One that had ended without money was made
-    after all.
+    The event waits while the charge is unresolved. If the charge was recorded as failed, a captured
+    payment shows that it succeeded after all.
     """
     operation.refresh_from_db()
     if not operation.is_final:
@@ -193,17 +193,17 @@ def _read(source: Operation | ProviderEvent, reference: str) -> ProviderPayment:
     return read_payment(source.merchant, source.handler, reference)
 
 
-def _is_of_a_lost_charge(merchant: Merchant, notice: ProviderEventData) -> bool:
-    """Whether an operation of the merchant's has moved money, or may, that is not here any more."""
+def _may_be_orphan(merchant: Merchant, notice: ProviderEventData) -> bool:
+    """Whether an unmatched event names an operation of this merchant that may have moved money."""
     may_have_moved = notice.outcome is not None and notice.outcome.result is not Result.DECLINED
     return may_have_moved and bool(notice.operation_id) and notice.merchant_id == merchant.id
 
 
 def _operation_of(merchant: Merchant, handler: str, notice: ProviderEventData) -> Operation | None:
-    """Match an event to its own attempt: by the id that it was sent with, the newest try.
+    """Return the newest attempt of the operation that the event names.
 
-    A reversal or fraud event may name none, or come before we know the payment as ours; then the
-    provider is asked what the payment was made for.
+    A reversal or fraud event may name no operation, and can arrive before its payment is known. The
+    operation id is then read from the payment at the provider.
     """
     root_id = notice.operation_id
     is_known = root_id or _order_paid_by(merchant, handler, notice.payment) is not None
@@ -225,15 +225,15 @@ def _order_paid_by(merchant: Merchant, handler: str, payment: str) -> Order | No
     ).first()
 
 
-def _tells_something_new(order: Order, notice: ProviderEventData) -> bool:
-    """Whether the payment may be other than the order says; most events only repeat our own."""
+def _needs_sync(order: Order, notice: ProviderEventData) -> bool:
+    """Whether the payment may differ from the order. Most events only confirm known changes."""
     # A review also closes when its payment is refunded or disputed.
     if notice.reverses or notice.modifies or notice.fraud_signal == fraud_warnings.REVIEW_CLOSED:
         return True
     if notice.outcome is None:
         return False
-    # While the money is reserved, somebody else may take it or let it go; and what a person has
-    # settled by hand may be otherwise.
+    # An authorisation can be captured or voided outside Sarvex, and a manual resolution can be
+    # wrong.
     was_captured = notice.outcome.result is Result.SUCCEEDED and notice.outcome.captured_amount > 0
     was_released = notice.outcome.result is Result.DECLINED
     if order.amount_captured:

@@ -1,4 +1,4 @@
-"""Compare one day with a provider, in parts; after a kill it goes on with the next part."""
+"""Reconcile one day with a provider, in resumable batches."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ class NotListedYet(ProviderUnreadable):
 
 
 def run_of(*, merchant: Merchant, handler: str, begin: datetime) -> ComparisonRun:
-    """Return the unfinished comparison of the day that begins then, or a new one."""
+    """Return the unfinished run for the day that starts at `begin`, or create one."""
     run, _ = ComparisonRun.objects.get_or_create(
         merchant=merchant,
         handler=handler,
@@ -37,12 +37,12 @@ def run_of(*, merchant: Merchant, handler: str, begin: datetime) -> ComparisonRu
 
 
 def compare_day(run: ComparisonRun, *, actor: str) -> Iterator[Difference | ComparisonRun]:
-    """Yield each difference, and the run after each part, which is written down then.
+    """Yield each discrepancy, and yield the run after each batch.
 
-    A part's payments are in memory, and it is the smaller the longer the last one took.
+    A batch's payments are held in memory. A slow batch makes the next one shorter.
 
     Raises:
-        ProviderUnreadable: the list could not be read to its end. The run goes on there next time.
+        ProviderUnreadable: the list is incomplete. The next run resumes at the failed batch.
         NotListedYet: the provider's lists end before the day does. The listed part is reconciled.
     """
     day_end, step, run_began = run.begins_at + DAY, FIRST_STEP, database_now()
@@ -62,7 +62,7 @@ def compare_day(run: ComparisonRun, *, actor: str) -> Iterator[Difference | Comp
         run.compared_until = until
         run.read, run.ours = run.read + counts.read, run.ours + counts.ours
         run.for_a_person += counts.for_a_person
-        if until <= run_began - SLACK:  # payments may still be made in what was not over then
+        if until <= run_began - SLACK:  # a more recent period can still receive payments
             run.save()
         yield run
         step = next_step(step, took=timedelta(seconds=time.monotonic() - began))

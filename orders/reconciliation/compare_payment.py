@@ -1,4 +1,4 @@
-"""Compare one payment of a provider with ours, and take over what can be."""
+"""Reconcile one provider payment with Sarvex's records."""
 
 from __future__ import annotations
 
@@ -31,14 +31,14 @@ MAX_REVIEWS = 50
 def compare_payment(
     merchant: Merchant, handler: str, payment: ProviderPayment, *, actor: str
 ) -> Difference | None:
-    """Compare one payment, mending what can be; None where nothing differs."""
+    """Sync a payment where possible. Return the discrepancy, or None if the records match."""
     order = Order.objects.filter(
         merchant=merchant, payment_handler=handler, payment_reference=payment.reference
     ).first()
     if order is not None:
         return _compare_order(order, payment, actor=actor)
     if not payment.is_made_for(merchant.id):
-        return None  # the merchant's other business, or another merchant's with the same account
+        return None  # made outside Sarvex, or by another merchant that shares the account
     operation = (
         Operation.objects.filter(merchant=merchant, handler=handler, root_id=payment.operation_id)
         .order_by("-retry_count")
@@ -52,7 +52,7 @@ def compare_payment(
 
 
 def _compare_order(order: Order, payment: ProviderPayment, *, actor: str) -> Difference | None:
-    if _same(order, payment):
+    if _matches(order, payment):
         return None
     change = sync_payment(order.id, actor=actor, request_id="")
     order.refresh_from_db()
@@ -62,16 +62,16 @@ def _compare_order(order: Order, payment: ProviderPayment, *, actor: str) -> Dif
         order_id=order.id,
         detail=f"The provider has {payment.captured_amount} captured and"
         f" {payment.refunded_amount} refunded ({payment.status}); {change}.",
-        mended=_same(order, payment),
+        mended=_matches(order, payment),
         is_in_rows=bool(order.provider_differs),
     )
 
 
-def _same(order: Order, payment: ProviderPayment) -> bool:
-    """Whether both have the same; a provider counts refunds that the bank has yet to confirm."""
+def _matches(order: Order, payment: ProviderPayment) -> bool:
+    """Whether the order matches the payment. Providers count pending refunds as refunded."""
     status = order.payment_status if order.amount_captured == 0 else "captured"
-    under_way = payment.refunded_amount - order.amount_refunded
-    is_held = under_way in (0, order.amount_refund_pending) or under_way == _amount_waiting(order)
+    pending = payment.refunded_amount - order.amount_refunded
+    is_held = pending in (0, order.amount_refund_pending) or pending == _amount_waiting(order)
     return is_held and (
         (status, order.amount_captured, order.currency)
         == (payment.status, payment.captured_amount, payment.currency)
@@ -87,7 +87,7 @@ def _amount_waiting(order: Order) -> int:
 def _orphan(
     merchant: Merchant, handler: str, payment: ProviderPayment, *, actor: str
 ) -> Difference | None:
-    """Hold the checkout of a charge whose operation is lost, until its order is made."""
+    """Hold the checkout of a charge whose operation is lost, until its order is created."""
     if not payment.may_have_money:
         return None
     orphan = hold_orphan(
@@ -111,7 +111,7 @@ def _orphan(
 
 def _look_up(operation: Operation, payment: ProviderPayment, *, actor: str) -> Difference | None:
     if operation.submitted_at is None:
-        return _made_before(operation, payment, actor=actor)
+        return _adopt_payment(operation, payment, actor=actor)
     look_up.look_up(operation.id, actor=actor, now=database_now(), reference=payment.reference)
     operation.refresh_from_db()
     if operation.is_waiting:
@@ -127,12 +127,12 @@ def _look_up(operation: Operation, payment: ProviderPayment, *, actor: str) -> D
     )
 
 
-def _made_before(
+def _adopt_payment(
     operation: Operation, payment: ProviderPayment, *, actor: str
 ) -> Difference | None:
-    """Have an operation take up what the provider has made of it, instead of being sent.
+    """Link a queued operation to its existing payment, so that it is not sent again.
 
-    That it was sent before is what the database has lost.
+    This happens when a database restore has lost the record of its submission.
     """
     if operation.reference or payment.status not in MONEY:
         return None
@@ -157,9 +157,9 @@ def _contradiction(
     succeeded = operation.status == Operation.Status.SUCCEEDED
     may_have_order = not is_known and can_have_order(operation, payment.amount, payment.currency)
     if payment.is_all_back and not may_have_order:
-        return None  # it could have no order, and a person has seen to it
+        return None  # the payment cannot have an order, and has been fully returned
     if succeeded and operation.reference == payment.reference:
-        return None  # made, and its order has another payment since
+        return None  # the charge is recorded, and its order now has a different payment
     settle(operation.id, outcome_of(payment), actor=actor, now=database_now())
     return Difference(
         kind="second_charge" if succeeded else "charge_without_order",
@@ -188,7 +188,7 @@ def recheck_reviews(merchant: Merchant, handler: str, *, actor: str) -> None:
 def compare_older_payment(
     merchant: Merchant, handler: str, reference: str, *, actor: str
 ) -> Difference | None:
-    """Take over what went back of a payment, which may be of another day."""
+    """Sync the refunds and disputes of a payment that may predate the period."""
     order = Order.objects.filter(
         merchant=merchant, payment_handler=handler, payment_reference=reference
     ).first()
@@ -211,7 +211,7 @@ def compare_older_payment(
 def _follow_older(
     merchant: Merchant, handler: str, reference: str, *, actor: str
 ) -> Difference | None:
-    """Note what went back, or returned, of a charge of another day that has no order."""
+    """Track refunds, and failed refunds, of an older charge that has no order."""
     operations = Operation.objects.filter(
         merchant=merchant, handler=handler, contradicted_by=reference
     ).exclude(contradicted_by="")

@@ -21,20 +21,20 @@ from orders.reconciliation.record_comparison import look_again, record_compariso
 log = structlog.get_logger(__name__)
 
 LEASE = timedelta(minutes=30)
-# For how long a part is compared again because of single payments that could not be. What comes
-# after it must be compared before a key is forgotten, too.
+# How long to retry a batch in which individual payments failed. Later batches must still run before
+# the provider's idempotency keys expire.
 PATIENCE = timedelta(hours=20)
 
 
 def compare_what_is_due(*, actor: str, now: datetime, at_most: timedelta) -> None:
     """Reconcile batch after batch until none is due or the time is up."""
-    _begin_with_new_merchants(now)
+    _create_missing_cursors(now)
     due = schedule.lease_due(ProviderComparison, lease=LEASE, now=now, at_most=at_most)
     for comparison, leased_at in due:
-        _compare_part(comparison, actor=actor, now=leased_at)
+        _reconcile_batch(comparison, actor=actor, now=leased_at)
 
 
-def _begin_with_new_merchants(now: datetime) -> None:
+def _create_missing_cursors(now: datetime) -> None:
     """Start new merchants at the current period."""
     begin = schedule.period_start(now)
     due_at = schedule.period_due_at(begin)
@@ -45,26 +45,29 @@ def _begin_with_new_merchants(now: datetime) -> None:
     ProviderComparison.objects.bulk_create(cursors, ignore_conflicts=True)
 
 
-def _compare_part(comparison: ProviderComparison, *, actor: str, now: datetime) -> None:
-    """Compare the next part, and write down how far it has come; or try again later."""
-    present, began = schedule.period_start(_listed_until(comparison, now=now)), time.monotonic()
-    end = min(comparison.compared_until + comparison.step, present)
+def _reconcile_batch(comparison: ProviderComparison, *, actor: str, now: datetime) -> None:
+    """Reconcile the next batch and advance the cursor, or schedule a retry."""
+    current_period, began = (
+        schedule.period_start(_listed_until(comparison, now=now)),
+        time.monotonic(),
+    )
+    end = min(comparison.compared_until + comparison.step, current_period)
     if end <= comparison.compared_until:  # the provider's lists are late, or our clock is ahead
         _try_later(comparison, now=now)
         return
     merchant, counts, seen_before = comparison.merchant, Comparison(), database_now()
-    of_whom: Any = {"merchant": merchant, "handler": comparison.handler, "actor": actor}
+    scope: Any = {"merchant": merchant, "handler": comparison.handler, "actor": actor}
     try:
         for _ in record_comparison(
-            **of_whom, begin=comparison.compared_until, end=end, counts=counts
+            **scope, begin=comparison.compared_until, end=end, counts=counts
         ):
-            pass  # it is written down and logged
-        if end >= present:
-            look_again(**of_whom, seen_before=seen_before)
-            recheck_reviews(**of_whom)
+            pass  # each discrepancy is already recorded and logged
+        if end >= current_period:
+            look_again(**scope, seen_before=seen_before)
+            recheck_reviews(**scope)
             check_mandates(merchant)
     except Exception as error:
-        # One merchant's trouble is not the others'.
+        # One merchant's failure must not block the others.
         if isinstance(error, ProviderUnreadable):
             log.warning("provider_not_reconciled", merchant=merchant.id, error=str(error))
         else:
@@ -76,7 +79,7 @@ def _compare_part(comparison: ProviderComparison, *, actor: str, now: datetime) 
         return
     took = timedelta(seconds=time.monotonic() - began)
     comparison.compared_until, comparison.step = end, schedule.next_step(comparison.step, took=took)
-    comparison.due_at = schedule.period_due_at(present) if end >= present else now
+    comparison.due_at = schedule.period_due_at(current_period) if end >= current_period else now
     comparison.save(update_fields=["compared_until", "step", "due_at"])
     log.info(
         "provider_reconciled",
@@ -95,7 +98,7 @@ def _try_later(comparison: ProviderComparison, *, now: datetime) -> None:
 
 
 def _listed_until(comparison: ProviderComparison, *, now: datetime) -> datetime:
-    """Return up to when the provider's lists are complete, by its clock; the cursor if unknown."""
+    """Return the end of the provider's complete lists, by its clock; the cursor if unknown."""
     provider = handler_for(comparison.handler, comparison.merchant)
     if provider.clock.is_worth_asking:
         provider.ask_time()

@@ -185,5 +185,5 @@ def _record_state(row: StoreOrder, state: str, detail: str) -> bool:
     if (row.state, row.detail) == (state, detail):
         return unchanged.exists()
     row.state, row.detail = state, detail
-    # The sync then writes what the store has lost, and takes over a shipment.
+    # The sync then rewrites the store's missing changes, and imports any shipment.
     return bool(unchanged.update(state=state, detail=detail) and StoreOrder.wake(unchanged))

@@ -1,4 +1,4 @@
-"""What a comparison with a provider finds, and how far it has come."""
+"""The discrepancies and counters of a reconciliation run."""
 
 from __future__ import annotations
 
@@ -9,10 +9,10 @@ from orders.anomalies.anomaly_kinds import NOT_COMPARED
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Difference:
-    """One difference. `kind` is a word for programs, `detail` a sentence for people.
+    """A discrepancy. `kind` is a machine-readable code, and `detail` is a message for users.
 
-    `mended` says that we now know what the provider knows; otherwise a person should look.
-    `is_in_rows` says that our own rows show it from now on, so that the anomalies have it.
+    `mended` means that Sarvex's records now match the provider's; otherwise it needs review.
+    `is_in_rows` means that the anomaly checks can detect it from the database alone.
     """
 
     kind: str
@@ -22,7 +22,7 @@ class Difference:
     operation_id: str = ""
     mended: bool = False
     is_in_rows: bool = False
-    resource: str = ""  # what `reference` names, if it is not a payment
+    resource: str = ""  # the type of `reference`, if it is not a payment
 
     def line(self) -> str:
         ids = " ".join(filter(None, (self.reference, self.operation_id, self.order_id)))
@@ -31,7 +31,7 @@ class Difference:
 
 @dataclass(slots=True)
 class Comparison:
-    """How far it has come: payments read, those made through Sarvex, and what was found."""
+    """Counts of payments read, payments made through Sarvex, and discrepancies."""
 
     read: int = 0
     ours: int = 0
@@ -40,7 +40,6 @@ class Comparison:
     not_compared: int = 0
 
     def count(self, difference: Difference) -> None:
-        """Count one more difference."""
         self.mended += difference.mended
         self.for_a_person += not difference.mended
         self.not_compared += difference.kind == NOT_COMPARED

@@ -1,4 +1,4 @@
-"""What a person may say of an operation of unknown outcome, beside what its provider says."""
+"""Check a manual resolution of an operation against the provider's outcome."""
 
 from __future__ import annotations
 
@@ -17,18 +17,18 @@ from orders.payments.outcomes.absences import NOT_SEEN_YET
 
 SUCCEEDED, FAILED = "succeeded", "failed"
 BACK_FIRST = "Refund or void it in full in the {dashboard}, then mark it as failed here."
-# What the provider says of it, for the verdict that says the same.
+# The verdict that agrees with each provider result.
 SAME = {Result.SUCCEEDED: SUCCEEDED, Result.DECLINED: FAILED, Result.NOT_SENT: FAILED}
 
 
 class ProviderSaysOtherwise(Refusal):
-    """The provider knows the operation's outcome, and it is not the person's verdict."""
+    """The verdict conflicts with the operation's state at the provider."""
 
     code = "invalid_transition"
 
 
 def can_be_settled(operation: Operation) -> bool:
-    """Whether it was sent, has not ended, and its sender can no longer be at work."""
+    """Whether the operation is submitted and unresolved, and no process can still be sending it."""
     if operation.status == Operation.Status.SUBMITTING:
         return look_up.sender_is_gone(operation, now=database_now())
     return bool(operation.status == Operation.Status.INDETERMINATE)
@@ -44,20 +44,20 @@ def may_still_complete(operation: Operation) -> bool:
 
 
 def impossible_verdicts(operation: Operation, outcome: Outcome) -> dict[str, str]:
-    """Return the verdicts that cannot be taken now, each with the reason and what to do first.
+    """Return the verdicts that are not allowed now, each with its reason and remedy.
 
-    A success may still be possible by an id that the person knows and the provider has not told.
+    A success stays possible if the provider returned no id, because the user may know the id.
     """
-    refusals = {verdict: why_not(operation, verdict, outcome) for verdict in (SUCCEEDED, FAILED)}
+    errors = {verdict: why_not(operation, verdict, outcome) for verdict in (SUCCEEDED, FAILED)}
     if operation.names_itself and not outcome.reference:
-        refusals[SUCCEEDED] = None
-    return {verdict: refusal.detail for verdict, refusal in refusals.items() if refusal}
+        errors[SUCCEEDED] = None
+    return {verdict: error.detail for verdict, error in errors.items() if error}
 
 
 def why_not(operation: Operation, verdict: str, outcome: Outcome) -> ProviderSaysOtherwise | None:
-    """Return why a verdict is not taken beside what the provider says; None where it is."""
+    """Return the error that rules out the verdict, or None if the verdict is allowed."""
     if verdict == FAILED and hand_offs.is_stranded(operation, outcome, now=database_now()):
-        return None  # `resolve_operation` makes the person accept that the buyer can still pay
+        return None  # `resolve_operation` makes the user accept that the buyer can still pay
     if outcome.result is Result.UNKNOWN and outcome.reference:
         return ProviderSaysOtherwise(
             f"{outcome.reference} exists at the provider but is not final. Sarvex"
@@ -76,24 +76,25 @@ def why_not(operation: Operation, verdict: str, outcome: Outcome) -> ProviderSay
             f"{known}, and it cannot be read right now. Try again later.",
             violations=["The outcome at the provider is not known."],
         )
-    if reason := _why_to_wait(operation, verdict, outcome):
+    if reason := _wait_reason(operation, verdict, outcome):
         return ProviderSaysOtherwise(
             f"The outcome cannot be confirmed yet: {reason}. Wait a minute.",
             violations=[f"{reason.capitalize()}."],
         )
-    was_made = outcome.result is Result.SUCCEEDED
-    differs = _is_of_another_amount(operation, outcome)
-    if differs and not (verdict == FAILED and _may_be_given_up(operation, outcome)):
+    succeeded = outcome.result is Result.SUCCEEDED
+    differs = _has_amount_mismatch(operation, outcome)
+    if differs and not (verdict == FAILED and _can_fail_mismatch(operation, outcome)):
         return ProviderSaysOtherwise(
             f"{outcome.reference} is for {format_amount(outcome.amount or 0, outcome.currency)},"
             f" but the operation is for {format_amount(operation.amount, operation.currency)}."
             f" {_advice(operation)}",
             violations=["The amounts differ."],
         )
-    if was_made and _settled_another(operation, outcome):
-        # A refund is counted as the other's already, and the other's own as the provider tells it.
+    if succeeded and _is_reference_taken(operation, outcome):
+        # The other operation already counts this refund. Its own refund is synced from the
+        # provider.
         is_refund = operation.type == Operation.Type.REFUND
-        if verdict == FAILED and (is_refund or _is_all_back(operation, outcome.reference)):
+        if verdict == FAILED and (is_refund or _is_fully_returned(operation, outcome.reference)):
             return None
         return ProviderSaysOtherwise(
             f"Another operation was settled with {outcome.reference}, which was made for this one."
@@ -102,7 +103,7 @@ def why_not(operation: Operation, verdict: str, outcome: Outcome) -> ProviderSay
         )
     if not differs and SAME.get(outcome.result, verdict) != verdict:
         mention = f" ({outcome.reference})" if outcome.reference else ""
-        state = "succeeded" if was_made else "failed"
+        state = "succeeded" if succeeded else "failed"
         return ProviderSaysOtherwise(
             f"The provider reports that it {state}{mention}. Check its status to record that.",
             violations=[f"The provider reports that it {state}."],
@@ -111,7 +112,7 @@ def why_not(operation: Operation, verdict: str, outcome: Outcome) -> ProviderSay
 
 
 def _money_at_provider(operation: Operation) -> str:
-    """Describe money that the provider is known to have moved, which silence cannot rule out."""
+    """Describe money that is known to have moved. A failed look-up cannot rule that out."""
     if operation.payout_id and operation.reference:
         return f"The provider has this payout as {operation.reference}"
     if (charge := error_charge_of(operation)) and is_owed_to_buyer(operation):
@@ -119,15 +120,15 @@ def _money_at_provider(operation: Operation) -> str:
     return ""
 
 
-def _why_to_wait(operation: Operation, verdict: str, outcome: Outcome) -> str:
-    """Return why it is too early to decide although the provider has no answer, or nothing."""
-    is_silent = outcome.result is Result.UNKNOWN and verdict == FAILED
+def _wait_reason(operation: Operation, verdict: str, outcome: Outcome) -> str:
+    """Return why it is too early to resolve an unknown outcome, or an empty string."""
+    is_unconfirmed_failure = outcome.result is Result.UNKNOWN and verdict == FAILED
     if outcome.code == NOT_SEEN_YET or (
-        is_silent and not look_up.sender_is_gone(operation, now=database_now())
+        is_unconfirmed_failure and not look_up.sender_is_gone(operation, now=database_now())
     ):
         return "the request may still arrive at the provider"
-    is_heard_out = outcome.code in (NO_SUCH_ID, *absences.OTHER_ACCOUNTS)
-    if is_silent and not is_heard_out and absences.is_event_waiting(operation):
+    is_inaccessible = outcome.code in (NO_SUCH_ID, *absences.OTHER_ACCOUNTS)
+    if is_unconfirmed_failure and not is_inaccessible and absences.is_event_waiting(operation):
         return (
             "the provider has sent an event about it, which will be applied when the provider is"
             " reachable"
@@ -135,9 +136,9 @@ def _why_to_wait(operation: Operation, verdict: str, outcome: Outcome) -> str:
     return ""
 
 
-def _may_be_given_up(operation: Operation, outcome: Outcome) -> bool:
-    """Whether what was made of another amount can be left to the provider's own figures."""
-    return was_other_refund(operation, outcome) or _is_all_back(operation, outcome.reference)
+def _can_fail_mismatch(operation: Operation, outcome: Outcome) -> bool:
+    """Whether the wrong amount is a refund that can be synced, or a fully returned charge."""
+    return was_other_refund(operation, outcome) or _is_fully_returned(operation, outcome.reference)
 
 
 def _advice(operation: Operation) -> str:
@@ -147,18 +148,18 @@ def _advice(operation: Operation) -> str:
 
 
 def was_other_refund(operation: Operation, outcome: Outcome) -> bool:
-    """Whether the provider has sent back another amount than the operation's."""
-    return operation.type == Operation.Type.REFUND and _is_of_another_amount(operation, outcome)
+    """Whether the provider refunded a different amount than the operation requested."""
+    return operation.type == Operation.Type.REFUND and _has_amount_mismatch(operation, outcome)
 
 
-def _is_of_another_amount(operation: Operation, outcome: Outcome) -> bool:
+def _has_amount_mismatch(operation: Operation, outcome: Outcome) -> bool:
     return outcome.result is Result.SUCCEEDED and not operation.is_of(
         outcome.amount, outcome.currency
     )
 
 
-def _settled_another(operation: Operation, outcome: Outcome) -> bool:
-    """Whether another charge or refund was settled with this one's id: no look-up can end it."""
+def _is_reference_taken(operation: Operation, outcome: Outcome) -> bool:
+    """Whether another operation was settled with this reference, so no look-up can succeed."""
     others = Operation.objects.filter(
         merchant_id=operation.merchant_id,
         handler=operation.handler,
@@ -169,8 +170,8 @@ def _settled_another(operation: Operation, outcome: Outcome) -> bool:
     return operation.names_itself and others.exists()
 
 
-def _is_all_back(operation: Operation, reference: str) -> bool:
-    """Whether a charge of another amount has been sent back whole, or released."""
+def _is_fully_returned(operation: Operation, reference: str) -> bool:
+    """Whether the charge's payment has been fully refunded or voided."""
     if operation.type != Operation.Type.CHARGE:
         return False
     payment = handler_for(operation.handler, operation.merchant).read_payment(reference)

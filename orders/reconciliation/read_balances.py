@@ -1,7 +1,7 @@
-"""Read each merchant's balance transactions at its provider, in parts, and keep them.
+"""Import merchants' balance transactions from their providers, in batches.
 
-How far it has come is written down after every part. What was read before stays as it is, so that
-reading a time again adds only what was not there. `late_fees` is the exception.
+The cursor is saved after each batch. Reading a period again only adds missing rows. Only
+`late_fees` changes stored amounts.
 """
 
 from __future__ import annotations
@@ -31,38 +31,38 @@ from orders.reconciliation.late_fees import add_late_fees
 log = structlog.get_logger(__name__)
 
 LEASE = timedelta(minutes=10)
-# What the provider adds later to a time that was read: its clock, or its list, may be late.
+# Periods overlap, because the provider's clock or list can lag.
 OVERLAP = timedelta(hours=1)
-# How long after reading a payout Sarvex keeps asking what was in it.
+# How long after importing a payout Sarvex keeps requesting its transactions.
 PAYOUTS_ARE_TOLD_WITHIN = timedelta(days=30)
 # How far an entry can be from its supplier payout, which returns after 30 days if unclaimed.
 PAYOUT_SPAN = timedelta(days=35)
-AT_ONCE = 500  # rows that are written at a time
+AT_ONCE = 500  # rows per write
 
 
 def read_what_is_due(*, at_most: timedelta) -> list[Merchant]:
-    """Read the balances that are due, until none is or the time is up; return their merchants."""
-    _begin_with_new_merchants()
+    """Import due balances for up to `at_most`, and return their merchants."""
+    _create_missing_cursors()
     due = schedule.lease_due(BalanceReading, lease=LEASE, now=database_now(), at_most=at_most)
     merchants = {}
     for reading, leased_at in due:
-        _read_part(reading, now=leased_at)
+        _import_next_period(reading, now=leased_at)
         merchants[reading.merchant_id] = reading.merchant
     return list(merchants.values())
 
 
 def read_balance(merchant: Merchant, *, at_most: timedelta) -> None:
-    """Read a merchant's balances up to now, or as far as the time allows; a worker goes on."""
-    _begin_with_new_merchants()
+    """Import a merchant's balances for up to `at_most`. A worker imports the rest."""
+    _create_missing_cursors()
     until, began_at = time.monotonic() + at_most.total_seconds(), database_now()
     for reading in BalanceReading.objects.filter(merchant=merchant).select_related("merchant"):
         while reading.read_until < began_at and time.monotonic() < until:
-            _read_part(reading, now=database_now())
+            _import_next_period(reading, now=database_now())
             if reading.error or reading.due_at > database_now():  # nothing more is listed yet
                 break
 
 
-def _begin_with_new_merchants() -> None:
+def _create_missing_cursors() -> None:
     """Start new merchants at the day before they were created."""
     cursors = []
     for merchant, handler in schedule.without_cursor(BalanceReading):
@@ -76,8 +76,8 @@ def _begin_with_new_merchants() -> None:
     BalanceReading.objects.bulk_create(cursors, ignore_conflicts=True)
 
 
-def _read_part(reading: BalanceReading, *, now: datetime) -> None:
-    """Read the next part, and write down how far it has come, or why it could not be read."""
+def _import_next_period(reading: BalanceReading, *, now: datetime) -> None:
+    """Import the next period and advance the cursor, or record the error."""
     began = time.monotonic()
     handler = handler_for(reading.handler, reading.merchant)
     operations = reading.merchant.operations.filter(handler=reading.handler)
@@ -86,7 +86,7 @@ def _read_part(reading: BalanceReading, *, now: datetime) -> None:
         reading.due_at = now + schedule.BALANCE_PERIOD
         reading.save(update_fields=["due_at"])
         return
-    _skip_forgotten(reading, handler, now=now)
+    _skip_expired(reading, handler, now=now)
     try:
         listed = _listed_until(handler, now=now)
         end = max(reading.read_until, min(reading.read_until + reading.step, listed))
@@ -94,7 +94,7 @@ def _read_part(reading: BalanceReading, *, now: datetime) -> None:
         # Only a list without a lag can be read past our own clock.
         until = end + OVERLAP if end == now else end
         if end <= listed:
-            _keep(reading, handler, reading.read_until - OVERLAP, until)
+            _store_transactions(reading, handler, reading.read_until - OVERLAP, until)
         if is_last:
             _read_payouts(reading, handler, now=now)
     except ProviderUnreadable as error:
@@ -114,13 +114,13 @@ def _read_part(reading: BalanceReading, *, now: datetime) -> None:
 
 
 def _listed_until(handler: Handler, *, now: datetime) -> datetime:
-    """Return the time before which the provider's entries are all there, and final."""
+    """Return the time before which the provider's entries are complete and final."""
     if not implements(handler, "balance_transactions"):
         return now
     return min(handler.balance_listed_until(now), now - handler.balance_coverage.delay)
 
 
-def _skip_forgotten(reading: BalanceReading, handler: Handler, *, now: datetime) -> None:
+def _skip_expired(reading: BalanceReading, handler: Handler, *, now: datetime) -> None:
     """Start again at the oldest entries that the provider keeps, if the cursor is before them."""
     if (kept_for := handler.balance_coverage.kept_for) is None:
         return
@@ -129,36 +129,38 @@ def _skip_forgotten(reading: BalanceReading, handler: Handler, *, now: datetime)
         reading.save(update_fields=["begins_at", "read_until"])
 
 
-def _keep(reading: BalanceReading, handler: Handler, begin: datetime, end: datetime) -> None:
-    """Keep what has changed the balance in a time, as far as it is this merchant's."""
+def _store_transactions(
+    reading: BalanceReading, handler: Handler, begin: datetime, end: datetime
+) -> None:
+    """Store the period's balance transactions that belong to this merchant."""
     transactions = handler.balance_transactions(begin, end)
     livemode = livemode_of(handler)
-    while portion := _next_portion(transactions):
-        portion = _with_payout_ids(reading, portion)
-        others = _payments_of_others(reading.merchant, portion)
+    while batch := _next_batch(transactions):
+        batch = _with_payout_ids(reading, batch)
+        others = _payments_of_others(reading.merchant, batch)
         rows = [
             balance_row(reading, data, livemode=livemode)
-            for data in reversed(portion)  # so that ids, too, are in order of time
+            for data in reversed(batch)  # so that ids are in chronological order
             if data.merchant_id in ("", reading.merchant_id) and data.payment not in others
         ]
         BalanceTransaction.objects.bulk_create(rows, ignore_conflicts=True)
         DailyRollup.invalidate(reading.merchant_id, DailyRollup.Source.BALANCE, since=begin)
 
 
-def _next_portion(transactions: Iterator[BalanceTransactionData]) -> list[BalanceTransactionData]:
-    """Read on, without a connection to the database that would wait meanwhile."""
+def _next_batch(transactions: Iterator[BalanceTransactionData]) -> list[BalanceTransactionData]:
+    """Fetch the next batch without holding a database connection."""
     if not transaction.get_connection().in_atomic_block:
         connection.close()
     return list(islice(transactions, AT_ONCE))
 
 
 def _with_payout_ids(
-    reading: BalanceReading, portion: list[BalanceTransactionData]
+    reading: BalanceReading, batch: list[BalanceTransactionData]
 ) -> list[BalanceTransactionData]:
     """Make the provider's id of a supplier payout the `source` of each entry with its digest."""
-    times = [data.made_at for data in portion if data.payout_digest]
+    times = [data.made_at for data in batch if data.payout_digest]
     if not times:
-        return portion
+        return batch
     payouts = Payout.objects.filter(
         merchant=reading.merchant,
         beneficiary__handler=reading.handler,
@@ -174,12 +176,12 @@ def _with_payout_ids(
         sent = [payout for payout in attempts if payout.created_at <= data.made_at + OVERLAP]
         return (sent or attempts)[-1].provider_reference if attempts else data.source
 
-    return [replace(data, source=source_of(data)) for data in portion]
+    return [replace(data, source=source_of(data)) for data in batch]
 
 
-def _payments_of_others(merchant: Merchant, portion: list[BalanceTransactionData]) -> set[str]:
+def _payments_of_others(merchant: Merchant, batch: list[BalanceTransactionData]) -> set[str]:
     """Return the payments of other merchants, who may have the same account at the provider."""
-    payments = {data.payment for data in portion if data.payment}
+    payments = {data.payment for data in batch if data.payment}
     others = Order.objects.filter(payment_reference__in=payments).exclude(merchant=merchant)
     return set(others.values_list("payment_reference", flat=True))
 
@@ -208,7 +210,7 @@ def balance_row(
 
 
 def _read_payouts(reading: BalanceReading, handler: Handler, *, now: datetime) -> None:
-    """Add to each transaction which payout it was part of, where the provider knows that by now.
+    """Link transactions to their payouts, where the provider has reported the link.
 
     A payout's own transactions name that payout once it is read. A later payout can still claim
     one: the reversal of a failed payout, or the debit of a manual one.
@@ -230,5 +232,5 @@ def _read_payouts(reading: BalanceReading, handler: Handler, *, now: datetime) -
             continue
         references.append(payout.reference)
         for first in range(0, len(references), AT_ONCE):
-            portion = references[first : first + AT_ONCE]
-            transactions.filter(reference__in=portion).update(payout=payout.source)
+            batch = references[first : first + AT_ONCE]
+            transactions.filter(reference__in=batch).update(payout=payout.source)

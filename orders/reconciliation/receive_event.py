@@ -1,7 +1,7 @@
-"""Receive a provider's event: store it, and let it settle what it is about, once.
+"""Store provider events and apply each one once.
 
-The request that brings an event tries first. What has to wait is due, whoever dies meanwhile, and a
-worker tries again.
+The webhook request makes the first attempt. If the event must wait or the process crashes, the
+event stays due and a worker retries it.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ log = structlog.get_logger(__name__)
 LATER = "stored, and takes effect later"
 NOT_CONFIRMED = "not confirmed by the provider's API, and closed by staff"
 MAX_INLINE = 5
-# Every event that had to wait asks the provider.
+# Every deferred event calls the provider, so all of them count as slow.
 _turns = Turns(slow=0.0)
 
 
@@ -41,14 +41,13 @@ def receive_event(
     now: datetime,
     has_room: bool = True,
 ) -> str:
-    """Store a verified event, let it take effect, and return in a few words what it did.
+    """Store and apply a verified event, and return a short description of its effect.
 
-    What an event says is not believed by its order of arrival: what it is about is looked up at
-    the provider, and what the provider says now is settled. What has ended stays as it is. An
-    event that was worked on before does nothing.
+    Events can arrive out of order, so the provider's current state decides the outcome. Final
+    statuses do not change, and a duplicate event has no effect.
 
-    Without `has_room`, and whenever it cannot take effect yet, it is left to a worker. An error
-    means that it may not be stored, and that the provider should send it again.
+    A worker applies the event if `has_room` is false or it cannot be applied yet. An exception
+    means that the event may not be stored, so the provider should resend it.
     """
     return receive_events(
         merchant=merchant,
@@ -83,15 +82,16 @@ def receive_events(
         if event.processed_at is not None:
             effects.append("seen before")
         else:
-            effects.append(_take_up(event, request_id=request_id) if index < inline else LATER)
+            effects.append(
+                _apply_or_defer(event, request_id=request_id) if index < inline else LATER
+            )
     return "; ".join(dict.fromkeys(effects)) or "no events"
 
 
 def take_up_due_events(*, at_most: timedelta) -> int:
-    """Let stored events take effect that are due for it; return how many were tried.
+    """Apply due events for up to `at_most`, and return the number attempted.
 
-    Stops when none is left or the time is up. Merchants take turns, so that neither a flood of one
-    merchant's events nor its slow provider holds up the others'.
+    Merchants take turns, so that one merchant's backlog or slow provider cannot delay the others.
     """
     until, tried = time.monotonic() + at_most.total_seconds(), 0
     while time.monotonic() < until:
@@ -102,13 +102,12 @@ def take_up_due_events(*, at_most: timedelta) -> int:
         if event is None:
             break
         with _turns.of(event.merchant_id):
-            _take_up(event, request_id="")
+            _apply_or_defer(event, request_id="")
         tried += 1
     return tried
 
 
-def _take_up(event: ProviderEvent, *, request_id: str) -> str:
-    """Let an event take effect, or put it off."""
+def _apply_or_defer(event: ProviderEvent, *, request_id: str) -> str:
     try:
         notice = stored_events.notice_of(event)
         effect = apply_event(event.merchant, event, notice, request_id=request_id)
@@ -121,7 +120,7 @@ def _take_up(event: ProviderEvent, *, request_id: str) -> str:
         stored_events.put_off(event, why=str(reason))
         return LATER
     except Exception as error:
-        # Whatever went wrong is this event's own: it stays due, and the others go on.
+        # Retry this event later, without blocking the others.
         log.exception("event_failed", merchant=event.merchant_id, event_id=event.event_id)
         stored_events.put_off(event, why=type(error).__name__)
         return LATER

@@ -1,7 +1,7 @@
-"""Reconcile with a provider: compare a time of its payments with ours, beginning at its list.
+"""Reconcile a provider's list of payments with Sarvex's records. Never moves money.
 
-What the provider has and we know differently is settled or taken over, as if we had just heard of
-it; what cannot be explained is told, for a person. Never sends.
+Discrepancies are settled or synced as if a webhook had just reported them. Those that remain are
+reported for review.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from orders.reconciliation.differences import Comparison, Difference
 
 log = structlog.get_logger(__name__)
 
-# By how much the provider may have a payment earlier or later than we have sent it.
+# The tolerance between Sarvex's submission time and the provider's timestamp.
 SLACK = timedelta(hours=1)
 
 
@@ -37,21 +37,20 @@ def reconcile_provider(
     actor: str,
     counts: Comparison,
 ) -> Iterator[Difference]:
-    """Yield what differs between a provider's payments of a time and ours, mending what can be.
+    """Yield a period's discrepancies, and sync them where possible. Safe to repeat.
 
-    `counts` grows as payments are read. A second comparison finds nothing new, unless something
-    happened in between. Charges of ours are looked for in the list up to an hour before its end;
-    those after that belong to the comparison that begins there.
+    `counts` is updated as payments are read. The check for charges missing at the provider skips
+    the period's last hour, which the next period covers.
 
     Raises:
-        ProviderUnreadable: the list could not be read to its end; what was found stands.
+        ProviderUnreadable: the list is incomplete. Discrepancies found so far remain valid.
     """
     references, synced = set[str](), set[str]()
     provider = handler_for(handler, merchant)
     for payment in provider.payments_made(begin - 2 * SLACK, end):
         references.add(payment.reference)
         if payment.made_at and payment.made_at < begin:
-            continue  # it was compared before
+            continue  # reconciled with the previous period
         counts.read += 1
         counts.ours += payment.is_made_for(merchant.id)
         compare = partial(compare_payment, merchant, handler, payment, actor=actor)
@@ -59,18 +58,20 @@ def reconcile_provider(
             if difference.kind == ORDER_DIFFERED:
                 synced.add(payment.reference)
             yield difference
-    # Of older payments too, an event about them may have been lost; and the list shows no disputes.
+    # Events about older payments can be lost too, and the payment list shows no disputes.
     changed = set(provider.payments_reversed(begin, end))
-    changed |= _not_known_to_have_ended(
+    changed |= _exclude_ended_authorisations(
         merchant, handler, set(provider.reservations_ended(begin, end))
     )
     yield from compare_older(merchant, handler, changed - synced - {""}, actor=actor)
-    account_of(provider)  # while the key is there to ask with: it may be replaced tomorrow
+    account_of(provider)  # store the account id now, before the key can be replaced
     yield from _missing(merchant, handler, references, begin=begin, end=end)
 
 
-def _not_known_to_have_ended(merchant: Merchant, handler: str, references: set[str]) -> set[str]:
-    """Leave out the payments whose order knows that their money is not reserved any more."""
+def _exclude_ended_authorisations(
+    merchant: Merchant, handler: str, references: set[str]
+) -> set[str]:
+    """Exclude payments whose orders already record the end of the authorisation."""
     orders = Order.objects.filter(
         merchant=merchant, payment_handler=handler, payment_reference__in=references
     )
@@ -81,7 +82,7 @@ def _not_known_to_have_ended(merchant: Merchant, handler: str, references: set[s
 def compare_older(
     merchant: Merchant, handler: str, references: Iterable[str], *, actor: str
 ) -> Iterator[Difference]:
-    """Yield what has become of payments that may be of another day, taking it over."""
+    """Sync payments that may predate the period, and yield their discrepancies."""
     for reference in references:
         compare = partial(compare_older_payment, merchant, handler, reference, actor=actor)
         yield from noted(merchant, reference, compare)
@@ -90,7 +91,7 @@ def compare_older(
 def noted(
     merchant: Merchant, reference: str, compare: Callable[[], Difference | None]
 ) -> Iterator[Difference]:
-    """Compare one payment; whatever goes wrong with it, the others are still compared."""
+    """Reconcile one payment. Report an exception as a discrepancy, so that the run continues."""
     try:
         difference = compare()
     except Exception:
@@ -114,14 +115,14 @@ def noted(
 def _missing(
     merchant: Merchant, handler: str, references: set[str], *, begin: datetime, end: datetime
 ) -> Iterator[Difference]:
-    """Yield the charges that we have for made and that are not in the provider's list."""
+    """Yield the successful charges that are missing from the provider's list."""
     charges = Operation.objects.filter(
         merchant=merchant,
         handler=handler,
         type=Operation.Type.CHARGE,
         status=Operation.Status.SUCCEEDED,
         retry_count=0,
-        # What was taken up after the database had lost it may have been made on another day.
+        # A charge recovered after a restore may have been made on another day.
         root_id=F("id"),
         created_at__gte=begin - SLACK,
         submitted_at__lt=end - SLACK,

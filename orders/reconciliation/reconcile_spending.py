@@ -25,7 +25,7 @@ PAYOUT_KINDS = {payouts.MISMATCH: SPENDING_DIFFERS, payouts.UNREADABLE: NOT_COMP
 def reconcile_spending(
     *, merchant: Merchant, handler: str, begin: datetime, end: datetime, actor: str
 ) -> Iterator[Difference]:
-    """Yield what differs in a period, after syncing what can be synced.
+    """Yield a period's payout and card discrepancies, and sync them where possible.
 
     Raises:
         ProviderUnreadable: a list could not be read to its end.

@@ -1,4 +1,4 @@
-"""Compare a time of payments with a provider's, and write down what is found."""
+"""Reconcile a period with a provider, and record the discrepancies as findings."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from orders.reconciliation.differences import Comparison, Difference
 from orders.reconciliation.reconcile_provider import noted, reconcile_provider
 from orders.reconciliation.reconcile_spending import PAYOUT, payout_matches, reconcile_spending
 
-# Each costs a question to the provider. Where more are left, every comparison takes some of them.
+# The maximum number of findings to recheck per run. Each costs a provider request.
 MOST_AGAIN = 200
 
 
@@ -32,10 +32,10 @@ def record_comparison(
     actor: str,
     counts: Comparison,
 ) -> Iterator[Difference]:
-    """Yield what `reconcile_provider` and `reconcile_spending` find, each once it is written down.
+    """Record and yield the discrepancies from `reconcile_provider` and `reconcile_spending`.
 
     Raises:
-        ProviderUnreadable: the list could not be read to its end; what was found stands.
+        ProviderUnreadable: the list is incomplete. Findings recorded so far are kept.
     """
     now = database_now()
     differences = reconcile_provider(
@@ -51,10 +51,9 @@ def record_comparison(
 
 
 def look_again(*, merchant: Merchant, handler: str, seen_before: datetime, actor: str) -> None:
-    """Look at the payment of each finding that was last seen before a time, and end what is over.
+    """Recheck the findings last detected before `seen_before`, and end the resolved ones.
 
-    That a provider's list did not show it proves nothing: the list may be of another day, or cut
-    short.
+    Absence from a provider's list proves nothing: the list may be truncated or cover another day.
     """
     now = database_now()
     earlier = Finding.present().filter(
@@ -66,14 +65,14 @@ def look_again(*, merchant: Merchant, handler: str, seen_before: datetime, actor
     for finding in earlier.order_by("?")[:MOST_AGAIN]:
         resource = finding.evidence.get("resource")
         if not resource:
-            _look_at(finding, merchant, handler, actor=actor, now=now)
+            _recheck(finding, merchant, handler, actor=actor, now=now)
         elif resource == PAYOUT and payout_matches(merchant, handler, finding.subject, actor=actor):
             Finding.present().filter(id=finding.id).update(ended_at=now, ended_as=Finding.End.GONE)
 
 
 @transaction.atomic
 def _record(difference: Difference, merchant: Merchant, handler: str, *, now: datetime) -> None:
-    """Write a difference down, unless our own rows show it: then it is among the anomalies."""
+    """Store a finding, unless the anomaly checks already detect the discrepancy."""
     if difference.is_in_rows:
         return
     finding = Finding(
@@ -95,10 +94,10 @@ def _record(difference: Difference, merchant: Merchant, handler: str, *, now: da
         present.filter(kind=finding.kind).update(ended_at=now, ended_as=Finding.End.MENDED)
 
 
-def _look_at(
+def _recheck(
     finding: Finding, merchant: Merchant, handler: str, *, actor: str, now: datetime
 ) -> None:
-    """End a finding whose payment the provider has as we do; where it says nothing, leave it."""
+    """End the finding if its payment now matches. Keep it if the payment cannot be read."""
     payment = handler_for(handler, merchant).read_payment(finding.subject)
     if payment is None:
         return

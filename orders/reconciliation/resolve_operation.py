@@ -1,4 +1,4 @@
-"""Resolve an operation: a person settles what the provider cannot tell us."""
+"""Manually resolve an operation whose outcome the provider cannot confirm."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ from orders.reconciliation.possible_verdicts import (
 
 
 class NotIndeterminate(Refusal):
-    """The operation's outcome is known, or it may still come by itself."""
+    """The operation has already ended, or is still queued or being submitted."""
 
     code = "invalid_transition"
 
@@ -67,20 +67,19 @@ def resolve_operation(
     now: datetime,
     accept_late_completion: bool = False,
 ) -> Answer:
-    """Settle an unknown or abandoned operation by a person's verdict; 200 with the operation.
+    """Settle an unknown or abandoned operation with a user's verdict; 200 with the operation.
 
-    `verdict` is `succeeded` or `failed`, and has the same effects as an answer of the provider. A
-    success of a charge or refund needs the provider's `reference` for it. The provider is asked
-    first: a verdict counts only where the provider does not know the outcome. Its answer and the
-    reason are kept in the audit log and shown nowhere else.
+    `verdict` is `succeeded` or `failed`, and has the same effects as a provider response. A
+    successful charge or refund needs the provider's `reference`. The provider is queried first, and
+    the verdict must not contradict it. Its response and the reason appear only in the audit log.
 
     Failing an operation that the provider may still complete needs `accept_late_completion`.
 
     Raises:
-        Invalid: no such verdict, no reason, or a success without a reference of the provider's
-            that no other operation has; or `accept_late_completion` is missing.
-        NotIndeterminate: it has ended, or its sender may still be at work.
-        ProviderSaysOtherwise: the provider knows another end of it, or another amount.
+        Invalid: the verdict is unknown, the reason or `accept_late_completion` is missing, or a
+            success lacks a valid, unused reference.
+        NotIndeterminate: the operation has ended, or may still be being submitted.
+        ProviderSaysOtherwise: the provider reports a different outcome or amount.
         OnlyStaff: the actor is a merchant's user, and the account is not the merchant's alone.
         NotFound, KeyReused
     """
@@ -113,10 +112,10 @@ def resolve_operation(
             provider_outcome=provider_outcome,
             now=now,
         )
-        answer = keys.change_once(claim, resolve, now=now)
+        response = keys.change_once(claim, resolve, now=now)
     except (NotIndeterminate, OnlyStaff, ProviderSaysOtherwise) as refusal:
         with transaction.atomic(durable=True):
-            line = audit_lines.refused(
+            entry = audit_lines.refused(
                 claim,
                 mutation_type="resolve_operation",
                 code=refusal.code,
@@ -125,7 +124,7 @@ def resolve_operation(
                 operation=operation,
                 now=now,
             )
-            record([line])
+            record([entry])
         raise
     except IntegrityError as error:
         if violated_rule(error) not in ONE_MOVEMENT_ONE_OPERATION:
@@ -141,8 +140,8 @@ def resolve_operation(
         and verdict == FAILED
         and is_refund
     ):
-        _count_as_made(operation, claim)
-    return answer
+        _sync_refund(operation, claim)
+    return response
 
 
 def _check(verdict: str, reason: str) -> None:
@@ -171,7 +170,7 @@ def _is_unconfirmed_release(operation: Operation, verdict: str, outcome: Outcome
 
 
 def _ask_provider(operation: Operation, verdict: str, reference: str) -> Outcome | None:
-    """Ask the provider, and return what it says; None for what has no open end.
+    """Return the provider's outcome, or None if the operation cannot be resolved manually.
 
     Raises:
         ProviderSaysOtherwise, Invalid
@@ -182,7 +181,7 @@ def _ask_provider(operation: Operation, verdict: str, reference: str) -> Outcome
         _check_reference(operation, reference)
     provider_reference = reference if verdict == SUCCEEDED else ""
     outcome = look_up.ask(operation, provider_reference)
-    # An id that the provider gave us, and does not know now, belongs to a former account.
+    # If the provider no longer recognises an id that it issued, the account has changed.
     is_mistaken = outcome.code == NO_SUCH_ID and provider_reference not in ("", operation.reference)
     if outcome.code == OTHER_PAYMENT or is_mistaken:
         raise Invalid(outcome.message, errors={"reference": [outcome.message]})
@@ -207,8 +206,8 @@ def _record_error_charge(
         )
 
 
-def _count_as_made(operation: Operation, claim: Claim) -> None:
-    """Count in the order what the provider has sent back; if it is silent, the night does it."""
+def _sync_refund(operation: Operation, claim: Claim) -> None:
+    """Sync the refund to its order. If the provider is down, reconciliation does so later."""
     assert operation.order_id is not None, "a refund is one of an order"
     with suppress(ProviderSilent):
         sync_payment(operation.order_id, actor=claim.actor, request_id=claim.request_id)
@@ -218,19 +217,19 @@ def _check_reference(operation: Operation, reference: str) -> None:
     if not operation.names_itself:
         return
     handler = handler_for(operation.handler, operation.merchant)
-    begins, pattern = handler.id_prefixes.get(operation.type, ("",)), None
+    prefixes, pattern = handler.id_prefixes.get(operation.type, ("",)), None
     if operation.checkout_id:
         pattern = handler.capabilities.id_pattern
-    example = f", such as {begins[0]}…" if begins[0] else ""
+    example = f", such as {prefixes[0]}…" if prefixes[0] else ""
     if not (reference or operation.reference):
         raise Invalid(
             "The provider's id is required to mark an operation as succeeded.",
             errors={"reference": [f"Give the provider's id{example}."]},
         )
-    if reference and not reference.startswith(begins):
+    if reference and not reference.startswith(prefixes):
         raise Invalid(
             "The provider's id does not match this type of operation.",
-            errors={"reference": [f"The id of a {operation.type} begins with {begins[0]}."]},
+            errors={"reference": [f"The id of a {operation.type} begins with {prefixes[0]}."]},
         )
     if reference and pattern and not pattern.fullmatch(reference):
         message = f"This is not the format of {label_of(operation.handler)}'s ids."
@@ -266,7 +265,7 @@ def _resolve(
         facts["accepted_late_completion"] = True
     outcome = _outcome(operation, verdict, reference, provider_outcome)
     settle_locked(operation, outcome, actor=claim.actor, now=now)
-    line = audit_lines.decided(
+    entry = audit_lines.decided(
         claim,
         "resolve_operation",
         operation=operation,
@@ -275,25 +274,25 @@ def _resolve(
         reason=reason,
         now=now,
     )
-    rows: Rows = [line]
-    is_word_alone = (
+    rows: Rows = [entry]
+    is_unverified = (
         provider_outcome.result is Result.UNKNOWN and provider_outcome.code != NO_SUCH_ID
     )
     is_checked = operation.type == Operation.Type.REFUND or not operation.checkout_id
-    if is_word_alone and (verdict == SUCCEEDED or is_checked):
-        # The payment is read whole once its provider can tell, and what differs stands out.
+    if is_unverified and (verdict == SUCCEEDED or is_checked):
+        # Sync the payment once the provider is reachable, to detect a wrong verdict.
         rows.append(events.payment_check(operation, due_in=2 * settings.SARVEX_STALE_AFTER))
-    answer = done(operation_document(operation))
-    return Change(rows=rows, answer=answer, result_id=operation.id)
+    response = done(operation_document(operation))
+    return Change(rows=rows, answer=response, result_id=operation.id)
 
 
 def _evidence(outcome: Outcome) -> dict[str, Any]:
-    """Return what the provider said when the person decided."""
+    """Return the provider's outcome at the time of the decision, for the audit log."""
     return {"result": outcome.result.value, "code": outcome.code, "reference": outcome.reference}
 
 
 def _outcome(operation: Operation, verdict: str, reference: str, outcome: Outcome) -> Outcome:
-    """Return the verdict as if the provider had said it, marked as a person's."""
+    """Convert the verdict to an `Outcome` that is marked as manual."""
     response = {BY_HAND: True}
     if verdict == FAILED:
         message = "A manual check found that no money moved."

@@ -1,4 +1,4 @@
-"""Providers' events that are stored: each is due until it has taken effect."""
+"""The queue of provider events. An event stays due until it is applied."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from orders.handlers.base import Outcome, ProviderEventData, Result
 from orders.models import Merchant, ProviderEvent
 
 LONGEST_EFFECT = 100
-# Whoever works on an event has it for so long. Should two do so at once, it takes effect once.
+# An event takes effect only once, even if its lease expires and two workers apply it.
 LEASE = timedelta(minutes=2)
 SHORTEST_PAUSE, LONGEST_PAUSE = timedelta(seconds=5), timedelta(hours=1)
 # An allow-list: `action_url` is secret, and workers of the previous release reject new fields.
@@ -25,7 +25,7 @@ OUTCOME_FIELDS = ("result", "reference", "amount", "captured_amount", "currency"
 def store(
     merchant: Merchant, handler: str, notice: ProviderEventData, *, now: datetime, is_leased: bool
 ) -> ProviderEvent:
-    """Store an event that is due now or, `is_leased`, once whoever stores it has had its time."""
+    """Store an event. It is due immediately, or after the caller's lease with `is_leased`."""
     due_at = database_now() + (LEASE if is_leased else timedelta(0))
     outcome = notice.outcome
     signal = {"fraud_signal": notice.fraud_signal} if notice.fraud_signal else {}
@@ -46,7 +46,7 @@ def store(
             "type": notice.type,
             "reference": notice.reference,
             "payment": notice.payment,
-            # By the name that it was sent with, until the event has found its newest try.
+            # The id sent to the provider. Applying the event replaces it with the newest attempt's.
             "operation_id": notice.operation_id,
             "evidence": {**notice.evidence, **signal},
             "body_sha256": notice.body_sha256,
@@ -56,7 +56,7 @@ def store(
         },
     )
     if event.processed_at is None and event.pending is None:
-        # Stored by an earlier version, which left it to the provider to send it again.
+        # Stored by an earlier release, which relied on the provider to resend it.
         event.due_at, event.pending = due_at, pending
         event.save(update_fields=["due_at", "pending"])
     return event
@@ -64,7 +64,7 @@ def store(
 
 @transaction.atomic(durable=True)
 def lease_due(*, excluded: Collection[str] = ()) -> ProviderEvent | None:
-    """Take the event that has been due for longest, except those of the `excluded` merchants."""
+    """Lease the most overdue event, skipping the `excluded` merchants."""
     now = database_now()
     event = (
         ProviderEvent.objects.select_for_update(skip_locked=True, of=("self",))
@@ -81,7 +81,7 @@ def lease_due(*, excluded: Collection[str] = ()) -> ProviderEvent | None:
 
 
 def notice_of(event: ProviderEvent) -> ProviderEventData:
-    """Return what an event says that has not taken effect."""
+    """Rebuild the parsed data of a pending event."""
     pending = event.pending or {}
     outcome = pending["outcome"]
     return ProviderEventData(
@@ -103,7 +103,7 @@ def notice_of(event: ProviderEvent) -> ProviderEventData:
 
 
 def end(event: ProviderEvent, *, effect: str) -> None:
-    """Write down that an event has taken effect; the first to say so is believed."""
+    """Mark the event as applied, unless it already is."""
     ProviderEvent.objects.filter(id=event.id, processed_at=None).update(
         processed_at=timezone.now(),
         effect=effect[:LONGEST_EFFECT],
@@ -114,9 +114,9 @@ def end(event: ProviderEvent, *, effect: str) -> None:
 
 
 def put_off(event: ProviderEvent, *, why: str) -> None:
-    """Have an event taken up again, after a pause that grows with its age."""
+    """Schedule a retry, with a backoff that grows with the event's age."""
     now = database_now()
-    pause = delay_by_age(now - event.received_at, shortest=SHORTEST_PAUSE, longest=LONGEST_PAUSE)
+    backoff = delay_by_age(now - event.received_at, shortest=SHORTEST_PAUSE, longest=LONGEST_PAUSE)
     ProviderEvent.objects.filter(id=event.id, processed_at=None).update(
-        due_at=now + pause, effect=f"waits: {why}"[:LONGEST_EFFECT]
+        due_at=now + backoff, effect=f"waits: {why}"[:LONGEST_EFFECT]
     )

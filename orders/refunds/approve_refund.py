@@ -1,4 +1,4 @@
-"""Approve a refund: a second person stands by a request, and the refund goes out."""
+"""Approve another user's refund request and submit the refund."""
 
 from __future__ import annotations
 
@@ -22,23 +22,23 @@ from orders.refunds.refund_request_rules import refuse_decided
 
 
 class OwnRequest(OrderRefusal):
-    """Who asked for a refund is not the one who approves it."""
+    """A user cannot approve their own refund request."""
 
     code = "forbidden"
 
 
 def approve_refund(*, request_id: str, claim: Claim, now: datetime) -> Answer:
-    """Approve a request and send its refund, in one decision; 200 with the operation.
+    """Approve a request and submit its refund; 200 with the operation.
 
-    The decision and the refund's intent are committed together, under the key of the request:
-    several approvers at once, or one of them several times, send one refund. One that was proven
-    not to have been sent may be sent again by approving again.
+    The approval and the operation are committed together under the request's idempotency key, so
+    concurrent or repeated approvals send one refund. Approving again retries a refund that is
+    proven not to have been sent.
 
     Raises:
-        AlreadyDecided: it was refused.
-        OwnRequest: the claim's actor asked for it.
+        AlreadyDecided: the request was rejected.
+        OwnRequest: the claim's actor made the request.
         InvalidTransition, RefundExceedsCaptured, AmountRefundedChanged, OperationInProgress: the
-            order has changed since; the request waits on.
+            order has changed. The request stays pending.
         NotFound, RequestInProgress
     """
     request = RefundRequest.objects.filter(id=request_id, merchant_id=claim.merchant).first()
@@ -54,7 +54,7 @@ def approve_refund(*, request_id: str, claim: Claim, now: datetime) -> Answer:
 
 
 def _claim_of(request: RefundRequest, claim: Claim) -> Claim:
-    """Return the claim of the request's own refund: the same one, whoever approves it."""
+    """Return the refund's claim, whose key and fingerprint are the same for every approver."""
     return replace(
         claim,
         key=request.idempotency_key,
@@ -99,7 +99,7 @@ def _approve(request: RefundRequest, order: Order, claim: Claim, *, now: datetim
     request.approve()
     request.decided_by, request.decided_at = claim.actor, now
     facts = {"refund_request": request.id, "amount": request.amount, "currency": request.currency}
-    line = audit_lines.decided(
+    entry = audit_lines.decided(
         replace(claim, key=request.idempotency_key),
         "approve_refund",
         order=order,
@@ -108,4 +108,4 @@ def _approve(request: RefundRequest, order: Order, claim: Claim, *, now: datetim
         facts={**facts, "asked_by": request.asked_by},
         now=now,
     )
-    return [request, line, *refund_decided(request, traceparent=claim.traceparent)]
+    return [request, entry, *refund_decided(request, traceparent=claim.traceparent)]

@@ -68,7 +68,9 @@ def plan_assignment(
         raise _invalid("line_items", "Name the items or shipping, or call the amount goodwill.")
     account = read_account(order)
     source = _source(order, account.unassigned, refund)
-    if source.at < min((one.failed_at for one in failed_refunds_of(order)), default=source.at):
+    if source.at < min(
+        (failure.failed_at for failure in failed_refunds_of(order)), default=source.at
+    ):
         items = replace(items, skips_bounced=True)  # it cannot have repaid a later failure
     price = value_of(order, plan_item_refund(order, items))
     cheapest = min(filter(None, map(account.unit_price, items.quantities)), default=0)
@@ -98,12 +100,16 @@ def remove_free_items(*, claim: Claim, items: ItemChoice, now: datetime) -> Answ
 def _source(order: Order, unassigned: list[SplitRefund], name: str) -> SplitRefund:
     if not unassigned:
         raise _conflict(order, NOTHING_UNASSIGNED)
-    named = [one for one in unassigned if name in ("", one.id, one.reference, one.provider_id)]
+    named = [
+        refund
+        for refund in unassigned
+        if name in ("", refund.id, refund.reference, refund.provider_id)
+    ]
     if len(named) == 1:
         return named[0]
     choices = ", ".join(
-        f"{one.provider_id or one.id} ({describe_unassigned(one, order.currency)})"
-        for one in unassigned
+        f"{refund.provider_id or refund.id} ({describe_unassigned(refund, order.currency)})"
+        for refund in unassigned
     )
     raise _invalid("refund", f"Name one of the unassigned amounts: {choices}.")
 
@@ -122,11 +128,11 @@ def _take_off(
         return Change(rows=rows, answer=done(document), result_id=order.id)
 
     try:
-        answer = keys.change_once(claim, change, now=now)
+        response = keys.change_once(claim, change, now=now)
     except Refusal as refusal:
         keys.note_refusal(claim, refusal, None, now=now)
         raise
-    return keys.finish(claim, answer, now=now)
+    return keys.finish(claim, response, now=now)
 
 
 def _invalid(field: str, message: str) -> Invalid:

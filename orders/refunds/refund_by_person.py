@@ -1,4 +1,4 @@
-"""Refund for a person: as the API refunds, only what they saw, and within what they may."""
+"""Refunds by signed-in users, with checks for stale forms and the support limit."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ from orders.payments.modify import Refund
 from orders.refunds.refund_order import hold_refund
 from orders.refunds.refund_request_rules import Seen, refuse_decided, refuse_unseen_offline_refund
 
-# Kept with a refund that counts against the limit.
+# Marks a refund that counts towards the support limit.
 MARK = "within_support_limit"
 
 
 class AboveLimit(OrderRefusal):
-    """More than support may refund of the order alone; `amount_left` is what it still may."""
+    """The refund exceeds the support limit. `amount_left` is the remaining allowance."""
 
     code = "forbidden"
 
@@ -38,16 +38,16 @@ def refund_by_person(
     items: ItemChoice | None = None,
     now: datetime,
 ) -> Answer:
-    """Refund as `refund_order` does, if the order's refunds are still what the person saw.
+    """Refund as `refund_order` does, if the order's refund totals still match `seen`.
 
-    Of two people who saw the same and refund at once, the second is refused. With
-    `limited`, refunds of this kind come to no more than the merchant's limit for each order; it is
-    checked with the order locked, so that many small ones and several people come to no more.
+    If two users refund from the same snapshot, the second is rejected. `limited` applies the
+    merchant's support limit to the order's total of such refunds. It is checked under the order's
+    lock, so split or concurrent refunds cannot exceed it.
 
     Raises:
-        AboveLimit: a second person is needed.
-        AlreadyDecided: a second person was asked under this key, and has decided.
-        What `refund_order` raises.
+        AboveLimit: the refund needs a second user's approval.
+        AlreadyDecided: the key belongs to a refund request that has been decided.
+        Any error from `refund_order`.
     """
     for refund_requests in _requests_under_key(claim):
         refuse_decided(refund_requests)
@@ -63,10 +63,10 @@ def refund_by_person(
 
 
 def left_within_limit(order: Order, *, trying_again: Operation | None = None) -> int:
-    """Return what support may still refund of the order alone, in minor units.
+    """Return the amount that support may still refund without approval, in minor units.
 
-    Nothing where the merchant has no limit in the order's currency. A refund that is tried again
-    does not count against itself.
+    It is zero if the merchant has no limit in the order's currency. The refund that is being
+    retried (`trying_again`) is not counted.
     """
     limit = order.merchant.support_refund_limits.get(order.currency, 0)
     if not limit:
@@ -77,7 +77,7 @@ def left_within_limit(order: Order, *, trying_again: Operation | None = None) ->
     without_effect = Q(
         status__in=[Operation.Status.FAILED, Operation.Status.CANCELLED], contradicted_by=""
     )
-    # What was made after all counts, and once with the try that has taken it up.
+    # A late success counts too. It shares a `root_id` with its recovery, so it counts once.
     amounts = dict(refunds.exclude(without_effect).values_list("root_id", "amount"))
     if trying_again is not None:
         amounts.pop(trying_again.root_id, None)
@@ -98,8 +98,8 @@ def _hold(
     refund_requests = list(_requests_under_key(claim))
     for request in refund_requests:
         refuse_decided(request)
-    is_made = earlier is not None and bool(earlier.contradicted_by)
-    if not is_made:
+    is_recovery = earlier is not None and bool(earlier.contradicted_by)
+    if not is_recovery:
         refuse_unseen_offline_refund(order, seen)
     left = left_within_limit(order, trying_again=earlier) if limited else order.amount_captured
     held_amount, rows = hold_refund(
@@ -111,7 +111,7 @@ def _hold(
         items=items,
         now=now,
     )
-    if refund_requests or (held_amount > left and not is_made):
+    if refund_requests or (held_amount > left and not is_recovery):
         raise AboveLimit(
             f"{format_amount(held_amount, order.currency)} is more than the"
             f" {format_amount(left, order.currency)} that support may refund of this order alone."
@@ -124,5 +124,4 @@ def _hold(
 
 
 def _requests_under_key(claim: Claim) -> QuerySet[RefundRequest]:
-    """Return what was asked of a second person under the key."""
     return RefundRequest.objects.filter(merchant_id=claim.merchant, idempotency_key=claim.key)

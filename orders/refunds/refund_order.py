@@ -1,4 +1,4 @@
-"""Refund an order: send captured money back, never more than is left."""
+"""Refund an order, up to its refundable amount."""
 
 from __future__ import annotations
 
@@ -38,21 +38,21 @@ def refund_order(
     respond_async: bool = False,
     now: datetime,
 ) -> Answer:
-    """Send money of the claim's order back, at most once for its key; 200 with the operation.
+    """Refund the claim's order at most once per key; 200 with the operation.
 
-    `amount` is in minor units of the order's currency; None sends back all that is left. The
-    amount is held from the moment it is accepted until its outcome is known, so that refunds that
-    are under way can never come to more than was captured. `reason` is free text, or one of the
-    provider's codes, and empty for none. The expected amounts are what the caller has seen sent
-    back, and held by refunds that had not ended; None where it does not mind. A caller that
-    expects either of them, and states no amount paid another way, expects that to be zero. With
-    `items`, their units are held too, and `amount` defaults to what the buyer paid for them.
+    `amount` is in minor units of the order's currency; None refunds the remainder. The amount is
+    held until the outcome is known, so concurrent refunds cannot exceed the captured amount. With
+    `items`, their units are held too, and `amount` defaults to the price paid for them. `reason` is
+    free text, a provider's code or empty.
+
+    Each expected amount must match the order's; None skips that check. If the refunded or pending
+    amount is given, the expected offline amount defaults to zero.
 
     Raises:
         InvalidTransition: nothing was captured, or unassigned money may have been for the items.
-        RefundExceedsCaptured: more than is left.
-        AmountRefundedChanged: another amount is refunded, or held, than the caller expects.
-        OperationInProgress: all that is left is held by a refund that is under way.
+        RefundExceedsCaptured: the amount exceeds the refundable amount.
+        AmountRefundedChanged: an expected amount does not match.
+        OperationInProgress: an unresolved refund holds the whole remainder.
         NotFound, KeyReused, RequestInProgress
     """
     expected_offline = expected_amount_refunded_offline
@@ -88,20 +88,20 @@ def hold_refund(
     is_from_api: bool = False,
     now: datetime,
 ) -> tuple[int, Rows]:
-    """Hold what is to be sent back of the locked order; return it, and what else is to be written.
+    """Hold a refund's amount on the locked order. Return the amount and extra rows to write.
 
     Raises:
-        InvalidTransition, RefundExceedsCaptured, AmountRefundedChanged, OperationInProgress
-            Also where somebody has made the refund at the provider since the `earlier` try.
-        KeyReused: the key has sent back another amount, and the database had lost that.
+        RefundExceedsCaptured, AmountRefundedChanged, OperationInProgress
+        InvalidTransition: also if the refund was made outside Sarvex since the `earlier` attempt.
+        KeyReused: the key was used for a refund of a different amount, which a restore lost.
     """
     if earlier and earlier.contradicted_by:
-        # It has gone back already, whatever stands in the way of another.
+        # The provider has already made this refund, so the checks for a new one do not apply.
         _refuse_other_amount(earlier, amount)
         origin = origin_of(earlier, now=now)
         rows = no_longer_external(earlier, earlier.contradicted_by, order, origin=origin)
-        is_there = earlier.amount <= order.amount_kept
-        held_amount = earlier.amount if is_there else amount_to_refund(order, earlier.amount)
+        is_covered = earlier.amount <= order.amount_kept
+        held_amount = earlier.amount if is_covered else amount_to_refund(order, earlier.amount)
         refunded_items.bounced(earlier, order)  # this attempt takes them over
     else:
         rows = []
@@ -114,7 +114,7 @@ def hold_refund(
             plan_item_refund(order, items)  # another key may have refunded them since
         elif items:
             amount = amount_for_items(order, items, amount)
-        # The same request to the provider on every try: "all that is left" is what it first was.
+        # A retry must send the same request, so it keeps the first attempt's amount.
         held_amount = amount_to_refund(order, earlier.amount if earlier else amount)
         if items:
             is_strict = not is_from_api or order.merchant.enforces_all_holds
@@ -126,7 +126,7 @@ def hold_refund(
 
 
 def _refuse_if_made_elsewhere(order: Order, earlier: Operation) -> None:
-    """Refuse to repeat a refund that somebody has sent instead while its outcome was unknown."""
+    """Reject a retry if the buyer was refunded outside Sarvex since the first attempt."""
     if order.amount_refunded_offline and (
         order.offline_refunds.filter(created_at__gte=earlier.record.first_seen_at).exists()
     ):

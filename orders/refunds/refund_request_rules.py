@@ -1,4 +1,4 @@
-"""Rules of refunds that people ask for: what they saw, and what has been decided."""
+"""Checks for stale refund forms and for requests that are already decided."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from orders.models import Order, RefundRequest
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Seen:
-    """What a person saw of an order's refunds before deciding, in minor units."""
+    """A snapshot of the refund totals shown to a user, in minor units."""
 
     refunded: int
     pending: int
@@ -19,7 +19,7 @@ class Seen:
 
 
 class AlreadyDecided(OrderRefusal):
-    """Somebody has approved or refused the request before."""
+    """The request has already been approved or rejected."""
 
     code = "invalid_transition"
 
@@ -39,13 +39,13 @@ class PaidMeanwhile(InvalidTransition):
 
 
 def refuse_unseen_offline_refund(order: Order, seen: Seen) -> None:
-    """Raise `PaidMeanwhile` if the person's form did not show all that was paid another way."""
+    """Raise `PaidMeanwhile` if the offline refund total has changed since the form was shown."""
     if order.amount_refunded_offline != seen.offline:
         raise PaidMeanwhile(order)
 
 
 def refuse_decided(request: RefundRequest) -> None:
-    """Raise `AlreadyDecided` unless the request waits."""
+    """Raise `AlreadyDecided` unless the request is awaiting approval."""
     if request.status == RefundRequest.Status.WAITING:
         return
     raise AlreadyDecided(

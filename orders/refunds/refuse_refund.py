@@ -1,4 +1,4 @@
-"""Refuse a refund: a request is answered with no, or taken back by who made it."""
+"""Reject or withdraw a refund request."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ from orders.refunds.refund_request_rules import refuse_decided
 
 @transaction.atomic(durable=True)
 def refuse_refund(*, request_id: str, claim: Claim, note: str, now: datetime) -> RefundRequest:
-    """Refuse a waiting request; of refusing and approving at once one takes effect.
+    """Reject a pending request. In a race with an approval, exactly one takes effect.
 
     Raises:
-        AlreadyDecided: it was approved, or refused by somebody else.
+        AlreadyDecided: the request was approved, or another user rejected it.
         NotFound
     """
     request = locks.refund_request(request_id)
@@ -35,7 +35,7 @@ def refuse_refund(*, request_id: str, claim: Claim, note: str, now: datetime) ->
     request.decided_by, request.decided_at, request.note = claim.actor, now, note
     request.save(update_fields=["status", "decided_by", "decided_at", "note"])
     facts = {"refund_request": request.id, "amount": request.amount, "currency": request.currency}
-    line = audit_lines.decided(
+    entry = audit_lines.decided(
         replace(claim, key=request.idempotency_key),
         "refuse_refund",
         order=request.order,
@@ -45,5 +45,5 @@ def refuse_refund(*, request_id: str, claim: Claim, note: str, now: datetime) ->
         reason=note,
         now=now,
     )
-    write([line, *refund_decided(request, traceparent=claim.traceparent)])
+    write([entry, *refund_decided(request, traceparent=claim.traceparent)])
     return request

@@ -1,4 +1,4 @@
-"""Request a refund: ask for one that needs a second person."""
+"""Request a refund that needs a second user's approval."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from orders.refunds.refund_request_rules import Seen, refuse_decided, refuse_uns
 
 
 class AlreadyRequested(OrderRefusal):
-    """A refund of the order waits for a second person already."""
+    """The order already has a refund request awaiting approval."""
 
     code = "operation_in_progress"
 
@@ -35,17 +35,17 @@ def request_refund(
     items: ItemChoice | None = None,
     now: datetime,
 ) -> RefundRequest:
-    """Ask for a refund of the claim's order, once for its key; nothing moves until it is approved.
+    """Create a refund request at most once per key. No money moves until it is approved.
 
-    The refund will run under the claim's key. `amount` is in minor units of the order's currency;
-    None asks for all that is left now, and keeps to that amount. `seen` is what the person saw of
-    the order's refunds; it must still hold, now and when somebody approves.
+    The refund will use the claim's key. `amount` is in minor units of the order's currency; None
+    fixes it at the current refundable amount. The order's refund totals must match `seen`, both now
+    and at approval.
 
     Raises:
-        InvalidTransition, RefundExceedsCaptured, AmountRefundedChanged, OperationInProgress: as
-            the refund itself would be refused now.
-        AlreadyRequested: another request for the order is waiting.
-        AlreadyDecided: the key stands for a request that somebody has decided.
+        InvalidTransition, RefundExceedsCaptured, AmountRefundedChanged, OperationInProgress: the
+            refund itself would be rejected.
+        AlreadyRequested: the order has another pending request.
+        AlreadyDecided: the key belongs to a request that has been decided.
         NotFound, KeyReused
     """
     try:
@@ -93,17 +93,17 @@ def _request(
     )
     request.save(force_insert=True)
     facts = {"refund_request": request.id, "amount": requested_amount, "currency": order.currency}
-    line = audit_lines.decided(
+    entry = audit_lines.decided(
         claim, "request_refund", order=order, facts=facts, reason=reason, now=now
     )
-    write([line, *refund_requested(request, traceparent=claim.traceparent)])
+    write([entry, *refund_requested(request, traceparent=claim.traceparent)])
     return request
 
 
 def _repeated(
     earlier: RefundRequest, claim: Claim, amount: int | None, items: ItemChoice | None
 ) -> RefundRequest:
-    """Return the request that the key stands for already, if it is this one."""
+    """Return the key's existing request if it has the same values and is still pending."""
     is_same = earlier.asked_by == claim.actor and earlier.order_id == claim.subject
     has_same_items = earlier.items == (items.dump() if items else None)
     if not (is_same and has_same_items and amount in {None, earlier.amount}):

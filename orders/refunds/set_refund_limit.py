@@ -1,4 +1,4 @@
-"""Set the refund limit: what support may refund of one order without a second person."""
+"""Set the amount that support may refund per order without approval."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def set_refund_limit(
     `currency` defaults to the merchant's. 0 lets support refund nothing. 200 with the limits.
 
     Raises:
-        Invalid: there is no such currency, or no order can come to the amount.
+        Invalid: the currency is unknown, or the amount is out of range.
         NotFound, KeyReused, RequestInProgress
     """
 
@@ -37,28 +37,28 @@ def set_refund_limit(
         notify_if_raised(merchant, code, amount, actor=claim.actor, now=now)
         before = change_limit(merchant, code, amount)
         facts = {"before": before, "after": amount, "currency": code}
-        line = audit_lines.decided(claim, "set_refund_limit", facts=facts, now=now)
+        entry = audit_lines.decided(claim, "set_refund_limit", facts=facts, now=now)
         limits = merchant.support_refund_limits
-        answer = done(
+        response = done(
             {
                 "merchant_id": merchant_id,
                 "support_refund_limits": limits,
                 "support_refund_limit": merchant.support_refund_limit,
             }
         )
-        return Change(rows=[merchant, line], answer=answer, result_id=merchant_id)
+        return Change(rows=[merchant, entry], answer=response, result_id=merchant_id)
 
     return keys.change_once(claim, set_limit, now=now)
 
 
 def check_limit(currency: str, amount: int) -> None:
-    """Raise `Invalid` for what can be no limit."""
+    """Raise `Invalid` if the currency is unknown or the amount is out of range."""
     if not is_currency(currency):
         message = "Must be a lower-case ISO 4217 currency code, such as usd."
         raise Invalid(message, errors={"currency": [message]})
     if not 0 <= amount <= TABLE[currency].most:
-        most = format_amount(TABLE[currency].most, currency)
-        message = f"The limit must not exceed the maximum checkout total of {most}."
+        maximum = format_amount(TABLE[currency].most, currency)
+        message = f"The limit must not exceed the maximum checkout total of {maximum}."
         raise Invalid(message, errors={"amount": [message]})
 
 
@@ -73,7 +73,7 @@ def notify_if_raised(
 
 
 def change_limit(merchant: Merchant, currency: str, amount: int) -> int:
-    """Change a limit of a merchant that is not saved yet, and return the one before."""
+    """Change the merchant's limit in memory, and return the previous limit."""
     limits = dict(merchant.support_refund_limits)
     before: int = limits.pop(currency, 0)
     merchant.support_refund_limits = {**limits, **({currency: amount} if amount else {})}

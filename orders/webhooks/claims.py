@@ -1,10 +1,9 @@
-"""Which deliveries are sent next: each endpoint has a share, so that none delays the others.
+"""Lease due webhook deliveries, with concurrency limits so that no endpoint delays the others.
 
-An endpoint that answers may have `SHARE` deliveries in hand at once, by all processes together. One
-that fails or hangs has one, rests after each failure, and all of those together get no more than a
-part of a process's threads. A merchant gets as much as two endpoints, however many it has, and
-its agents' platforms get as much again. Two claims at the very same moment may exceed a share by
-what one of them took. Nothing is claimed twice at once.
+A healthy endpoint can have `SHARE` deliveries in flight across all processes. A failing endpoint
+gets one, with a backoff after each failure, and failing endpoints share a limited number of
+threads. Each merchant is limited to two shares, and its agents' platforms to two more. Simultaneous
+claims can exceed a share by one claim's size, but never lease the same delivery.
 """
 
 from __future__ import annotations
@@ -21,12 +20,12 @@ from orders.base.inline import Inline
 from orders.models import WebhookDelivery, WebhookEndpoint
 
 SHARE = 8
-# Longer than any try takes. What a process had in hand when it was killed is sent again after it.
+# Longer than any attempt. A crashed sender's deliveries are retried when their leases expire.
 LEASE = timedelta(seconds=60)
 
-# In order of the events: a shop hears of an order's creation first. One that fails gets its oldest
-# event whenever that is due, however many wait behind it. A lease that is still there is that of a
-# sender that died: its try does not count. A platform gets an order's deliveries one at a time.
+# Deliveries are claimed in event order, so an order's creation is sent first. A failing endpoint
+# gets its oldest due event, regardless of its backlog. An expired lease means that the sender
+# crashed, so that attempt is not counted. A platform gets an order's deliveries one at a time.
 _CLAIM = """
 WITH open AS (
     SELECT id, merchant_id, platform <> '' AS of_platform, (
@@ -75,9 +74,10 @@ RETURNING delivery.id
 
 
 def claim_due(*, failing: bool, at_most: int) -> list[WebhookDelivery]:
-    """Take the leases of due deliveries, counting the try, and return them in order.
+    """Lease due deliveries, count the attempt, and return them in event order.
 
-    Either those to endpoints that are `failing`, one for each, or those to the others.
+    With `failing`, claim one for each failing endpoint. Otherwise, claim only for healthy
+    endpoints.
     """
     if at_most <= 0:
         return []
@@ -90,18 +90,18 @@ def claim_due(*, failing: bool, at_most: int) -> list[WebhookDelivery]:
     with connection.cursor() as cursor:
         cursor.execute(_CLAIM, parameters)
         ids = [delivery_id for (delivery_id,) in cursor.fetchall()]
-    # Whoever has asked for one of them again meanwhile has taken its lease away.
+    # A concurrent redelivery request may have cleared a lease.
     claimed = WebhookDelivery.objects.exclude(lease_until=None).select_related("endpoint", "event")
     return list(claimed.filter(id__in=ids).order_by("event_id")) if ids else []
 
 
 def give_back(deliveries: Sequence[WebhookDelivery]) -> None:
-    """End the leases of claimed deliveries: others may send them, and this try does not count."""
+    """Expire the leases so that other senders can claim them. The attempt is not counted."""
     leased(deliveries).update(lease_until=Now())
 
 
 def leased(deliveries: Sequence[WebhookDelivery]) -> QuerySet[WebhookDelivery]:
-    """Return those of some claimed deliveries whose leases are still the ones that were taken."""
+    """Return the deliveries whose leases the caller still holds."""
     return WebhookDelivery.objects.filter(
         id__in=[delivery.id for delivery in deliveries],
         lease_until__in=[delivery.lease_until for delivery in deliveries],
@@ -125,10 +125,9 @@ def release_backlog(endpoint_id: str) -> None:
 
 
 def make_due(deliveries: QuerySet[WebhookDelivery]) -> int:
-    """Have deliveries sent now, delivered or parked as they may be, as if none had been tried.
+    """Queue deliveries in any status with a fresh retry schedule, and return their count.
 
-    Their endpoints rest no longer. A disabled one has to be enabled first. Returns how many
-    deliveries there are.
+    This also clears their endpoints' backoff. A disabled endpoint must still be enabled.
     """
     endpoints = WebhookEndpoint.objects.filter(id__in=deliveries.values("endpoint"))
     endpoints.exclude(rests_until=None).update(rests_until=None)

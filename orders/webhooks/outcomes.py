@@ -1,4 +1,4 @@
-"""Write down what an endpoint answered, and what follows from it."""
+"""Record webhook attempts, schedule retries and disable dead endpoints."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ log = structlog.get_logger(__name__)
 
 ACTOR = "system:webhooks"
 GONE = 410
-# Between a delivery's last two tries: an endpoint that has taken nothing for so long is dead.
+# Just under the last retry interval. An endpoint that fails for this long is considered dead.
 DEAD_AFTER = timedelta(hours=22)
 
 Status, Reason = WebhookDelivery.Status, WebhookEndpoint.DisabledReason
@@ -32,10 +32,10 @@ _random = SystemRandom()
 
 @transaction.atomic(durable=True)
 def record_outcome(attempt: WebhookAttempt, *, retry_after: timedelta = timedelta(0)) -> None:
-    """Log a try of a claimed delivery, and decide when it is tried again, if at all.
+    """Record an attempt, and mark its delivery as delivered, due for a retry or dead-lettered.
 
-    Where the lease was lost, or somebody has asked for it again, the delivery stays as it is.
-    The endpoint's row is locked before the delivery's, as everywhere.
+    The delivery is unchanged if its lease was lost or a redelivery was requested. The lock order is
+    always endpoint, then delivery.
     """
     delivery = attempt.delivery
     if attempt.is_delivered:
@@ -43,26 +43,29 @@ def record_outcome(attempt: WebhookAttempt, *, retry_after: timedelta = timedelt
         release_backlog(delivery.endpoint_id)
         changes: dict[str, Any] = {"status": Status.DELIVERED, "delivered_at": Now()}
     else:
-        pause = next_pause(tries=delivery.attempts - delivery.early_attempts, random=_random)
+        backoff = next_pause(tries=delivery.attempts - delivery.early_attempts, random=_random)
         changes = (
-            {"due_at": Now() + max(pause, retry_after)} if pause else {"status": Status.PARKED}
+            {"due_at": Now() + max(backoff, retry_after)} if backoff else {"status": Status.PARKED}
         )
         is_gone = attempt.response_status == GONE
-        _note_failure(delivery, is_gone=is_gone, is_last=pause is None, retry_after=retry_after)
+        _note_failure(delivery, is_gone=is_gone, is_last=backoff is None, retry_after=retry_after)
     if not leased([delivery]).update(lease_until=None, **changes):
         log.warning("webhook_lease_lost", deliveries=[delivery.id])
     attempt.save(force_insert=True)
 
 
 def record_delivered(attempts: list[WebhookAttempt]) -> None:
-    """Log successful tries, of endpoints that were not failing, in one transaction.
+    """Record successful attempts to healthy endpoints in one transaction.
 
-    What cannot be written is sent again once its lease has run out, and has no others sent again.
+    A delivery that cannot be recorded is resent when its lease expires. One invalid row does not
+    cause the others to be resent.
     """
     try:
         _record_delivered(attempts)
     except DatabaseError as error:
-        log.exception("webhooks_not_recorded", deliveries=[one.delivery_id for one in attempts])
+        log.exception(
+            "webhooks_not_recorded", deliveries=[attempt.delivery_id for attempt in attempts]
+        )
         if len(attempts) > 1 and isinstance(error, DataError | IntegrityError):
             for attempt in attempts:
                 record_delivered([attempt])
@@ -71,7 +74,7 @@ def record_delivered(attempts: list[WebhookAttempt]) -> None:
 @transaction.atomic(durable=True)
 def _record_delivered(attempts: list[WebhookAttempt]) -> None:
     deliveries = [attempt.delivery for attempt in attempts]
-    # Whoever has locked one of them wants it sent again.
+    # Skip locked rows: they are being queued for redelivery.
     locked = leased(deliveries).select_for_update(skip_locked=True)
     ids = set(locked.values_list("id", flat=True))
     if lost := {delivery.id for delivery in deliveries} - ids:
@@ -85,22 +88,22 @@ def _record_delivered(attempts: list[WebhookAttempt]) -> None:
 def _note_failure(
     delivery: WebhookDelivery, *, is_gone: bool, is_last: bool, retry_after: timedelta
 ) -> None:
-    """Let the endpoint rest, or disable it: it is gone, or has taken nothing since the last try."""
+    """Back off, or disable the endpoint after a 410 or prolonged failure."""
     endpoint = _endpoint_of(delivery).select_for_update().get()
     now = database_now()
     endpoint.failing_since = endpoint.failing_since or now
     failing_for = now - endpoint.failing_since
     backoff = max(rest_of_endpoint(failing_for=failing_for), retry_after)
-    # A concurrent request may have been told to wait for longer.
+    # A concurrent request may have received a longer `Retry-After`.
     endpoint.rests_until = max(now + backoff, endpoint.rests_until or now)
     # An event that failed right after a success says nothing about the endpoint.
     is_dead = is_gone or (is_last and failing_for > DEAD_AFTER and not delivery.early_attempts)
-    # Whoever has enabled it since this was sent has taken the lease away.
+    # Enabling the endpoint clears the lease, so an older attempt cannot disable it again.
     if is_dead and endpoint.is_open and leased([delivery]).exists():
         endpoint.disabled_at = now
         endpoint.disabled_reason = Reason.GONE if is_gone else Reason.FAILING
         facts = {"webhook_endpoint_id": endpoint.id, "reason": endpoint.disabled_reason}
-        line = noted(
+        entry = noted(
             "disable_webhook_endpoint",
             actor=ACTOR,
             now=now,
@@ -108,7 +111,7 @@ def _note_failure(
             merchant_id=endpoint.merchant_id,
         )
         mails = webhook_disabled(endpoint, by=ACTOR) if endpoint.is_set_up_by_merchant else []
-        write([line, *mails])
+        write([entry, *mails])
         log.error("webhook_endpoint_disabled", merchant=endpoint.merchant_id, **facts)
     endpoint.save(update_fields=["failing_since", "rests_until", "disabled_at", "disabled_reason"])
 

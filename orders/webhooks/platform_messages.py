@@ -59,8 +59,8 @@ def _ensure_body(delivery: WebhookDelivery, webhook_format: WebhookFormat) -> bo
         is_creation = row.event.type == ORDER_CREATED
         return orjson.dumps(webhook_format.envelope(document, is_creation=is_creation)).decode()
 
-    is_news = delivery.body or delivery.event.type == ORDER_CREATED
-    if not is_news and newest and newest.delivered_at and newest.body == body_for(newest):
+    has_changed = delivery.body or delivery.event.type == ORDER_CREATED
+    if not has_changed and newest and newest.delivered_at and newest.body == body_for(newest):
         leased([delivery]).update(
             status=WebhookDelivery.Status.DELIVERED, delivered_at=Now(), lease_until=None
         )

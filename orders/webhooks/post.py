@@ -13,14 +13,14 @@ from orders.models.webhooks import is_success
 from orders.outbound.guarded_http import RequestFailed, request
 from orders.webhooks.retry_after import retry_after
 
-TIMEOUT = 15.0  # seconds, for the whole answer
-MOST_READ = 1024  # bytes of the answer's body, for the log
-MOST_SENT = 65_536  # bytes that are received before that, with all headers
+TIMEOUT = 15.0  # seconds, for the whole response
+MOST_READ = 1024  # bytes of the response body to log
+MOST_SENT = 65_536  # maximum bytes received, including headers
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Outcome:
-    """What an endpoint answered, or, without a `status`, why there was no whole answer."""
+    """An endpoint's response. Without a complete response, `status` is None and `error` is set."""
 
     status: int | None = None
     body: str = ""
@@ -30,7 +30,6 @@ class Outcome:
 
     @property
     def is_delivered(self) -> bool:
-        """Whether the endpoint says that it has the event."""
         return is_success(self.status)
 
 

@@ -1,4 +1,4 @@
-"""Delete merchants' events once they were kept for 30 days, as the API promises."""
+"""Delete merchant events after the API's retention period of 30 days."""
 
 from __future__ import annotations
 
@@ -8,20 +8,20 @@ from django.db.models.functions import Now
 from orders.models import MerchantEvent, WebhookAttempt, WebhookDelivery
 from orders.models.merchant_events import KEPT
 
-BATCH = 1000  # events of one transaction
+BATCH = 1000  # events per transaction
 
 
 def prune_events() -> int:
-    """Delete old events with the log of their deliveries; return how many events went.
+    """Delete expired events with their deliveries and attempts. Return the number of events.
 
-    By the database's clock, as the trigger `merchant_events_stand` lets nobody delete earlier ones.
+    Uses the database's clock, because the trigger `merchant_events_stand` rejects early deletion.
     """
     old = MerchantEvent.objects.filter(created_at__lt=Now() - KEPT).order_by("created_at")
-    gone = 0
+    deleted = 0
     while ids := list(old.values_list("id", flat=True)[:BATCH]):
         with transaction.atomic(durable=True):
             WebhookAttempt.objects.filter(delivery__event__in=ids).delete()
             WebhookDelivery.objects.filter(event__in=ids).delete()
             MerchantEvent.objects.filter(id__in=ids).delete()
-        gone += len(ids)
-    return gone
+        deleted += len(ids)
+    return deleted

@@ -1,9 +1,8 @@
-"""Number what merchants are told: each merchant's committed events, in order and without a gap.
+"""Assign gapless sequence numbers to each merchant's events, and queue their deliveries.
 
-Transactions commit in another order than that in which their events got their ids. So nothing is
-numbered where it happens: one sequencer at a time takes the events of a merchant that are there,
-and the next one goes on with what was committed since. Events about one order are written under
-that order's lock. So their ids are in order, and none of them is there before the one before it.
+Transactions can commit out of id order, so events are numbered after they commit, by one sequencer
+per merchant at a time. An order's events are written under its lock, so they always commit in id
+order.
 """
 
 from __future__ import annotations
@@ -34,9 +33,9 @@ from orders.webhooks.platform_events import platform_deliveries
 
 log = structlog.get_logger(__name__)
 
-BATCH = 500  # events of one transaction
+BATCH = 500  # events per transaction
 
-# Spelt out, so that PostgreSQL uses the index `events_to_number`.
+# Inlined, so that PostgreSQL uses the index `events_to_number`.
 FOR_MERCHANTS = RawSQL("topic LIKE 'sync.%%'", (), BooleanField())
 _NEXT = f"""
 SELECT {COLUMNS} FROM unnest(%(merchants)s::text[]) AS waiting (name) CROSS JOIN LATERAL (
@@ -81,10 +80,10 @@ class Round:
 
 
 def publish_events() -> int:
-    """Number new events, and have them delivered; return how many were numbered.
+    """Number a batch of new events, queue their deliveries, and return the number of events.
 
-    Each merchant's next ones only, so that none waits for another's backlog: call it until it
-    returns 0. Any number of these may run at once, anywhere.
+    Each merchant gets a share of the batch, so that no backlog delays other merchants. Call it
+    until it returns 0. Safe to run concurrently.
     """
     return publish_round().published
 
@@ -101,11 +100,13 @@ def publish_round() -> Round:
         return _publish_next(merchant_ids)
     except DatabaseError:
         rounds = [_publish_or_log(merchant_id) for merchant_id in merchant_ids]
-        return Round(sum(each.published for each in rounds), any(each.has_more for each in rounds))
+        return Round(
+            sum(result.published for result in rounds), any(result.has_more for result in rounds)
+        )
 
 
 def _publish_or_log(merchant_id: str) -> Round:
-    """Number a merchant's next events; where that fails, the other merchants' go on."""
+    """Publish one merchant's next events. Log a failure, so that other merchants can continue."""
     try:
         return _publish_next([merchant_id])
     except DatabaseError:
@@ -115,13 +116,13 @@ def _publish_or_log(merchant_id: str) -> Round:
 
 @transaction.atomic(durable=True)
 def _publish_next(merchant_ids: list[str]) -> Round:
-    """Number the merchants' next events, except where somebody else is about it."""
+    """Publish the next events, skipping merchants that another sequencer has locked."""
     last = dict(_rows(_LOCK_STREAMS, merchants=merchant_ids))
     if not last:
         return Round()
-    # Read after the locks were taken: what the last sequencer has numbered is seen as numbered.
-    each = max(BATCH // len(last), 1)
-    rows = _rows(_NEXT, merchants=list(last), each=each)
+    # Read after locking, so that the previous sequencer's writes are visible.
+    per_merchant = max(BATCH // len(last), 1)
+    rows = _rows(_NEXT, merchants=list(last), each=per_merchant)
     waiting = [next_object(OutboxEvent, iter(row)) for row in rows]
     if not waiting:
         return Round()
@@ -137,7 +138,7 @@ def _publish_next(merchant_ids: list[str]) -> Round:
     relay(waiting)
     if in_stores:
         StoreOrder.follow_changes(in_stores)
-    return Round(len(events), each in Counter(event.merchant for event in waiting).values())
+    return Round(len(events), per_merchant in Counter(event.merchant for event in waiting).values())
 
 
 def _write(events: list[MerchantEvent], *, delivered: list[OutboxEvent]) -> None:
@@ -155,9 +156,9 @@ def _rows(sql: str, **parameters: Any) -> list[Any]:
 
 
 def _numbered(event: OutboxEvent, sequence: int) -> MerchantEvent:
-    """Return an event as its merchant is told of it; `body` is what will be signed.
+    """Build the merchant's event. `body` is the exact payload to sign.
 
-    `order_sequence` counts the events about its order, where it is about one.
+    `order_sequence` is the event's position among its order's events, if it has an order.
     """
     is_about_order = event.subject == event.payload.get("order_id")
     numbers = {
@@ -180,19 +181,23 @@ def _numbered(event: OutboxEvent, sequence: int) -> MerchantEvent:
 
 
 def _deliveries(events: list[MerchantEvent], subjects: list[str]) -> list[WebhookDelivery]:
-    """Return a delivery of each event to each of its merchant's endpoints that wants it.
+    """Return a delivery for each event and subscribed endpoint.
 
-    Disabled endpoints too: what they miss is sent when they are enabled again.
+    Disabled endpoints are included, so that they catch up when they are enabled again.
     """
     endpoints: dict[str, list[WebhookEndpoint]] = defaultdict(list)
-    of_platforms: list[WebhookEndpoint] = []
+    platform_endpoints: list[WebhookEndpoint] = []
     merchant_ids = {event.merchant_id for event in events}
     for endpoint in WebhookEndpoint.objects.filter(merchant__in=merchant_ids, deleted_at=None):
-        (of_platforms if endpoint.platform else endpoints[endpoint.merchant_id]).append(endpoint)
+        (platform_endpoints if endpoint.platform else endpoints[endpoint.merchant_id]).append(
+            endpoint
+        )
     deliveries = [
         WebhookDelivery(merchant_id=event.merchant_id, endpoint=endpoint, event=event)
         for event in events
         for endpoint in endpoints[event.merchant_id]
         if not endpoint.event_types or event.type in endpoint.event_types
     ]
-    return deliveries + platform_deliveries(list(zip(events, subjects, strict=True)), of_platforms)
+    return deliveries + platform_deliveries(
+        list(zip(events, subjects, strict=True)), platform_endpoints
+    )

@@ -1,4 +1,4 @@
-"""Redeliver events: send them again, now."""
+"""Queue outbox events for immediate redelivery."""
 
 from __future__ import annotations
 
@@ -26,9 +26,7 @@ AT_ONCE = 500  # events in one transaction
 
 
 def redeliver_event(*, event_id: str, claim: Claim, now: datetime) -> Answer:
-    """Make an event due again, whether it was delivered, parked or is waiting.
-
-    Once for the claim's key; 200 with the event's id.
+    """Queue a delivered, dead-lettered or pending event, once per key; 200 with its id.
 
     Raises:
         NotFound, KeyReused, RequestInProgress
@@ -38,18 +36,18 @@ def redeliver_event(*, event_id: str, claim: Claim, now: datetime) -> Answer:
         _make_due(event_id)
         transaction.on_commit(nudge_later)
         facts = {"event_id": event_id}
-        line = audit_lines.decided(claim, "redeliver_event", facts=facts, now=now)
-        return Change(rows=[line], answer=done(facts), result_id=event_id)
+        entry = audit_lines.decided(claim, "redeliver_event", facts=facts, now=now)
+        return Change(rows=[entry], answer=done(facts), result_id=event_id)
 
     return keys.change_once(claim, make_due, now=now)
 
 
 @transaction.atomic(durable=True)
 def redeliver_events(*, event_ids: Sequence[str], actor: str, now: datetime) -> None:
-    """Make events due again, all of them or none, whether delivered, parked or waiting.
+    """Queue events in any status for redelivery, in one transaction.
 
     Raises:
-        NotFound: there is no event of one of the ids.
+        NotFound: one of the ids is unknown.
     """
     events = OutboxEvent.objects.filter(event_id__in=event_ids)
     merchants = dict(events.values_list("event_id", "merchant"))
@@ -69,19 +67,19 @@ def redeliver_events(*, event_ids: Sequence[str], actor: str, now: datetime) -> 
 
 
 def redeliver_parked(*, topic: str = "", actor: str, now: datetime) -> Iterator[int]:
-    """Make every parked event due again, or those of a topic; yield how many were, part by part.
+    """Queue dead-lettered events, optionally of one topic. Yield the size of each batch.
 
-    Stopped on the way, it leaves the others parked.
+    If interrupted, the remaining events stay dead-lettered.
     """
     parked = list(parked_events(topic).values_list("event_id", flat=True))
     for begin in range(0, len(parked), AT_ONCE):
-        part = parked[begin : begin + AT_ONCE]
-        redeliver_events(event_ids=part, actor=actor, now=now)
-        yield len(part)
+        batch = parked[begin : begin + AT_ONCE]
+        redeliver_events(event_ids=batch, actor=actor, now=now)
+        yield len(batch)
 
 
 def parked_events(topic: str = "") -> QuerySet[OutboxEvent]:
-    """Return the events that were given up, the longest parked first."""
+    """Return the dead-lettered events, oldest first."""
     parked = OutboxEvent.objects.filter(parked_at__isnull=False).order_by("parked_at", "id")
     return parked.filter(topic=topic) if topic else parked
 

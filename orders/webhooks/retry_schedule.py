@@ -1,11 +1,11 @@
-"""How long a delivery and its endpoint rest after a failure: pure decisions."""
+"""Backoff schedules for webhook deliveries and endpoints. Pure functions."""
 
 from __future__ import annotations
 
 from datetime import timedelta
 from random import Random
 
-# After the first try, the second, and so on. The tenth is the last, a little over three days later.
+# The delay after each failed attempt. The tenth and last attempt is a little over three days later.
 AFTER_TRIES = [
     timedelta(seconds=5),
     timedelta(minutes=5),
@@ -16,9 +16,9 @@ SHORTEST_REST, LONGEST_REST = timedelta(seconds=5), timedelta(minutes=5)
 
 
 def next_pause(*, tries: int, random: Random) -> timedelta | None:
-    """Return how long a delivery waits that has failed so many times; None to park it.
+    """Return the backoff after `tries` failed attempts, or None to dead-letter the delivery.
 
-    A tenth of each pause is random, so that what failed together does not come back together.
+    Jitter of ±5% spreads the retries of deliveries that failed together.
     """
     if tries > len(AFTER_TRIES):
         return None
@@ -26,10 +26,10 @@ def next_pause(*, tries: int, random: Random) -> timedelta | None:
 
 
 def rest_of_endpoint(*, failing_for: timedelta) -> timedelta:
-    """Return how long nothing at all is sent to an endpoint that has just failed.
+    """Return how long to suspend all deliveries to an endpoint that has just failed.
 
-    After the first failure it is tried at once with another event: it may have refused only this
-    one. Once it is back, it gets what waits within a tenth of the time that it was away.
+    The first failure causes no backoff, because the endpoint may have rejected only that event.
+    After an outage, deliveries resume within about a tenth of its duration.
     """
     if not failing_for:
         return timedelta(0)

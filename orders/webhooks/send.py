@@ -1,4 +1,4 @@
-"""Send events to merchants' endpoints: in threads, with no connection held while one answers."""
+"""Send webhooks from a thread pool, without holding database connections during requests."""
 
 from __future__ import annotations
 
@@ -27,21 +27,21 @@ from orders.webhooks.signature import common_headers, signed_headers
 
 log = structlog.get_logger(__name__)
 
-# Webhooks that a process has in hand, and those among them that are not slow: threads that only
-# wait for an answer cost memory, all others the processor and a connection to the database.
+# The limits per process on all deliveries in flight, and on those that are not slow. A thread that
+# waits for a response costs only memory; the others also need CPU and a database connection.
 THREADS, AT_ONCE = 256, 64
 SLOW = 2.0  # seconds
 FAILING_THREADS = 16  # for endpoints that fail
-BUSY, IDLE = 0.05, 0.5  # seconds between two looks at what is due
+BUSY, IDLE = 0.05, 0.5  # polling intervals in seconds
 # A round costs about as much for one event as for ten, so let events collect after a small one.
 BATCH_DELAY = 0.1  # seconds
-# Seconds for what is in hand when the process is to end. What takes longer is sent again.
+# The grace period at shutdown, in seconds. Deliveries that take longer are sent again.
 LAST_PATIENCE = 2.0
 
 
 @dataclass(frozen=True, slots=True)
 class InHand:
-    """A delivery that one of our threads is sending, and since when."""
+    """A delivery in flight, with its start time."""
 
     delivery: WebhookDelivery
     since: float
@@ -52,22 +52,21 @@ class InHand:
 
     @property
     def is_failing(self) -> bool:
-        """Whether its endpoint failed before."""
         return self.delivery.endpoint.failing_since is not None
 
 
 class Sender:
-    """What one process has in hand. Any number of processes may send at once, anywhere."""
+    """One process's delivery loop. Any number of senders can run concurrently."""
 
     def __init__(self) -> None:
-        self._in_hand: dict[Future[WebhookAttempt | None], InHand] = {}
+        self._in_flight: dict[Future[WebhookAttempt | None], InHand] = {}
 
     def run(
         self, stop: Event, *, once: bool = False, each_round: Callable[[], None] | None = None
     ) -> int:
-        """Number events and send what is due, until told to stop; return how much was sent.
+        """Publish events and send due deliveries until `stop` is set. Return the number sent.
 
-        With `once` it ends when nothing is due any more. `each_round` shares its connection.
+        With `once`, return when nothing is due. `each_round` shares the loop's database connection.
         """
         sent = 0
         threads = ThreadPoolExecutor(THREADS, "webhooks")
@@ -77,71 +76,71 @@ class Sender:
                     each_round()
                 events, claimed = publish_round(), self._claim()
             except DatabaseError:
-                # It comes back, and everything that is due is still there.
+                # Deliveries stay due until the database is available again.
                 log.exception("webhooks_not_claimed")
                 events, claimed = Round(), []
                 connection.close()
             now = time.monotonic()
-            self._in_hand |= {threads.submit(_send, one): InHand(one, now) for one in claimed}
+            self._in_flight |= {threads.submit(_send, item): InHand(item, now) for item in claimed}
             sent += len(claimed)
-            if once and not (events.published or self._in_hand):
+            if once and not (events.published or self._in_flight):
                 break
-            is_sending = any(not one.is_slow for one in self._in_hand.values())
+            is_sending = any(not item.is_slow for item in self._in_flight.values())
             is_busy = is_sending or events.has_more
-            is_small = 0 < len(self._in_hand) < SHARE and events.published < SHARE
+            is_small = 0 < len(self._in_flight) < SHARE and events.published < SHARE
             self._wait(stop, BUSY if is_busy else IDLE)
-            if is_small and not (self._in_hand or once):
+            if is_small and not (self._in_flight or once):
                 stop.wait(BATCH_DELAY)
         threads.shutdown(wait=False)
-        self._give_back()
+        self._release_leases()
         return sent
 
     @property
     def is_waiting(self) -> bool:
-        """Whether a thread still waits for an answer, and would hold the process."""
-        return not all(sending.done() for sending in self._in_hand)
+        """Whether a thread is still waiting for a response, which would delay shutdown."""
+        return not all(sending.done() for sending in self._in_flight)
 
     def _claim(self) -> list[WebhookDelivery]:
-        in_hand = self._in_hand.values()
-        prompt = sum(not one.is_slow for one in in_hand)
-        room = min(AT_ONCE - prompt, THREADS - len(in_hand))
-        failing = sum(one.is_failing for one in in_hand)
-        probes = claim_due(failing=True, at_most=min(room, FAILING_THREADS - failing))
-        return probes + claim_due(failing=False, at_most=room - len(probes))
+        in_flight = self._in_flight.values()
+        active = sum(not item.is_slow for item in in_flight)
+        capacity = min(AT_ONCE - active, THREADS - len(in_flight))
+        failing = sum(item.is_failing for item in in_flight)
+        probes = claim_due(failing=True, at_most=min(capacity, FAILING_THREADS - failing))
+        return probes + claim_due(failing=False, at_most=capacity - len(probes))
 
     def _wait(self, stop: Event, seconds: float) -> None:
-        """Wait until everything in hand is done, and no longer than so."""
-        if self._in_hand:
-            self._record(wait(self._in_hand, timeout=seconds).done)
+        """Wait up to `seconds` for the deliveries in flight."""
+        if self._in_flight:
+            self._record(wait(self._in_flight, timeout=seconds).done)
         else:
             stop.wait(seconds)
 
     def _record(self, done: set[Future[WebhookAttempt | None]]) -> None:
-        """Write down together what was delivered: a commit for each takes most of the time."""
+        """Record successes in one batch, because individual commits would dominate the cost."""
         for sent in done:
-            del self._in_hand[sent]
+            del self._in_flight[sent]
         if delivered := [attempt for sent in done if (attempt := sent.result())]:
             record_delivered(delivered)
 
-    def _give_back(self) -> None:
-        """Let other processes send at once what is not answered soon."""
-        self._record(wait(self._in_hand, timeout=LAST_PATIENCE).done)
-        with suppress(DatabaseError):  # then their leases run out
-            give_back([one.delivery for one in self._in_hand.values()])
+    def _release_leases(self) -> None:
+        """Wait briefly, then release unfinished deliveries to other senders."""
+        self._record(wait(self._in_flight, timeout=LAST_PATIENCE).done)
+        with suppress(DatabaseError):  # the leases then expire by themselves
+            give_back([item.delivery for item in self._in_flight.values()])
         connection.close()
 
 
 def send(delivery: WebhookDelivery) -> None:
-    """Send a claimed delivery once, and write down what came of it."""
+    """Send a claimed delivery once, and record the outcome."""
     if attempt := _send(delivery):
         record_delivered([attempt])
         connection.close()
 
 
 def _send(delivery: WebhookDelivery) -> WebhookAttempt | None:
-    """Send a claimed delivery once. A success is returned, to be written down with others.
+    """Send a claimed delivery once. Return a successful attempt for the caller to record.
 
-    What changes its endpoint too is written down here.
+    An outcome that also changes the endpoint's state is recorded here instead.
     """
     try:
         now = timezone.now()
@@ -166,7 +165,7 @@ def _send(delivery: WebhookDelivery) -> WebhookAttempt | None:
             return attempt
         record_outcome(attempt, retry_after=outcome.retry_after)
     except Exception:
-        # Its lease runs out, and it is sent again. The receiver knows it by its `webhook-id`.
+        # It is resent when its lease expires. The receiver deduplicates by `webhook-id`.
         log.exception("webhook_not_sent", delivery=delivery.id)
     finally:
         connection.close()

@@ -1,4 +1,4 @@
-"""Send one webhook while a person waits for the answer, whatever else waits for its endpoint."""
+"""Send one webhook synchronously for a user, ahead of the endpoint's backlog."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ from orders.webhooks.send import send
 
 
 def send_now(delivery: WebhookDelivery) -> None:
-    """Send a delivery that is due, unless its endpoint is disabled or a sender has it in hand.
+    """Send a pending delivery, unless its endpoint is disabled or a sender has leased it.
 
-    Returns when there is an answer, after 15 seconds at the latest. No connection is held. A
-    platform's delivery is left to the sender, which keeps an order's deliveries in sequence.
+    Waits up to 15 seconds for the response, without holding a database connection. A platform's
+    delivery is left to the sender, which keeps an order's deliveries in sequence.
     """
     if delivery.endpoint.disabled_at is not None or delivery.endpoint.platform:
         return

@@ -1,4 +1,4 @@
-"""Send a merchant a test event, or events again."""
+"""Queue test events and webhook redeliveries."""
 
 from __future__ import annotations
 
@@ -22,12 +22,12 @@ from orders.webhooks.platform_events import events_for_platform
 from orders.webhooks.webhook_endpoints import lock_endpoint
 
 TEST = "webhook.test"
-BATCH = 1000  # events that are made due in one transaction
+BATCH = 1000  # events per transaction
 
 
 @transaction.atomic
 def send_test_event(*, merchant_id: str, endpoint_id: str, now: datetime) -> WebhookDelivery:
-    """Send an event to one endpoint that tells of nothing; it has no number.
+    """Queue a test event for one endpoint. It has no sequence number.
 
     Raises:
         NotFound, Invalid
@@ -52,31 +52,30 @@ def send_test_event(*, merchant_id: str, endpoint_id: str, now: datetime) -> Web
     event.save(force_insert=True)
     delivery = WebhookDelivery(merchant_id=merchant_id, endpoint=endpoint, event=event)
     delivery.save(force_insert=True)
-    make_due(WebhookDelivery.objects.filter(id=delivery.id))  # also where the endpoint rests
+    make_due(WebhookDelivery.objects.filter(id=delivery.id))  # clears the endpoint's backoff
     return delivery
 
 
 @transaction.atomic
 def redeliver(*, merchant_id: str, delivery_id: str, actor: str, now: datetime) -> WebhookDelivery:
-    """Send an event to its endpoint again, now, whatever became of it before. Raises `NotFound`."""
+    """Queue a delivery again, regardless of its status. Raises `NotFound`."""
     deliveries = WebhookDelivery.objects.filter(merchant=merchant_id, id=delivery_id)
     delivery = deliveries.first()
     if delivery is None:
         raise NotFound("No such webhook delivery.")
     lock_endpoint(merchant_id, delivery.endpoint_id)
     make_due(deliveries)
-    _note(merchant_id, actor=actor, now=now, webhook_delivery_id=delivery_id)
+    _audit_redelivery(merchant_id, actor=actor, now=now, webhook_delivery_id=delivery_id)
     return deliveries.select_related("endpoint", "event").get()
 
 
 def redeliver_since(
     *, merchant_id: str, endpoint_id: str, since: datetime, actor: str, now: datetime
 ) -> int:
-    """Send an endpoint all events again that happened since a time; return how many.
+    """Queue an endpoint's subscribed events from `since` onwards, and return their count.
 
-    Also those that it has taken, and those from before it was created, of the types that it wants.
-    An event whose delivery is in hand at this moment is not sent twice. However many there are,
-    memory holds `BATCH`. Where this breaks off, call it again.
+    This includes delivered events and those that predate the endpoint, but skips deliveries in
+    flight. At most `BATCH` events are in memory. Safe to repeat after an interruption.
 
     Raises:
         NotFound
@@ -84,7 +83,7 @@ def redeliver_since(
     with transaction.atomic(durable=True):
         endpoint = lock_endpoint(merchant_id, endpoint_id)
         facts = {"webhook_endpoint_id": endpoint_id, "since": time_text(since)}
-        _note(merchant_id, actor=actor, now=now, **facts)
+        _audit_redelivery(merchant_id, actor=actor, now=now, **facts)
     events, redelivered = events_since(endpoint, since), 0
     newest = events.aggregate(newest=Max("sequence"))["newest"] or 0
     while batch := list(events.order_by("sequence").filter(sequence__lte=newest)[:BATCH]):
@@ -94,9 +93,9 @@ def redeliver_since(
 
 
 def events_since(endpoint: WebhookEndpoint, since: datetime) -> QuerySet[MerchantEvent]:
-    """Return the events since a time of the types that an endpoint wants, without their bodies.
+    """Return an endpoint's subscribed events from `since` onwards, without their bodies.
 
-    Those of the last 30 days: older ones may be deleted at any moment.
+    Events older than 30 days are excluded, because they can be pruned at any time.
     """
     events = MerchantEvent.objects.filter(
         merchant=endpoint.merchant_id,
@@ -132,7 +131,7 @@ def _redeliver_batch(endpoint: WebhookEndpoint, events: Sequence[MerchantEvent])
 
 
 def redeliver_event(event_id: str) -> bool:
-    """Send an event to all of its endpoints again; whether merchants are told of such an event."""
+    """Queue an event again for all its endpoints. Return False if it is not a merchant event."""
     event = MerchantEvent.objects.filter(event_id=event_id).first()
     if event is None:
         return False
@@ -140,6 +139,6 @@ def redeliver_event(event_id: str) -> bool:
     return True
 
 
-def _note(merchant_id: str, *, actor: str, now: datetime, **facts: str | None) -> None:
-    line = noted("redeliver_webhooks", actor=actor, now=now, facts=facts, merchant_id=merchant_id)
-    record([line])
+def _audit_redelivery(merchant_id: str, *, actor: str, now: datetime, **facts: str | None) -> None:
+    entry = noted("redeliver_webhooks", actor=actor, now=now, facts=facts, merchant_id=merchant_id)
+    record([entry])

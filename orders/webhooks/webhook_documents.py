@@ -22,7 +22,7 @@ from orders.models import MerchantEvent, WebhookDelivery, WebhookEndpoint
 
 
 class Numbers(Document):
-    """The places of an event among its merchant's, and among those about its order."""
+    """An event's sequence numbers within its merchant and its order."""
 
     sequence: Annotated[
         int, "The event's position among the merchant's events. Starts at 1 and has no gaps."

@@ -1,6 +1,6 @@
-"""Create, delete, disable and enable a merchant's webhook endpoints, and give them new secrets.
+"""Create, delete, disable and enable webhook endpoints, and rotate their secrets.
 
-Each secret is returned when it is made. A form that is sent twice returns the same one again.
+A secret is returned when it is generated. Resubmitting a form returns the same secret.
 """
 
 from __future__ import annotations
@@ -26,10 +26,10 @@ from orders.models.webhooks import new_endpoint_id, new_webhook_secret
 from orders.outbound.address_guard import AddressRefused, checked_url
 from orders.webhooks.claims import make_due
 
-MOST_ENDPOINTS = 16  # of one merchant, without those of its agents' platforms
-# For so long the previous secret signs beside the new one.
+MOST_ENDPOINTS = 16  # per merchant, excluding its agents' platforms
+# How long the previous secret keeps signing after a rotation.
 BOTH_SIGN = timedelta(days=1)
-MOST_PREVIOUS = 8  # secrets that sign beside the newest
+MOST_PREVIOUS = 8  # maximum number of previous secrets that still sign
 CANNOT_ROTATE = "Sarvex issues no secret for a platform's endpoint, so it cannot rotate one."
 
 
@@ -43,13 +43,13 @@ def create_endpoint(
     now: datetime,
     endpoint_id: str = "",
 ) -> tuple[WebhookEndpoint, str]:
-    """Create an endpoint for some types of events, or for all; return it with its secret.
+    """Create an endpoint, and return it with its secret. Empty `event_types` means all types.
 
-    A form gives it an id. Sent again, it returns the endpoint that it has created.
+    A form supplies `endpoint_id`, so that a resubmission returns the existing endpoint.
 
     Raises:
-        Invalid: webhooks are not sent to such a URL, or the merchant has too many endpoints.
-        NotFound: the id is another merchant's.
+        Invalid: the URL is not allowed, or the merchant has too many endpoints.
+        NotFound: the id belongs to another merchant.
     """
     refuse_url(url)
     merchant = locks.merchant(merchant_id)
@@ -84,7 +84,7 @@ def refuse_url(url: str) -> None:
 
 @transaction.atomic(durable=True)
 def delete_endpoint(*, merchant_id: str, endpoint_id: str, actor: str, now: datetime) -> None:
-    """Send an endpoint nothing any more; the log of its deliveries stays. Raises `NotFound`."""
+    """Soft-delete an endpoint, keeping its delivery log. Raises `NotFound`."""
     endpoint = lock_endpoint(merchant_id, endpoint_id)
     endpoint.deleted_at = now
     endpoint.save(update_fields=["deleted_at"])
@@ -96,11 +96,11 @@ def delete_endpoint(*, merchant_id: str, endpoint_id: str, actor: str, now: date
 def rotate_secret(
     *, merchant_id: str, endpoint_id: str, actor: str, now: datetime, replaces: str = ""
 ) -> tuple[WebhookEndpoint, str]:
-    """Give an endpoint a new secret, and return it; the old one signs too for a day.
+    """Generate and return a new secret. The previous secret keeps signing for a day.
 
-    So do those before it, if their day is not over: the shop may never have seen the old one.
-    `replaces` is the `digest_of_secret` that a form was shown for. Where that secret has been
-    replaced already, nothing changes, and the present one is returned.
+    So do older secrets that are still valid, because the shop may never have installed the previous
+    one. `replaces` is the `digest_of_secret` at the time that a form was shown. If it is outdated,
+    nothing changes and the current secret is returned.
 
     Raises:
         NotFound, Invalid
@@ -122,7 +122,7 @@ def rotate_secret(
 
 
 def digest_of_secret(endpoint: WebhookEndpoint) -> str:
-    """Return what tells an endpoint's secret from those before and after it, and no more."""
+    """Return a digest that identifies the current secret without revealing it."""
     return sha256(endpoint.secret_sealed.encode()).hexdigest()[:32]
 
 
@@ -135,7 +135,7 @@ def disable_endpoint(
     actor: str,
     now: datetime,
 ) -> WebhookEndpoint:
-    """Send an endpoint nothing until it is enabled; its events wait for it. Raises `NotFound`."""
+    """Suspend deliveries. Events stay queued until the endpoint is enabled. Raises `NotFound`."""
     endpoint = lock_endpoint(merchant_id, endpoint_id)
     if endpoint.disabled_at is None:
         endpoint.disabled_at, endpoint.disabled_reason = now, reason
@@ -151,7 +151,7 @@ def disable_endpoint(
 def enable_endpoint(
     *, merchant_id: str, endpoint_id: str, actor: str, now: datetime
 ) -> WebhookEndpoint:
-    """Send to an endpoint again, first of all what it has missed. Raises `NotFound`."""
+    """Resume deliveries, starting with the backlog. Raises `NotFound`."""
     endpoint = lock_endpoint(merchant_id, endpoint_id)
     if endpoint.disabled_at:
         notify_endpoint("enabled", endpoint, actor=actor, now=now)
@@ -163,7 +163,7 @@ def resume_deliveries(endpoint: WebhookEndpoint, *, actor: str, now: datetime) -
     endpoint.disabled_at = endpoint.failing_since = endpoint.rests_until = None
     endpoint.disabled_reason = ""
     endpoint.save(update_fields=["disabled_at", "disabled_reason", "failing_since", "rests_until"])
-    # What was never tried is due already, however much of it there is.
+    # Deliveries without an attempt are already due, so a large backlog needs no update.
     make_due(_undelivered(endpoint).filter(attempts__gt=0))
     note_endpoint("enable_webhook_endpoint", endpoint, actor=actor, now=now)
     return endpoint
@@ -179,7 +179,7 @@ def lock_endpoint(merchant_id: str, endpoint_id: str) -> WebhookEndpoint:
 
 
 def _undelivered(endpoint: WebhookEndpoint) -> QuerySet[WebhookDelivery]:
-    """Return what the endpoint has not got, by the index that holds only that."""
+    """Filter with an inlined status, so that the partial index applies."""
     return endpoint.deliveries.exclude(status=Inline(WebhookDelivery.Status.DELIVERED))
 
 

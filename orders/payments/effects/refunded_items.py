@@ -59,14 +59,16 @@ def replaced_by(amount: int, order: Order, earlier: Operation | None = None) -> 
     if earlier:
         first = earlier.handler_request.get("items")
         return ItemChoice.of(first, has_bounced=bool(earlier.reversed_at)) if first else None
-    failed = next((one for one in unreplaced_failures(order) if one.amount == amount), None)
+    failed = next(
+        (failure for failure in unreplaced_failures(order) if failure.amount == amount), None
+    )
     items = failed.replacement if failed else None
     return items if items and _is_owed(amount, order) else None
 
 
 def as_replacement(choice: ItemChoice, order: Order) -> ItemChoice:
     """Return the choice, marked as replacing a failed refund of the same units if there is one."""
-    for failed in filter(None, (one.replacement for one in unreplaced_failures(order))):
+    for failed in filter(None, (failure.replacement for failure in unreplaced_failures(order))):
         if failed.quantities == choice.quantities:
             return replace(choice, replaces=failed.replaces)
     return choice
@@ -137,7 +139,9 @@ def without_refund(order: Order, choice: ItemChoice) -> None:
     """
     items = hold(order, choice, 0)
     covers = items.get("covers", {})
-    if not any(one.is_pending and one.reference in covers for one in read_account(order).history):
+    if not any(
+        refund.is_pending and refund.reference in covers for refund in read_account(order).history
+    ):
         _complete(order, items, items)
 
 
