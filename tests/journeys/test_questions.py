@@ -27,8 +27,8 @@ JOHN = {"name": "Jörg Müller", "email": "jm@example.com"}
 
 
 def documented() -> dict[str, int]:
-    """Return how many clicks each journey takes, as docs/merchants/ui.md says it."""
-    text = (CHECKOUT / "docs/merchants/ui.md").read_text()
+    """Return how many clicks each journey takes, as docs/merchants/back-office.md says it."""
+    text = (CHECKOUT / "docs/merchants/back-office.md").read_text()
     return {row["journey"]: int(row["clicks"]) for row in ROW.finditer(text)}
 
 

@@ -1,4 +1,4 @@
-"""The walk-through in docs/merchants/spending.md, run in one shell against the web server."""
+"""The steps in docs/merchants/spending-tutorial.md, run in one shell against the web server."""
 
 import os
 import re
@@ -14,7 +14,7 @@ from tests.patience import PATIENCE
 from tests.people import member_of
 from tests.processes import api_bases
 
-PAGE = CHECKOUT / "docs/merchants/spending.md"
+PAGE = CHECKOUT / "docs/merchants/spending-tutorial.md"
 SECRET = "whsec_authorizations"
 
 

@@ -1,4 +1,4 @@
-"""The curl recipes in docs/start/sandbox.md, run against the web server."""
+"""The curl recipes in docs/start/stripe-simulator.md, run against the web server."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ from tests.orders.sandbox.server import issue_card, new_key
 
 pytestmark = pytest.mark.system
 
-PAGE = Path(__file__).parents[2] / "docs/start/sandbox.md"
+PAGE = Path(__file__).parents[2] / "docs/start/stripe-simulator.md"
 
 
 def test_each_recipe_pays_once(web, acme, stripe):
-    section = PAGE.read_text().split("### Try each payment method")[1].split("\n### ")[0]
+    section = PAGE.read_text().split("## Try each payment method")[1].split("\n## ")[0]
     _exports, *recipes = re.findall(r"```sh\n(.*?)```", section, re.DOTALL)
     variables = {
         "SARVEX": web,
@@ -45,7 +45,7 @@ def test_each_recipe_pays_once(web, acme, stripe):
 def test_connect_and_issuing_recipes(stripe):
     page, account = PAGE.read_text(), new_key()
     functions = re.findall(r"^(?:field|sandbox)\(\) .*\n", page, re.MULTILINE)
-    sections = page.split("### Connect")[1].split("### Assumptions")[0]
+    sections = page.split("## Connect")[1].split("## Assumptions")[0]
     recipes = re.findall(r"```sh\n(.*?)```", sections, re.DOTALL)
     issuing = stripe.issuing(account)
     variables = {"STRIPE": stripe.base_url, "ACCOUNT": account, "CARD": issue_card(issuing)}

@@ -1,4 +1,4 @@
-"""The JSON in docs/stores/http.md is what Sarvex sends and what the example store returns."""
+"""The JSON on the HTTP store pages is what Sarvex sends and what the example store returns."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from tests.orders.stores.http.samples import ADDRESS, DAY, a_cart, a_snapshot
 
 pytestmark = pytest.mark.slow
 
-PAGE = (CHECKOUT / "docs" / "stores" / "http.md").read_text("utf-8")
+PAGES = "".join(path.read_text("utf-8") for path in CHECKOUT.glob("docs/stores/http*.md"))
 EXCHANGE = re.compile(r"```json\n([^`]*)```\n```json\n([^`]*)```")
 
 
@@ -73,6 +73,6 @@ def test_shows_a_real_exchange_for_every_action(http_store):
     connector.find_orders("ord_3", within=DAY)
 
     exchanged = list(zip(http_store.requests, responses, strict=True))
-    documented = [tuple(map(json.loads, pair)) for pair in EXCHANGE.findall(PAGE)]
+    documented = [tuple(map(json.loads, pair)) for pair in EXCHANGE.findall(PAGES)]
     assert [pair for pair in documented if pair not in exchanged] == []
     assert {request["action"] for request, _ in documented} == set(ACTIONS)
