@@ -132,9 +132,9 @@ class Merchant(models.Model):
 
     class Meta:
         permissions = [
-            ("export_lists", "Can take lists away as CSV"),
-            ("redeliver_events", "Can have events delivered again"),
-            ("set_refund_limit", "Can set what support may refund alone"),
+            ("export_lists", "Can export lists as CSV"),
+            ("redeliver_events", "Can redeliver events"),
+            ("set_refund_limit", "Can set the support refund limit"),
             ("set_provider", "Can set payment provider credentials"),
         ]
         constraints = [
@@ -288,7 +288,7 @@ class Member(models.Model):
     role = models.CharField(max_length=10, choices=Role)
 
     class Meta:
-        permissions = [("end_access", "Can end what people of merchants may do")]
+        permissions = [("end_access", "Can revoke merchant users' access")]
         constraints = [
             models.CheckConstraint(
                 condition=Q(role__in=["viewer", "shipper", "manager"]), name="member_role_is_known"

@@ -234,9 +234,9 @@ class Operation(QuickTransitions, QuickInit):
 
     class Meta:
         permissions = [
-            ("look_up_operation", "Can look operations up at the provider"),
+            ("look_up_operation", "Can look up operations at the provider"),
             ("cancel_operation", "Can cancel accepted operations"),
-            ("resolve_operation", "Can settle operations by hand"),
+            ("resolve_operation", "Can resolve operations manually"),
         ]
         constraints = [
             models.UniqueConstraint(

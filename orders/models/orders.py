@@ -181,7 +181,7 @@ class Order(QuickTransitions, QuickInit):
 
     class Meta:
         permissions = [
-            ("refund_order", "Can refund orders up to the merchant's limit for support"),
+            ("refund_order", "Can refund orders up to the support limit"),
             ("refund_order_without_limit", "Can refund orders without a limit"),
             ("capture_order", "Can capture orders"),
             ("void_order", "Can void orders"),

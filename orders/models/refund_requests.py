@@ -61,7 +61,7 @@ class RefundRequest(ConcurrentTransitionMixin, models.Model):
 
     class Meta:
         verbose_name = "refund request"
-        permissions = [("decide_refundrequest", "Can approve and refuse refund requests")]
+        permissions = [("decide_refundrequest", "Can approve and reject refund requests")]
         constraints = [
             models.UniqueConstraint(
                 fields=["merchant", "idempotency_key"], name="one_refund_request_per_key"

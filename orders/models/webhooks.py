@@ -89,9 +89,7 @@ class WebhookEndpoint(models.Model):
 
     class Meta:
         verbose_name = "webhook endpoint"
-        permissions = [
-            ("disable_webhookendpoint", "Can disable webhook endpoints, and enable them again")
-        ]
+        permissions = [("disable_webhookendpoint", "Can disable and enable webhook endpoints")]
         constraints = [
             models.CheckConstraint(
                 condition=Q(disabled_at__isnull=True, disabled_reason="")

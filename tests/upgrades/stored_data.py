@@ -6,12 +6,15 @@ import os
 import secrets
 import subprocess
 from contextlib import contextmanager
+from importlib import import_module
 
 import psycopg
 from psycopg.sql import SQL, Identifier
 
 from sarvex.management.backups.programs import find_programs
 from tests.databases import database_url_of, drop_database
+
+NEW_LABELS = dict(import_module("orders.migrations.0180_permission_labels").LABELS.values())
 
 
 def connect(database):
@@ -64,6 +67,8 @@ def lost_values(before, after):
                 terms = {new["id"]: new["search"] for new in tables[table]}.get(row["id"], "")
                 if set(row["search"].split()) <= set(terms.split()):
                     row["search"] = terms
+            if table == "auth_permission":
+                row["name"] = NEW_LABELS.get(row["name"], row["name"])
             if row.get("item_refunds"):  # an entry may gain keys, but lose none
                 entries = {new["order_id"]: new["item_refunds"] for new in tables[table]}
                 pairs = zip(row["item_refunds"], entries[row["order_id"]], strict=True)
