@@ -123,7 +123,7 @@ def write_down_anomalies() -> None:
     """
     update_modes()
     if missed := watch_anomalies():
-        raise Ignore(f"nobody knows of {missed}")
+        raise Ignore(f"anomaly checks failed: {missed}")
 
 
 @shared_task(name="orders.index_orders", ignore_result=True)

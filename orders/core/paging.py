@@ -61,7 +61,7 @@ def rows_after(rows: QuerySet[Row], place: Sequence[str], order: tuple[str, ...]
 
 def _parse_cursor_value(model: type[Model], name: str, text: str) -> Any:
     if "\0" in text:
-        raise ValueError("no text that PostgreSQL has")
+        raise ValueError("invalid text for PostgreSQL")
     field: Any = model._meta.get_field(name)
     value = field.to_python(text)
     return in_utc(value) if isinstance(value, datetime) else value
@@ -70,7 +70,7 @@ def _parse_cursor_value(model: type[Model], name: str, text: str) -> Any:
 def in_utc(moment: datetime) -> datetime:
     """Return a cursor's timestamp. Raises `ValueError` unless it is in UTC, as issued ones are."""
     if moment.utcoffset() != timedelta(0):
-        raise ValueError("times are spelt in UTC")
+        raise ValueError("the timestamp must be in UTC")
     return moment
 
 

@@ -220,7 +220,7 @@ def _proven_outcome(operation: Operation, request: LookUpRequest, *, now: dateti
 
     `now` is the database's time from before the query.
     """
-    assert operation.submitted_at is not None, "only what was sent is looked up"
+    assert operation.submitted_at is not None, "only submitted operations are looked up"
     handler, age = handler_for(operation.handler, operation.merchant), now - operation.submitted_at
     prove = partial(absences.proven, operation=operation, handler=handler, age=age)
     outcome = prove(query_provider(operation, request))

@@ -177,7 +177,7 @@ def _apply_reversal_without_order(
     if operation.type != Operation.Type.CHARGE:
         return "not a Sarvex order"
     if succeeded and operation.reference == notice.payment:
-        raise EventNotSettledYet("The payment has just got its order.")
+        raise EventNotSettledYet("The payment's order was just created.")
     payment = _read(operation, notice.payment)
     if not payment.captured_amount:
         return "no money was taken"

@@ -141,7 +141,7 @@ def _adopt_payment(
         kind="made_before_it_was_sent",
         reference=payment.reference,
         operation_id=operation.id,
-        detail="The operation was waiting to be sent; it takes the payment up.",
+        detail="The queued operation was linked to its existing payment.",
         mended=True,
     )
 
@@ -165,7 +165,7 @@ def _contradiction(
         kind="second_charge" if succeeded else "charge_without_order",
         reference=payment.reference,
         operation_id=operation.id,
-        detail=f"The operation had ended {operation.status}, and the provider has"
+        detail=f"The operation is recorded as {operation.status}, but the provider has"
         f" {format_amount(payment.amount, payment.currency)} {payment.status} for it.",
         is_in_rows=True,
     )
@@ -202,7 +202,7 @@ def compare_older_payment(
         kind=ORDER_DIFFERED,
         reference=reference,
         order_id=order.id,
-        detail=f"Its money has moved since; {change}.",
+        detail=f"The payment changed at the provider; {change}.",
         mended=not order.provider_differs,
         is_in_rows=bool(order.provider_differs),
     )

@@ -208,7 +208,7 @@ def _record_error_charge(
 
 def _sync_refund(operation: Operation, claim: Claim) -> None:
     """Sync the refund to its order. If the provider is down, reconciliation does so later."""
-    assert operation.order_id is not None, "a refund is one of an order"
+    assert operation.order_id is not None, "every refund has an order"
     with suppress(ProviderSilent):
         sync_payment(operation.order_id, actor=claim.actor, request_id=claim.request_id)
 

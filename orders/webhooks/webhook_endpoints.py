@@ -53,7 +53,7 @@ def create_endpoint(
     """
     refuse_url(url)
     merchant = locks.merchant(merchant_id)
-    assert merchant is not None, "merchants stay"
+    assert merchant is not None, "merchants are never deleted"
     if created := WebhookEndpoint.objects.filter(id=endpoint_id).first():
         if created.merchant_id != merchant_id or created.platform:
             raise NotFound("No such webhook endpoint.")

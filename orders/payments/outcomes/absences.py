@@ -202,5 +202,5 @@ def _span(operation: Operation, *, is_earlier: bool) -> Span:
 def _sent_at(operation: Operation) -> datetime:
     """Return the send time, by the provider's clock if known, capped at the first empty look-up."""
     sent_at = operation.provider_sent_at or operation.submitted_at
-    assert sent_at is not None, "only what was sent can be seen"
+    assert sent_at is not None, "only submitted operations have a send time"
     return min(sent_at, operation.provider_missed_at or sent_at)
