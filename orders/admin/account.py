@@ -1,4 +1,4 @@
-"""Who is signed in, what they may do, and what they can set for themselves."""
+"""A staff user's account page: their permissions and personal settings."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from django.views.decorators.http import require_safe
 from orders.admin.site import BackOffice
 from orders.ui.sign_in import second_factor
 
-# What can be done, in the order in which a person would say it.
+# Permission labels, in display order.
 RIGHTS = [
     ("orders.refund_order", "Refund orders, up to each merchant's limit for support"),
     ("orders.refund_order_without_limit", "Refund orders without a limit"),
@@ -42,8 +42,6 @@ RIGHTS = [
 
 
 def account_page(site: BackOffice) -> Any:
-    """Return the view of one's own account."""
-
     @require_safe
     def account(request: HttpRequest) -> HttpResponse:
         user: Any = request.user
@@ -55,7 +53,7 @@ def account_page(site: BackOffice) -> Any:
                 "title": "Your account",
                 "crumbs": [("Your account", "")],
                 "groups": list(user.groups.order_by("name").values_list("name", flat=True)),
-                "rights": [words for name, words in RIGHTS if user.has_perm(name)],
+                "rights": [label for name, label in RIGHTS if user.has_perm(name)],
                 "second_factor": second_factor.is_set_up(user),
             },
         )

@@ -1,4 +1,4 @@
-"""The anomalies: what should not be, a page at a time."""
+"""The paginated list of anomalies in the back office."""
 
 from __future__ import annotations
 
@@ -101,11 +101,11 @@ WORDS = {
 
 
 def kind_in_words(kind: str) -> str:
-    """Return a finding's kind in words; comparisons also find what is no anomaly."""
+    """Return the label of a finding's kind. Some reconciliation findings are not anomalies."""
     return WORDS.get(kind) or kind.replace("_", " ").capitalize()
 
 
-# What the runbook says of each; the alerts link to the same.
+# The runbook section for each kind. Alerts link to the same sections.
 PARAGRAPHS = {
     TWO_ORDERS: Paragraph.CHARGED_TWICE,
     TWO_CHARGES: Paragraph.CHARGED_TWICE,
@@ -147,18 +147,16 @@ PARAGRAPHS = {
 
 
 def anomalies_page(site: BackOffice) -> Any:
-    """Return the view of what should not be."""
-
     @require_safe
-    def listed(request: HttpRequest) -> HttpResponse:
+    def view(request: HttpRequest) -> HttpResponse:
         """Show a page of the anomalies, of one kind or of all, newest first."""
         if not request.user.has_perm("orders.view_order"):
             raise PermissionDenied
         kind, after = request.GET.get("kind", ""), request.GET.get("after", "")
-        wanted = (kind,) if kind in WORDS else KINDS
+        kinds = (kind,) if kind in WORDS else KINDS
         try:
-            shown, end = anomalies_after(
-                after, merchant_id=None, kinds=wanted, size=PER_PAGE, now=timezone.now()
+            anomalies, next_cursor = anomalies_after(
+                after, merchant_id=None, kinds=kinds, size=PER_PAGE, now=timezone.now()
             )
         except Invalid as error:
             raise Http404("no such page") from error
@@ -171,47 +169,49 @@ def anomalies_page(site: BackOffice) -> Any:
                 "crumbs": [("Anomalies", "")],
                 "kind": kind,
                 "kinds": WORDS.items(),
-                "rows": [_row(one) for one in shown],
+                "rows": [_row(anomaly) for anomaly in anomalies],
                 "may_confirm": request.user.has_perm("orders.add_intendedrepeat"),
-                "older": urlencode({"kind": kind, "after": end}) if end else "",
+                "older": urlencode({"kind": kind, "after": next_cursor}) if next_cursor else "",
                 "is_first": not after,
                 "newest": urlencode({"kind": kind}),
             },
         )
 
-    return listed
+    return view
 
 
-def _row(one: Anomaly) -> dict[str, Any]:
+def _row(anomaly: Anomaly) -> dict[str, Any]:
     return {
-        "at": moment(one.at),
-        "kind": WORDS[one.kind],
-        "merchant": merchant_link(one.merchant_id),
-        "detail": one.detail,
-        "orders": [by_id("orders_order", pk) for pk in one.order_ids],
-        "operations": [by_id("orders_operation", pk) for pk in one.operation_ids],
-        "orphans": [by_id("orders_orphancharge", one.subject.lstrip("0"))]
-        if one.kind == ORPHAN_CHARGE
+        "at": moment(anomaly.at),
+        "kind": WORDS[anomaly.kind],
+        "merchant": merchant_link(anomaly.merchant_id),
+        "detail": anomaly.detail,
+        "orders": [by_id("orders_order", pk) for pk in anomaly.order_ids],
+        "operations": [by_id("orders_operation", pk) for pk in anomaly.operation_ids],
+        "orphans": [by_id("orders_orphancharge", anomaly.subject.lstrip("0"))]
+        if anomaly.kind == ORPHAN_CHARGE
         else [],
-        "checkouts": [by_id("orders_checkoutsession", pk) for pk in one.checkout_ids],
-        "mandate": one.mandate_id and by_id("orders_mandate", one.mandate_id),
-        "finding": _finding_address(one),
-        "repeat": _repeat_address(one),
-        "runbook": PARAGRAPHS[one.kind].address,
+        "checkouts": [by_id("orders_checkoutsession", pk) for pk in anomaly.checkout_ids],
+        "mandate": anomaly.mandate_id and by_id("orders_mandate", anomaly.mandate_id),
+        "finding": _finding_url(anomaly),
+        "repeat": _confirm_repeat_url(anomaly),
+        "runbook": PARAGRAPHS[anomaly.kind].address,
     }
 
 
-def _repeat_address(one: Anomaly) -> str:
-    """Return where somebody says that both purchases of a likely duplicate were meant."""
-    if one.kind != LIKELY_DUPLICATE:
+def _confirm_repeat_url(anomaly: Anomaly) -> str:
+    """Return the URL of the form that marks a pair as not duplicates."""
+    if anomaly.kind != LIKELY_DUPLICATE:
         return ""
-    earlier, later = one.checkout_ids
+    earlier, later = anomaly.checkout_ids
     return reverse("admin:confirm-repeat", kwargs={"checkout_id": later, "other_id": earlier})
 
 
-def _finding_address(one: Anomaly) -> str:
-    """Return where its finding stands, which says since when it is there, and can be closed."""
-    if one.kind in COMPARED:
-        return reverse("admin:orders_finding_change", args=[int(one.subject)])
-    query = urlencode({"merchant": one.merchant_id, "kind": one.kind, "subject": one.subject})
+def _finding_url(anomaly: Anomaly) -> str:
+    """Return the URL of the anomaly's finding, where staff see its age and can close it."""
+    if anomaly.kind in COMPARED:
+        return reverse("admin:orders_finding_change", args=[int(anomaly.subject)])
+    query = urlencode(
+        {"merchant": anomaly.merchant_id, "kind": anomaly.kind, "subject": anomaly.subject}
+    )
     return f"{reverse('admin:orders_finding_changelist')}?{query}"

@@ -22,23 +22,20 @@ class CheckoutFilters(Filters):
     text = forms.CharField(label="ID or request ID", required=False, max_length=128)
 
     def narrow(self, rows: QuerySet[CheckoutSession]) -> QuerySet[CheckoutSession]:
-        """Return the checkouts that meet what was filled in."""
-        said = self.cleaned_data
-        if said["merchant"]:
-            rows = rows.filter(merchant_id=said["merchant"])
-        if said["status"]:
-            rows = rows.filter(status=said["status"])
-        if said["text"]:
-            known = named_by(
-                said["text"], merchants=[said["merchant"]] if said["merchant"] else None
+        values = self.cleaned_data
+        if values["merchant"]:
+            rows = rows.filter(merchant_id=values["merchant"])
+        if values["status"]:
+            rows = rows.filter(status=values["status"])
+        if values["text"]:
+            matches = named_by(
+                values["text"], merchants=[values["merchant"]] if values["merchant"] else None
             )
-            rows = rows.filter(id__in=[one.id for one in known.checkouts])
+            rows = rows.filter(id__in=[checkout.id for checkout in matches.checkouts])
         return rows
 
 
 class Checkouts(PurchaseList):
-    """Every checkout of every merchant."""
-
     columns = ("id", "created", "merchant", "buyer_email", "total", "status_word")
     filters = CheckoutFilters
     called = ("checkout", "checkouts")

@@ -1,4 +1,4 @@
-"""Sending those webhooks again that were chosen in the list."""
+"""The bulk action that resends the selected webhook deliveries."""
 
 from __future__ import annotations
 
@@ -18,12 +18,10 @@ from orders.webhooks.send_webhook import redeliver
 
 
 def redeliver_chosen(admin: Looking) -> Any:
-    """Return the view that sends those events again that were chosen in the list."""
-
     @require_POST
-    def chosen(request: HttpRequest) -> HttpResponse:
-        may = request.user.has_perm(RedeliverWebhook.permission)
-        if not may or not admin.has_view_permission(request):
+    def view(request: HttpRequest) -> HttpResponse:
+        is_allowed = request.user.has_perm(RedeliverWebhook.permission)
+        if not is_allowed or not admin.has_view_permission(request):
             raise PermissionDenied(RedeliverWebhook.permission)
         deliveries = admin.get_queryset(request).filter(endpoint__deleted_at=None)
         ids = [text for text in request.POST.getlist("chosen")[:PER_PAGE] if "\0" not in text]
@@ -39,4 +37,4 @@ def redeliver_chosen(admin: Looking) -> Any:
         query = request.GET.urlencode()
         return HttpResponseRedirect(f"{reverse(f'admin:{admin.list_name}')}?{query}")
 
-    return chosen
+    return view

@@ -1,4 +1,4 @@
-"""What may be done to an event: have it delivered again."""
+"""The action form that redelivers an outbox event."""
 
 from __future__ import annotations
 
@@ -15,13 +15,12 @@ from orders.webhooks.redeliver_event import redeliver_event
 
 
 class Redeliver(RowStep[OutboxEvent]):
-    """Make an event due again, now."""
+    """Queue an event for immediate redelivery."""
 
     route, permission = "redeliver_event", "orders.redeliver_events"
     title, button_words = "Resend", "Resend"
 
     def facts(self) -> list[tuple[str, Any]]:
-        """Return what it tells, and how its delivery stands."""
         return [
             ("Event", self.row.event_id),
             ("Topic", self.row.topic),
@@ -31,7 +30,6 @@ class Redeliver(RowStep[OutboxEvent]):
         ]
 
     def sentences(self) -> list[str]:
-        """Say what follows."""
         return [("The event is resent with the same ID, so receivers can recognise a duplicate.")]
 
     @property
@@ -39,11 +37,9 @@ class Redeliver(RowStep[OutboxEvent]):
         return self.row.merchant
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
-        """Make it due."""
         return redeliver_event(event_id=self.row.event_id, claim=claim, now=timezone.now())
 
     def done(self, form_data: dict[str, Any]) -> str:
-        """Say that it is due."""
         return "The event is queued to be resent."
 
 

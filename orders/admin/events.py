@@ -1,4 +1,4 @@
-"""Events: what was promised to be told, and how far its delivery has come."""
+"""The list of outbox events and their delivery status."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from orders.admin.showing import link_to_subject, merchant_link, moment
 from orders.admin.steps import offers, step_paths
 from orders.core import wording
 
-# How far the delivery of an event has come, by the columns that say so.
+# The column filters for each delivery status.
 DELIVERY: dict[str, dict[str, Any]] = {
     "waiting": {"delivered_at": None, "parked_at": None},
     "delivered": {"delivered_at__isnull": False},
@@ -31,15 +31,12 @@ class EventFilters(Filters):
     delivery = one_of("Delivery", list(DELIVERY))
 
     def narrow(self, rows: QuerySet[OutboxEvent]) -> QuerySet[OutboxEvent]:
-        """Return the events that meet what was filled in."""
         exact = dict(self.cleaned_data)
         rows = rows.filter(**DELIVERY.get(exact.pop("delivery"), {}))
         return rows.filter(**{name: value for name, value in exact.items() if value})
 
 
 class Events(Looking):
-    """Every event that was promised, and how far its delivery has come."""
-
     columns = ("event_id", "created", "merchant_page", "topic", "subject_link", "delivery")
     filters = EventFilters
     row_template = "admin/event.html"
@@ -65,9 +62,7 @@ class Events(Looking):
     delivery = column("Delivery", wording.delivery)
 
     def steps(self, name: str) -> list[URLPattern]:
-        """Return the address at which an event is delivered again."""
         return step_paths(self, EVENT_STEPS)
 
     def context_of(self, request: HttpRequest, row: OutboxEvent) -> dict[str, Any]:
-        """Return whether who asks may have it delivered again."""
         return {"offers": offers(request, row, EVENT_STEPS)}

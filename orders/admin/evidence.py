@@ -1,4 +1,4 @@
-"""The evidence of an order, taken away by staff; the trail says by whom before it is sent."""
+"""The staff download of an order's dispute evidence. It is audited before the file is sent."""
 
 from __future__ import annotations
 
@@ -17,11 +17,10 @@ from orders.ui.forms.claims import claim_of
 
 
 def evidence_of(admin: Looking) -> Callable[..., HttpResponse]:
-    """Return the view that sends an order's evidence; POST, as it leaves a line."""
+    """Return the download view. It requires POST because it writes an audit entry."""
 
     @require_POST
     def evidence(request: HttpRequest, object_id: str) -> HttpResponse:
-        """Note who takes it away, and send it."""
         order, now = admin.row(request, object_id), timezone.now()
         if not request.user.has_perm("orders.export_lists"):
             raise PermissionDenied("orders.export_lists")

@@ -24,14 +24,13 @@ Rows = Callable[..., Iterator[list[str]]]
 
 
 def export_of(admin: Looking, rows: Rows, *, name: str) -> Callable[[HttpRequest], Any]:
-    """Return the view that sends a list, narrowed as its address says; POST, as it leaves a line.
+    """Return the view that exports a list. It requires POST because it writes an audit entry.
 
-    The address carries the list's own filters, and a list that they cannot narrow is not sent.
+    The query string holds the list's filters. Invalid filters redirect to the list.
     """
 
     @require_POST
     def export(request: HttpRequest) -> HttpResponseBase:
-        """Note who takes what away, and send it."""
         if not request.user.has_perm("orders.export_lists") or not admin.has_view_permission(
             request
         ):
@@ -40,15 +39,15 @@ def export_of(admin: Looking, rows: Rows, *, name: str) -> Callable[[HttpRequest
         if not form.is_valid():
             return HttpResponseRedirect(reverse(f"admin:{admin.list_name}"))
         is_incomplete = form.is_search_incomplete()  # first: the indexer may catch up meanwhile
-        _, found = admin.narrowed(request)
-        extra = {"external": _made_at_provider(form.given)} if found.model is Operation else {}
+        _, queryset = admin.narrowed(request)
+        extra = {"external": _made_at_provider(form.given)} if queryset.model is Operation else {}
         return send_file(
             request,
-            chain(rows(found, **extra), [[INCOMPLETE_SEARCH]] if is_incomplete else []),
+            chain(rows(queryset, **extra), [[INCOMPLETE_SEARCH]] if is_incomplete else []),
             actor=viewer_of(request).actor,
             name=name,
             label=f"{name}-{timezone.now():%Y%m%d-%H%M%S}",
-            merchant_id=_known(form.given.get("merchant", "")),
+            merchant_id=_existing_merchant_id(form.given.get("merchant", "")),
             filters=form.given,
             spelling=PLAIN,
             is_search_incomplete=is_incomplete,
@@ -68,6 +67,6 @@ def _made_at_provider(filters: dict[str, str]) -> Iterator[Operation]:
             yield operation
 
 
-def _known(merchant_id: str) -> str:
-    """Return the merchant that a list is narrowed to, or "" where it names none that there is."""
+def _existing_merchant_id(merchant_id: str) -> str:
+    """Return the id if the merchant exists, otherwise ""."""
     return merchant_id if Merchant.objects.filter(id=merchant_id).exists() else ""

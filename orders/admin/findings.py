@@ -1,4 +1,4 @@
-"""Findings: what was found, since when, and what became of it; and closing one."""
+"""The list of findings, and the form that closes one."""
 
 from __future__ import annotations
 
@@ -25,13 +25,11 @@ OPEN, CLOSED, ENDED = "open", "closed", "ended"
 
 
 class CloseForm(StepForm):
-    """Why it needs nobody."""
-
     reason = reason_field("Reason", "Why no action is needed. It is kept in the audit log.")
 
 
 class Close(RowStep[Finding]):
-    """Say that a finding needs nobody."""
+    """Close a finding that needs no action."""
 
     route, permission = "close_finding", "orders.close_finding"
     title, button_words, is_grave = "Close the finding", "Close finding", True
@@ -42,11 +40,9 @@ class Close(RowStep[Finding]):
         return kind_in_words(self.row.kind)
 
     def obstacles(self) -> list[str]:
-        """Return why there is nothing to close."""
         return [] if self.row.is_open else ["The finding is already resolved or closed."]
 
     def facts(self) -> list[tuple[str, Any]]:
-        """Return what was found."""
         return [
             ("Merchant", self.row.merchant_id),
             ("Found", self.row.detail),
@@ -55,7 +51,6 @@ class Close(RowStep[Finding]):
         ]
 
     def sentences(self) -> list[str]:
-        """Say what follows."""
         if self.row.kind == LIKELY_DUPLICATE:
             return ["The purchases are permanently marked as not duplicates."]
         return [
@@ -71,7 +66,6 @@ class Close(RowStep[Finding]):
         )
 
     def done(self, form_data: dict[str, Any]) -> str:
-        """Say that it is closed."""
         return "The finding is closed."
 
 
@@ -79,28 +73,24 @@ FINDING_STEPS = {"close": Close}
 
 
 class FindingFilters(Filters):
-    """What the findings are narrowed to."""
-
     merchant = merchant_field()
     kind = one_of("Kind", list(KINDS))
     state = one_of("State", [OPEN, CLOSED, ENDED])
     subject = forms.CharField(label="Subject", required=False, max_length=255)
 
     def narrow(self, rows: QuerySet[Finding]) -> QuerySet[Finding]:
-        """Return the findings that meet what was filled in."""
-        given = {name: value for name, value in self.cleaned_data.items() if value}
-        match given.pop("state", ""):
+        values = {name: value for name, value in self.cleaned_data.items() if value}
+        match values.pop("state", ""):
             case "open":
                 rows = rows.filter(ended_at=None, closed_at=None)
             case "closed":
                 rows = rows.exclude(closed_at=None)
             case "ended":
                 rows = rows.exclude(ended_at=None)
-        return rows.filter(**given)
+        return rows.filter(**values)
 
 
 def _state(finding: Finding) -> str:
-    """Return what became of a finding."""
     if finding.ended_at:
         return finding.ended_as
     return CLOSED if finding.closed_at else OPEN
@@ -112,8 +102,6 @@ def _links(finding: Finding, kind: str) -> Any:
 
 
 class Findings(Looking):
-    """Everything that was found, and what became of it."""
-
     columns = ("kind_words", "first_seen", "merchant", "detail", "state_word")
     filters = FindingFilters
     joined = ("merchant",)
@@ -154,9 +142,7 @@ class Findings(Looking):
         return kind_in_words(row.kind)
 
     def steps(self, name: str) -> list[URLPattern]:
-        """Return the address at which a finding is closed."""
         return step_paths(self, FINDING_STEPS)
 
     def context_of(self, request: HttpRequest, row: Finding) -> dict[str, Any]:
-        """Return what who asks may do."""
         return {"offers": offers(request, row, FINDING_STEPS)}

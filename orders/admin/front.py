@@ -1,4 +1,4 @@
-"""The front page: what needs a person, and one search box."""
+"""The back office home page, which lists the items that need attention."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ LATE_WORKER = "Check that a worker is running."
 
 @dataclass(frozen=True, slots=True)
 class Concern:
-    """One thing that waits for a person: how many, since when, where they are, and what to do."""
+    """A group of items that need attention, with their count, age, URL and advice."""
 
     words: str
     count: str
@@ -54,16 +54,14 @@ class Concern:
 
 
 class MerchantForm(forms.Form):
-    """Whose work is shown."""
-
     merchant = MerchantField(required=False)
 
 
 def front_page(site: BackOffice) -> Any:
     @require_safe
     def front(request: HttpRequest) -> HttpResponse:
-        """Show what waits for a person, at all merchants or at one."""
-        at, viewer = timezone.now(), viewer_of(request)
+        """Show the work queues and concerns of one merchant or all merchants."""
+        now, viewer = timezone.now(), viewer_of(request)
         form = MerchantForm(request.GET or None)
         merchant = form.cleaned_data["merchant"] if form.is_valid() else None
         merchant_id = merchant.id if merchant else ""
@@ -80,8 +78,8 @@ def front_page(site: BackOffice) -> Any:
                 "tabs": tabs,
                 "form": form,
                 "merchants": suggested_merchants(viewer),
-                "concerns": concerns(merchant_id, now=at),
-                "at": moment(at),
+                "concerns": concerns(merchant_id, now=now),
+                "at": moment(now),
             },
         )
 
@@ -89,19 +87,21 @@ def front_page(site: BackOffice) -> Any:
 
 
 def concerns(merchant_id: str = "", *, now: datetime) -> list[Concern]:
-    """Return what there is of everything that can need a person, at all merchants or at one."""
-    found = needs_attention(merchant_id or None, now=now)
-    of = {"merchant": merchant_id} if merchant_id else {}
-    waiting = _queue(RefundRequest.objects.filter(status=RefundRequest.Status.WAITING, **of))
-    unsent = _queue(RefundRequest.to_send_again().filter(**of))
+    """Return the non-empty concerns of one merchant or all merchants."""
+    attention = needs_attention(merchant_id or None, now=now)
+    merchant_filter = {"merchant": merchant_id} if merchant_id else {}
+    waiting = _queue(
+        RefundRequest.objects.filter(status=RefundRequest.Status.WAITING, **merchant_filter)
+    )
+    unsent = _queue(RefundRequest.to_send_again().filter(**merchant_filter))
     operations = reverse("admin:orders_operation_changelist")
     events = reverse("admin:idempotency_outboxevent_changelist")
     merchants = reverse("admin:orders_merchant_changelist")
     requests = reverse("admin:orders_refundrequest_changelist")
-    listed = [
+    candidates = [
         _concern(
             "operations of unknown outcome",
-            found.indeterminate,
+            attention.indeterminate,
             f"{operations}?status=indeterminate&outcome=unknown",
             "They may have moved money. Sarvex keeps checking with the provider.",
             now,
@@ -109,7 +109,7 @@ def concerns(merchant_id: str = "", *, now: datetime) -> list[Concern]:
         ),
         _concern(
             "operations rejected in the last hour because of a merchant's payment setup",
-            found.misconfigured,
+            attention.misconfigured,
             f"{operations}?outcome=misconfigured",
             "Each operation names the cause. Such payments fail until it is corrected.",
             now,
@@ -131,7 +131,7 @@ def concerns(merchant_id: str = "", *, now: datetime) -> list[Concern]:
         ),
         _concern(
             "accepted operations that have not been sent",
-            found.accepted,
+            attention.accepted,
             f"{operations}?status=accepted",
             LATE_WORKER,
             now,
@@ -139,7 +139,7 @@ def concerns(merchant_id: str = "", *, now: datetime) -> list[Concern]:
         ),
         _concern(
             "notifications that failed",
-            found.parked,
+            attention.parked,
             f"{events}?delivery=parked",
             "Each one shows the cause. Once it is corrected, support or finance can resend them.",
             now,
@@ -147,7 +147,7 @@ def concerns(merchant_id: str = "", *, now: datetime) -> list[Concern]:
         ),
         _concern(
             "notifications that are overdue",
-            found.overdue,
+            attention.overdue,
             f"{events}?delivery=waiting",
             LATE_WORKER,
             now,
@@ -155,7 +155,9 @@ def concerns(merchant_id: str = "", *, now: datetime) -> list[Concern]:
         ),
         _concern(
             "webhook endpoints disabled after failures",
-            queue_of(WebhookEndpoint.disabled_by_failures().filter(**of), "disabled_at"),
+            queue_of(
+                WebhookEndpoint.disabled_by_failures().filter(**merchant_filter), "disabled_at"
+            ),
             f"{reverse('admin:orders_webhookendpoint_changelist')}?state=disabled",
             "These merchants receive no events. Their pages show a warning.",
             now,
@@ -163,14 +165,14 @@ def concerns(merchant_id: str = "", *, now: datetime) -> list[Concern]:
         ),
         _concern(
             "merchants whose provider reconciliation is overdue",
-            found.uncompared,
+            attention.uncompared,
             merchants,
-            _furthest_behind(merchant_id, now=now) if found.uncompared.count else "",
+            _furthest_behind(merchant_id, now=now) if attention.uncompared.count else "",
             now,
             Paragraph.NOT_COMPARED,
         ),
     ]
-    listed += [
+    candidates += [
         Concern(
             WORDS[kind],
             f"more than {MOST_ANOMALIES}" if count > MOST_ANOMALIES else str(count),
@@ -179,10 +181,13 @@ def concerns(merchant_id: str = "", *, now: datetime) -> list[Concern]:
             "",
             PARAGRAPHS[kind].address,
         )
-        for kind, count in found.anomalies.items()
+        for kind, count in attention.anomalies.items()
     ]
-    there = [one for one in listed if one.count != "0"]
-    return [replace(one, address=_narrowed(one.address, of)) for one in there]
+    nonempty = [concern for concern in candidates if concern.count != "0"]
+    return [
+        replace(concern, address=_with_query(concern.address, merchant_filter))
+        for concern in nonempty
+    ]
 
 
 def _furthest_behind(merchant_id: str, *, now: datetime) -> str:
@@ -191,8 +196,8 @@ def _furthest_behind(merchant_id: str, *, now: datetime) -> str:
     return f"Furthest behind: {names}. Changes there go unnoticed. The log has the cause."
 
 
-def _narrowed(address: str, query: dict[str, str]) -> str:
-    return f"{address}{'&' if '?' in address else '?'}{urlencode(query)}" if query else address
+def _with_query(url: str, query: dict[str, str]) -> str:
+    return f"{url}{'&' if '?' in url else '?'}{urlencode(query)}" if query else url
 
 
 def _queue(requests: QuerySet[RefundRequest]) -> Queue:
@@ -201,13 +206,13 @@ def _queue(requests: QuerySet[RefundRequest]) -> Queue:
 
 
 def _concern(
-    words: str,
+    label: str,
     queue: Queue,
-    address: str,
+    url: str,
     advice: str,
     now: datetime,
     paragraph: Paragraph | None = None,
 ) -> Concern:
     since = f"oldest {age(now - queue.oldest_at)}" if queue.oldest_at else ""
     runbook = paragraph.address if paragraph else ""
-    return Concern(words, f"{queue.count:,}", since, address, advice, runbook)
+    return Concern(label, f"{queue.count:,}", since, url, advice, runbook)

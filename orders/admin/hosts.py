@@ -33,8 +33,8 @@ class HostsForm(StepForm):
     # Any text is valid, so that a repeated form is replayed after its host is gone.
     remove = forms.CharField(label="Host to remove", required=False, widget=forms.Select)
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         hosts, public_host = self.step.hosts(), self.step.public_host
         self.fields["remove"].widget.choices = [("", "None"), *((host, host) for host in hosts)]
         self.fields["gives_public_host"].help_text = (
@@ -42,8 +42,8 @@ class HostsForm(StepForm):
             " there, and none of the others."
         )
         self.ask_only_if("remove", is_asked=bool(hosts))
-        is_asked = self.step.is_public_host_free() and self.step.has_neighbours()
-        self.ask_only_if("gives_public_host", is_asked=is_asked)
+        needs_confirmation = self.step.is_public_host_free() and self.step.has_neighbours()
+        self.ask_only_if("gives_public_host", is_asked=needs_confirmation)
 
 
 class SetHosts(RowStep[Merchant]):

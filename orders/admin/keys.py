@@ -1,4 +1,4 @@
-"""Idempotency keys: what they have come to mean, and the requests that arrived for them."""
+"""The lists of idempotency keys and their logged requests."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ class KeyFilters(RequestFilters):
 
 
 class Keys(Looking):
-    """Every key, in each of its lives."""
+    """Idempotency records, one for each generation of a key."""
 
     columns = (
         "name",
@@ -64,7 +64,7 @@ class Keys(Looking):
         "response_status",
     )
     filters = KeyFilters
-    # Answers belong to who asked; even the statement that reads a row leaves them out.
+    # Stored responses are private to the client, so they are never loaded.
     unread = ("answer_body", "answer_headers")
     row_template = "admin/key.html"
     called = ("idempotency key", "idempotency keys")
@@ -111,19 +111,19 @@ class Keys(Looking):
         return row.sent_key or row.key
 
     def context_of(self, request: HttpRequest, row: IdempotencyRecord) -> dict[str, Any]:
-        """Return every request that arrived for the key."""
+        """Return the key's logged requests."""
         arrivals = Arrival.objects.filter(merchant=row.merchant, key=row.key).order_by("id")
         return {
             "arrivals": [
                 {
-                    "at": moment(one.arrived_at),
-                    "actor": actor_of(one.actor),
-                    "request_id": code(one.request_id),
-                    "sent_key": code(one.sent_key) if one.sent_key else "",
-                    "platform": one.platform,
-                    "words": wording.outcome(one.outcome),
+                    "at": moment(arrival.arrived_at),
+                    "actor": actor_of(arrival.actor),
+                    "request_id": code(arrival.request_id),
+                    "sent_key": code(arrival.sent_key) if arrival.sent_key else "",
+                    "platform": arrival.platform,
+                    "words": wording.outcome(arrival.outcome),
                 }
-                for one in arrivals[:200]
+                for arrival in arrivals[:200]
             ],
         }
 
@@ -135,7 +135,7 @@ class ArrivalFilters(RequestFilters):
 
 
 class Arrivals(Looking):
-    """Every request that repeated another, or was refused by its key."""
+    """Logged retries, and requests that were rejected because of their key."""
 
     columns = ("id", "arrived", "merchant_page", "key_link", "actor_name", "words")
     filters = ArrivalFilters

@@ -1,7 +1,7 @@
-"""Lists and single rows to look at: nothing is added, changed or deleted here.
+"""Base classes for read-only list and detail pages.
 
-A list has a form of filters of its own, read strictly, and pages by key: no page costs more for
-standing far behind, and nothing counts a million rows.
+Each list has a strictly validated filter form. Keyset pagination and a capped count keep the cost
+of a page constant on large tables.
 """
 
 from __future__ import annotations
@@ -33,16 +33,16 @@ from orders.errors import Invalid
 
 Row = TypeVar("Row", bound=Model)
 PER_PAGE = 50
-BETWEEN = "~"  # the columns of a place, in the address of a page
+BETWEEN = "~"  # separates a cursor's values in the URL
 FIRST_DAY, LAST_DAY = date(1, 1, 3), date(9998, 12, 31)
-COUNTED = 1_000  # nobody reads further; counting stops here
+COUNTED = 1_000  # counting stops at this many rows
 
 
 class Filters(forms.Form):
-    """What a list can be narrowed to. Each field that is filled in narrows it further."""
+    """A list's filter form. Non-empty fields are combined with AND."""
 
     def narrow(self, rows: QuerySet[Any]) -> QuerySet[Any]:
-        """Return the rows that meet what was filled in."""
+        """Apply the filters to `rows`."""
         exact = self.cleaned_data
         return rows.filter(**{name: value for name, value in exact.items() if value})
 
@@ -52,7 +52,7 @@ class Filters(forms.Form):
 
     @property
     def given(self) -> dict[str, str]:
-        """What was filled in, as it is written in an address."""
+        """The raw values of the non-empty filters, for a query string."""
         return {name: self.data[name] for name in self.fields if self.data.get(name)}
 
 
@@ -62,7 +62,7 @@ def merchant_field() -> forms.CharField:
 
 
 def day_field(label: str) -> forms.DateField:
-    """Return a field for a day that has one before it and one after it, in every time zone."""
+    """Return a date field, bounded so that adjacent days are valid in every time zone."""
     return forms.DateField(
         label=label,
         required=False,
@@ -74,7 +74,7 @@ def day_field(label: str) -> forms.DateField:
 def one_of(
     label: str, values: list[str], labels: Mapping[str, str] | None = None
 ) -> forms.ChoiceField:
-    """Return a field for one of some values, or any."""
+    """Return an optional choice field with an "any" option."""
     names = {value: status_label(value) for value in values} | dict(labels or {})
     choices = [("", "any"), *names.items()]
     return forms.ChoiceField(label=label, required=False, choices=choices)
@@ -82,9 +82,9 @@ def one_of(
 
 @dataclass(frozen=True)
 class Column(Generic[Row]):
-    """A column of a list, or a fact on a row's page: its heading, and what stands under it."""
+    """A computed column of a list or detail page."""
 
-    short_description: str  # as Django calls a heading
+    short_description: str  # Django's name for the heading
     value: Callable[[Row], Any]
 
     def __call__(self, row: Row) -> Any:
@@ -92,12 +92,12 @@ class Column(Generic[Row]):
 
 
 class Looking(ModelAdmin):  # type: ignore[type-arg]
-    """A list to look at, and a page for each of its rows.
+    """A read-only list with a detail page for each row.
 
-    `columns` stand in the list, `facts` on the page; each names a field of the model or a `Column`
-    of the class. `keyset` orders the list: one or two columns, the last one unique, both ascending
-    or both descending. Every page of a row takes it from the list's own rows, so that what a list
-    does not hold cannot be reached beside it.
+    `columns` appear in the list and `facts` on the detail page. Each names a model field or a
+    `Column` of the class. `keyset` orders the list: one or two columns, the last one unique, both
+    ascending or both descending. Detail pages use the list's queryset, so a row that the list
+    excludes cannot be opened by URL.
     """
 
     columns: ClassVar[tuple[str, ...]] = ("__str__",)
@@ -105,11 +105,11 @@ class Looking(ModelAdmin):  # type: ignore[type-arg]
     keyset: ClassVar[tuple[str, ...]] = ("-id",)
     filters: ClassVar[type[Filters]] = Filters
     joined: ClassVar[tuple[str, ...]] = ()
-    unread: ClassVar[tuple[str, ...]] = ()  # columns that no page needs, or nobody may see
-    export: ClassVar[str] = ""  # the address under which the list can be taken away
+    unread: ClassVar[tuple[str, ...]] = ()  # deferred columns: unused or secret
+    export: ClassVar[str] = ""  # the URL name of the CSV export
     row_template = "admin/row.html"
     explanation: ClassVar[str] = ""
-    # What people call one row and all of them, where the model's own names are not plain.
+    # Singular and plural labels that override the model's verbose names.
     called: ClassVar[tuple[str, str] | None] = None
     actions = None
     view_on_site = False
@@ -119,33 +119,31 @@ class Looking(ModelAdmin):  # type: ignore[type-arg]
         return capfirst(self.called[1] if self.called else str(self.opts.verbose_name_plural))
 
     def name_of(self, row: Any) -> str:
-        """Return what a row is called on its own page."""
+        """Return the title of a row's detail page."""
         return str(row)
 
     @property
     def list_name(self) -> str:
-        """The name of the list's own address."""
+        """The list's URL name."""
         return f"{self.opts.app_label}_{self.opts.model_name}_changelist"
 
     def has_add_permission(self, request: HttpRequest) -> bool:
-        """Nobody adds a row by hand."""
         return False
 
     def has_change_permission(self, request: HttpRequest, obj: Any = None) -> bool:
-        """Nobody changes a row by hand; what may be done to it is a step."""
+        """Rows change only through action forms."""
         return False
 
     def has_delete_permission(self, request: HttpRequest, obj: Any = None) -> bool:
-        """Nobody deletes a row."""
         return False
 
     def get_queryset(self, request: HttpRequest) -> QuerySet[Any]:
-        """Return all rows that there are for who asks: of every merchant, for staff."""
+        """Return the rows of all merchants."""
         rows = super().get_queryset(request).select_related(*self.joined)
         return rows.defer(*self.unread) if self.unread else rows
 
     def get_urls(self) -> list[URLPattern]:
-        """Return the list's address and its rows'; there is none to add, change or delete at."""
+        """Return the list, action and detail routes, without Django's editing routes."""
         name = f"{self.opts.app_label}_{self.opts.model_name}"
         view = self.admin_site.admin_view
         return [
@@ -155,15 +153,15 @@ class Looking(ModelAdmin):  # type: ignore[type-arg]
         ]
 
     def steps(self, name: str) -> list[URLPattern]:
-        """Return the addresses of what can be done to a row."""
+        """Return the routes of the row actions."""
         return []
 
     def for_chosen(self, request: HttpRequest) -> tuple[str, str] | None:
-        """Return what can be done to several rows at once, as (words, address)."""
+        """Return the bulk action as (label, URL), if the list has one."""
         return None
 
     def narrowed(self, request: HttpRequest) -> tuple[Filters, QuerySet[Any]]:
-        """Return the filters as they were filled in, and the rows that meet them."""
+        """Return the bound filter form and the matching rows."""
         form = self.filters(request.GET)
         rows = self.get_queryset(request)
         return form, form.narrow(rows) if form.is_valid() else rows.none()
@@ -177,11 +175,11 @@ class Looking(ModelAdmin):  # type: ignore[type-arg]
         if request.method not in {"GET", "HEAD"}:
             return HttpResponseNotAllowed(["GET", "HEAD"])
         form, rows = self.narrowed(request)
-        number = rows.order_by()[: COUNTED + 1].count()
+        count = rows.order_by()[: COUNTED + 1].count()
         after = request.GET.get("after", "")
-        place = after.split(BETWEEN, len(self.keyset) - 1) if after else []
+        cursor = after.split(BETWEEN, len(self.keyset) - 1) if after else []
         try:
-            shown, end = page_of(rows, order=self.keyset, size=PER_PAGE, after=place)
+            page, next_cursor = page_of(rows, order=self.keyset, size=PER_PAGE, after=cursor)
         except Invalid as error:
             raise Http404("no such page") from error
         headers = [self._label(name) for name in self.columns]
@@ -195,12 +193,14 @@ class Looking(ModelAdmin):  # type: ignore[type-arg]
                 "form": form,
                 "headers": headers,
                 "rows": [
-                    (row.pk, list(zip(headers, self._cells(row), strict=True))) for row in shown
+                    (row.pk, list(zip(headers, self._cells(row), strict=True))) for row in page
                 ],
-                "for_chosen": self.for_chosen(request) if shown else None,
-                "count": f"{number:,}" if number <= COUNTED else f"more than {COUNTED:,}",
-                "number": number,
-                "older": urlencode({**form.given, "after": BETWEEN.join(end)}) if end else "",
+                "for_chosen": self.for_chosen(request) if page else None,
+                "count": f"{count:,}" if count <= COUNTED else f"more than {COUNTED:,}",
+                "number": count,
+                "older": urlencode({**form.given, "after": BETWEEN.join(next_cursor)})
+                if next_cursor
+                else "",
                 "is_first": not after,
                 "newest": urlencode(form.given),
                 "export": self._export(request, form),
@@ -212,10 +212,10 @@ class Looking(ModelAdmin):  # type: ignore[type-arg]
         return capfirst(re.sub(r"\b[Ii]d\b", "ID", str(label_for_field(name, self.model, self))))
 
     def _cells(self, row: Any) -> list[Any]:
-        """Return a row's cells; the first one leads to its page."""
+        """Return a row's cells. The first links to the detail page."""
         first, *others = [self.shown(name, row) for name in self.columns]
-        address = self.address_of(row)
-        return [format_html('<a href="{}">{}</a>', address, first) if address else first, *others]
+        url = self.address_of(row)
+        return [format_html('<a href="{}">{}</a>', url, first) if url else first, *others]
 
     def _export(self, request: HttpRequest, form: Filters) -> str:
         if not self.export or not request.user.has_perm("orders.export_lists"):
@@ -223,7 +223,7 @@ class Looking(ModelAdmin):  # type: ignore[type-arg]
         return f"{reverse(self.export)}?{urlencode(form.given)}"
 
     def address_of(self, row: Any) -> str:
-        """Return the address of a row's page."""
+        """Return the URL of a row's detail page."""
         name = f"admin:{self.opts.app_label}_{self.opts.model_name}_change"
         return reverse(name, args=[row.pk])
 
@@ -231,10 +231,10 @@ class Looking(ModelAdmin):  # type: ignore[type-arg]
         """Return one of the list's rows. Raises `PermissionDenied`, `Http404`."""
         if not self.has_view_permission(request):
             raise PermissionDenied
-        found = None if "\0" in object_id else self.get_object(request, object_id)
-        if found is None:
+        row = None if "\0" in object_id else self.get_object(request, object_id)
+        if row is None:
             raise Http404
-        return found
+        return row
 
     def change_view(
         self,
@@ -243,11 +243,11 @@ class Looking(ModelAdmin):  # type: ignore[type-arg]
         form_url: str = "",
         extra_context: dict[str, Any] | None = None,
     ) -> HttpResponse:
-        """Show a row. Nothing can be sent here."""
+        """Show a row's read-only detail page."""
         row = self.row(request, object_id)
         if request.method not in {"GET", "HEAD"}:
             return HttpResponseNotAllowed(["GET", "HEAD"])
-        listed = reverse(f"admin:{self.list_name}")
+        list_url = reverse(f"admin:{self.list_name}")
         return TemplateResponse(
             request,
             self.row_template,
@@ -255,31 +255,31 @@ class Looking(ModelAdmin):  # type: ignore[type-arg]
                 **self.admin_site.each_context(request),
                 "title": self.name_of(row),
                 "kind": capfirst(self.called[0] if self.called else str(self.opts.verbose_name)),
-                "crumbs": [(self.title, listed), (self.name_of(row), "")],
-                "facts": self._told(row),
+                "crumbs": [(self.title, list_url), (self.name_of(row), "")],
+                "facts": self._detail_fields(row),
                 **self.context_of(request, row),
                 **(extra_context or {}),
             },
         )
 
-    def _told(self, row: Any) -> list[tuple[str, Any]]:
-        """Return a row's facts, without those that say nothing."""
+    def _detail_fields(self, row: Any) -> list[tuple[str, Any]]:
+        """Return the label and value of each non-empty field."""
         facts = [(self._label(name), self.shown(name, row)) for name in self.facts]
         return [(label, value) for label, value in facts if value != NOTHING]
 
     def context_of(self, request: HttpRequest, row: Any) -> dict[str, Any]:
-        """Return what else a row's page shows."""
+        """Return extra context for the detail page."""
         return {}
 
     def shown(self, name: str, row: Any) -> Any:
-        """Return a column of a row as people read it: a link, a date, a code, a dash."""
+        """Format a column's value for display. An empty value becomes a dash."""
         field, _, value = lookup_field(name, row, self)
         if value is None or value == "":
             return NOTHING
-        return value if field is None else _shown_field(field, value)
+        return value if field is None else _format_field(field, value)
 
 
-def _shown_field(field: Field[Any, Any], value: Any) -> Any:
+def _format_field(field: Field[Any, Any], value: Any) -> Any:
     if isinstance(field, ForeignKey):
         return link_to(value)
     if isinstance(field, JSONField):
@@ -290,7 +290,7 @@ def _shown_field(field: Field[Any, Any], value: Any) -> Any:
 
 
 class PurchaseList(Looking):
-    """A list whose rows are purchases: each leads to the page that both web faces have of it."""
+    """A list whose rows link to the shared purchase page."""
 
     def change_view(
         self,
@@ -299,7 +299,7 @@ class PurchaseList(Looking):
         form_url: str = "",
         extra_context: dict[str, Any] | None = None,
     ) -> HttpResponse:
-        """Lead to the purchase, also of an order that never came to be."""
+        """Redirect to the purchase page, even if the order was never created."""
         if not self.has_view_permission(request):
             raise PermissionDenied
         if request.method not in {"GET", "HEAD"}:

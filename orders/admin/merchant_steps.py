@@ -1,4 +1,4 @@
-"""What may be done for a merchant here: set a limit, and end what one of its people may do."""
+"""Action forms that set a merchant's support refund limit and remove a team member."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class LimitForm(StepForm):
     )
 
     def clean_currency(self) -> str:
-        """Return a currency, in which the amount is read then."""
+        """Validate the currency, which determines how the amount is parsed."""
         currency: str = self.cleaned_data["currency"].lower()
         if not is_currency(currency):
             raise ValidationError("Enter a valid currency code.")
@@ -41,7 +41,7 @@ class LimitForm(StepForm):
 
 
 class SetRefundLimit(RowStep[Merchant]):
-    """Set what support may refund of one order without a second person."""
+    """Set the amount that support may refund per order without approval."""
 
     route, permission = "set_refund_limit", "orders.set_refund_limit"
     title, button_words = "Set refund limit", "Save"
@@ -49,18 +49,16 @@ class SetRefundLimit(RowStep[Merchant]):
     needs_password = True
 
     def facts(self) -> list[tuple[str, Any]]:
-        """Return how it stands."""
         return [("Merchant", self.row.name), ("Support refund limit", limits_of(self.row))]
 
     def sentences(self) -> list[str]:
-        """Say what it means."""
         return [
             "Support can refund up to this amount per order without approval.",
             "Larger refunds, and refunds in a currency with no limit, need approval from finance.",
         ]
 
     def initial(self) -> dict[str, Any]:
-        """Begin with the merchant's own currency."""
+        """Default to the merchant's currency."""
         currency = self.row.currency
         limit = self.row.support_refund_limits.get(currency, 0)
         return {"currency": currency, "amount": decimal_text(limit, currency)}
@@ -79,20 +77,19 @@ class SetRefundLimit(RowStep[Merchant]):
         )
 
     def done(self, form_data: dict[str, Any]) -> str:
-        """Say what support may now."""
         limit = format_amount(form_data["amount"], form_data["currency"])
         return f"Support can now refund up to {limit} per order without approval."
 
 
 def limits_of(merchant: Merchant) -> str:
-    """Return what support may refund alone, in each currency."""
+    """Return the support refund limit in each currency."""
     limits = sorted(merchant.support_refund_limits.items())
     amounts = ", ".join(format_amount(amount, currency) for currency, amount in limits)
     return amounts or "Approval always required"
 
 
 class EndAccess(RowStep[Member]):
-    """End what somebody of a merchant may do, at once."""
+    """Revoke a team member's access immediately."""
 
     route, permission = "end_access", "orders.end_access"
     title, button_words, is_grave = "Remove member", "Remove member", True
@@ -103,7 +100,6 @@ class EndAccess(RowStep[Member]):
         return [("Username", self.row.user.get_username()), ("Merchant", self.row.merchant_id)]
 
     def sentences(self) -> list[str]:
-        """Say what follows."""
         return [REMOVAL_EFFECTS]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> str:

@@ -1,4 +1,4 @@
-"""Merchants, the keys of their machines and their people."""
+"""The lists of merchants, API keys and team members."""
 
 from __future__ import annotations
 
@@ -24,14 +24,13 @@ class MerchantFilters(Filters):
     text = forms.CharField(label="ID or name", required=False, max_length=200)
 
     def narrow(self, rows: QuerySet[Merchant]) -> QuerySet[Merchant]:
-        """Return the merchants that meet what was filled in."""
         text = self.cleaned_data["text"]
         found = rows.filter(id__icontains=text) | rows.filter(name__icontains=text)
         return found if text else rows
 
 
 class Merchants(Looking):
-    """Every merchant. Its secrets are not read for these pages, and stand on none of them."""
+    """All merchants. These pages neither load nor show their secrets."""
 
     columns = ("id", "name", "currency", "confirmation", "limit", "created")
     keyset = ("id",)
@@ -76,7 +75,7 @@ class Merchants(Looking):
         return response
 
     def context_of(self, request: HttpRequest, row: Merchant) -> dict[str, Any]:
-        """Return its keys and people, and what may be done."""
+        """Return the merchant's API keys, team members and available actions."""
         orders = reverse("admin:purchases")
         return {
             **invitations_context(request, row),
@@ -97,22 +96,19 @@ class Merchants(Looking):
 
 
 class KeyFilters(Filters):
-    """What the API keys are narrowed to."""
-
     merchant = merchant_field()
     role = one_of("Role", list(ApiKey.Role.values))
     begins = forms.CharField(label="Key prefix", required=False, max_length=40)
 
     def narrow(self, rows: QuerySet[ApiKey]) -> QuerySet[ApiKey]:
-        """Return the keys that meet what was filled in."""
-        said = dict(self.cleaned_data)
-        rows = rows.filter(prefix__startswith=said.pop("begins"))
-        exact = {"merchant_id": said["merchant"], "role": said["role"]}
+        values = dict(self.cleaned_data)
+        rows = rows.filter(prefix__startswith=values.pop("begins"))
+        exact = {"merchant_id": values["merchant"], "role": values["role"]}
         return rows.filter(**{name: value for name, value in exact.items() if value})
 
 
 class ApiKeys(Looking):
-    """Every API key, by what it may be called; nothing of its secret is read."""
+    """All API keys. These pages do not load their hashes."""
 
     columns = ("prefix", "merchant", "role", "name", "created", "used", "revoked")
     filters = KeyFilters
@@ -132,7 +128,7 @@ class MemberFilters(Filters):
 
 
 class Members(Looking):
-    """Everybody who may use a merchant's order pages."""
+    """The users of the merchant UI."""
 
     columns = ("person", "email", "merchant", "role", "active", "seen")
     filters = MemberFilters
@@ -146,9 +142,7 @@ class Members(Looking):
     seen = column("Last sign-in", lambda row: moment(row.user.last_login))
 
     def steps(self, name: str) -> list[URLPattern]:
-        """Return the address at which a person's access ends."""
         return step_paths(self, MEMBER_STEPS)
 
     def context_of(self, request: HttpRequest, row: Member) -> dict[str, Any]:
-        """Return what may be done."""
         return {"offers": offers(request, row, MEMBER_STEPS)}

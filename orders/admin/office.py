@@ -1,4 +1,4 @@
-"""The back office, put together: its lists in the order of its menu, and its own pages."""
+"""Register the back office's lists, in menu order, and its other pages."""
 
 from __future__ import annotations
 
@@ -75,10 +75,10 @@ EXPORTS: list[tuple[str, type[Model], Rows]] = [
 
 
 def put_together() -> BackOffice:
-    """Return the back office with all that belongs to it."""
+    """Build the admin site."""
     site = BackOffice()
-    for model, looking in LISTS:
-        site.register(model, looking)
+    for model, admin_class in LISTS:
+        site.register(model, admin_class)
     site.add_page("", "index", front_page(site))
     site.add_page("anomalies/", "anomalies", anomalies_page(site))
     site.add_page("docs/<path:name>", "document", document_page(site))
@@ -91,9 +91,9 @@ def put_together() -> BackOffice:
             charged_twice(site.get_model_admin(opts.model)),
         )
     for name, model, rows in EXPORTS:
-        listed = site.get_model_admin(model)
-        assert isinstance(listed, Looking), "only lists to look at are taken away"
-        site.add_page(f"export/{name}/", f"export_{name}", export_of(listed, rows, name=name))
+        model_admin = site.get_model_admin(model)
+        assert isinstance(model_admin, Looking), "only read-only lists can be exported"
+        site.add_page(f"export/{name}/", f"export_{name}", export_of(model_admin, rows, name=name))
     return site
 
 

@@ -38,22 +38,20 @@ class OperationStep(RowStep[Operation], OperationForm):
 
 
 class Cancel(OperationStep):
-    """Take back what was accepted and not sent yet."""
+    """Cancel an accepted operation that has not been sent."""
 
     route, permission = "cancel_operation", "orders.cancel_operation"
     title, button_words = "Cancel operation", "Cancel operation"
     begins = (Operation.Status.ACCEPTED,)
 
     def sentences(self) -> list[str]:
-        """Say what follows."""
         return ["It has not been sent and will not be. Its idempotency key cannot be used again."]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
-        """Take it back, unless a worker sends it first."""
+        """Cancel the operation, unless a worker sends it first."""
         return cancel_operation(operation_id=self.row.id, claim=claim, now=timezone.now())
 
     def done(self, form_data: dict[str, Any]) -> str:
-        """Say that it is off."""
         return "The operation was cancelled before it was sent."
 
 

@@ -1,4 +1,4 @@
-"""Operations: intended movements of money, and what became of them."""
+"""The list of operations and their outcomes."""
 
 from __future__ import annotations
 
@@ -42,8 +42,6 @@ CONDITIONS = {"unknown": IS_UNKNOWN, "waiting": IS_WAITING, "misconfigured": Q(m
 
 
 class OperationFilters(Filters):
-    """What a list of operations is narrowed to."""
-
     merchant = merchant_field()
     status = one_of(
         "Status", list(Operation.Status.values), {"indeterminate": "unknown or pending"}
@@ -55,21 +53,24 @@ class OperationFilters(Filters):
     text = forms.CharField(label="ID, key or provider ID", required=False, max_length=255)
 
     def narrow(self, rows: QuerySet[Operation]) -> QuerySet[Operation]:
-        """Return the operations that meet what was filled in."""
-        said = self.cleaned_data
-        exact = {"merchant_id": said["merchant"], "status": said["status"], "type": said["type"]}
+        values = self.cleaned_data
+        exact = {
+            "merchant_id": values["merchant"],
+            "status": values["status"],
+            "type": values["type"],
+        }
         rows = rows.filter(**{name: value for name, value in exact.items() if value})
-        if said["mode"]:
-            rows = rows.filter(MODES[said["mode"]])
-        if said["outcome"]:
-            rows = rows.filter(CONDITIONS[said["outcome"]])
-        if said["contradicted"]:
+        if values["mode"]:
+            rows = rows.filter(MODES[values["mode"]])
+        if values["outcome"]:
+            rows = rows.filter(CONDITIONS[values["outcome"]])
+        if values["contradicted"]:
             rows = rows.exclude(contradicted_by="")
-        if said["text"]:
-            known = named_by(
-                said["text"], merchants=[said["merchant"]] if said["merchant"] else None
+        if values["text"]:
+            matches = named_by(
+                values["text"], merchants=[values["merchant"]] if values["merchant"] else None
             )
-            rows = rows.filter(id__in=[one.id for one in known.operations])
+            rows = rows.filter(id__in=[operation.id for operation in matches.operations])
         return rows
 
 
@@ -97,8 +98,6 @@ def _subject_of(operation: Operation) -> str:
 
 
 class OperationAdmin(Looking):
-    """Every operation of every merchant."""
-
     columns = (
         "id",
         "created",
@@ -186,24 +185,23 @@ class OperationAdmin(Looking):
         return row.id
 
     def steps(self, name: str) -> list[URLPattern]:
-        """Return the addresses of what can be done to an operation."""
         return step_paths(self, STEPS)
 
     def context_of(self, request: HttpRequest, row: Operation) -> dict[str, Any]:
-        """Return what may be done, the reason that was given, and the trail of the attempt."""
-        lines = MutationAttempt.objects.filter(mutation_id=row.mutation_id).order_by("id")
+        """Return the operation's available actions, stated reason and audit entries."""
+        entries = MutationAttempt.objects.filter(mutation_id=row.mutation_id).order_by("id")
         return {
             "offers": offers(request, row, STEPS),
             "status": end_of(row),
             "reason": row.handler_request.get("reason", ""),
             "lines": [
                 {
-                    "at": moment(line.completed_at or line.recorded_at),
-                    "phase": line.phase,
-                    "state": outcome_of(line),
-                    "error": line.error_message,
-                    "response": as_json(line.handler_response) if line.handler_response else "",
+                    "at": moment(entry.completed_at or entry.recorded_at),
+                    "phase": entry.phase,
+                    "state": outcome_of(entry),
+                    "error": entry.error_message,
+                    "response": as_json(entry.handler_response) if entry.handler_response else "",
                 }
-                for line in lines
+                for entry in entries
             ],
         }

@@ -1,4 +1,4 @@
-"""Orders: former addresses, which lead to the pages that both web faces share."""
+"""Legacy order URLs, which redirect to the shared purchase pages."""
 
 from __future__ import annotations
 
@@ -64,7 +64,7 @@ class OrderFilters(Filters):
 
 
 class OrderAdmin(PurchaseList):
-    """Every order of every merchant; its list is that of all purchases."""
+    """Orders, which are shown in the shared purchase list."""
 
     filters = OrderFilters
     joined = ("merchant",)
@@ -72,7 +72,7 @@ class OrderAdmin(PurchaseList):
     def changelist_view(
         self, request: HttpRequest, extra_context: dict[str, Any] | None = None
     ) -> HttpResponse:
-        """Lead to the list of purchases, narrowed alike."""
+        """Redirect to the purchase list with the same filters."""
         if not self.has_view_permission(request):
             raise PermissionDenied("orders.view_order")
         if request.method not in {"GET", "HEAD"}:
@@ -81,25 +81,23 @@ class OrderAdmin(PurchaseList):
         return redirect(reverse("admin:purchases", query=query))
 
     def steps(self, name: str) -> list[URLPattern]:
-        """Return the address of an order's evidence, and former ones of its steps."""
+        """Return the evidence route and the legacy action routes."""
         view = self.admin_site.admin_view
         return [
             *(
-                path(f"<str:object_id>/{step.verb}/", view(_moved(step.verb)))
+                path(f"<str:object_id>/{step.verb}/", view(_redirect_to_action(step.verb)))
                 for step in ORDER_STEPS
             ),
             path("<str:object_id>/evidence/", view(evidence_of(self)), name=f"{name}_evidence"),
         ]
 
 
-def _moved(verb: str) -> Callable[..., HttpResponse]:
-    """Return a view that leads from a step's former address to the one that it has now."""
+def _redirect_to_action(verb: str) -> Callable[..., HttpResponse]:
+    """Return a view that redirects an action's legacy URL to its current one."""
 
-    def moved(request: HttpRequest, object_id: str) -> HttpResponse:
-        address = reverse(f"admin:{verb}", kwargs={"order_id": object_id})
+    def view(request: HttpRequest, object_id: str) -> HttpResponse:
+        url = reverse(f"admin:{verb}", kwargs={"order_id": object_id})
         query = request.GET.urlencode()
-        return HttpResponseRedirect(
-            f"{address}?{query}" if query else address, preserve_request=True
-        )
+        return HttpResponseRedirect(f"{url}?{query}" if query else url, preserve_request=True)
 
-    return moved
+    return view

@@ -1,4 +1,4 @@
-"""Charges whose purchase this database has lost: make the order, or release the checkout."""
+"""Orphan charges, whose purchases the database has lost, and the forms that resolve them."""
 
 from __future__ import annotations
 
@@ -20,16 +20,14 @@ from orders.ui.forms.step_forms import StepForm
 
 
 class OrphanStep(RowStep[OrphanCharge]):
-    """A step of a charge that still waits."""
+    """An action on an unresolved orphan charge."""
 
     permission = "orders.resolve_operation"
 
     def obstacles(self) -> list[str]:
-        """Return why there is nothing to decide any more."""
         return [] if self.row.is_held else ["The charge already has an order, or was released."]
 
     def facts(self) -> list[tuple[str, Any]]:
-        """Return what the provider has."""
         return [
             ("Merchant", self.row.merchant_id),
             ("Provider ID", self.row.reference),
@@ -40,20 +38,19 @@ class OrphanStep(RowStep[OrphanCharge]):
 
 
 class MakeOrder(OrphanStep):
-    """Make the order that the charge has paid for."""
+    """Create the order that the charge paid for."""
 
     route = "take_up_orphan"
     title, button_words, is_grave = "Create its order", "Create the order", True
 
     def obstacles(self) -> list[str]:
-        """Return also that nobody knows what was bought."""
+        """Also block the action if the purchased items are unknown."""
         unknown = (
             [] if self.row.checkout_session_id else ["The provider does not say what was bought."]
         )
         return [*super().obstacles(), *unknown]
 
     def sentences(self) -> list[str]:
-        """Say what follows."""
         return [
             (
                 "Sarvex reads the payment from the provider and creates its order. Nothing is"
@@ -65,25 +62,21 @@ class MakeOrder(OrphanStep):
         return take_up_orphan(orphan_id=self.row.id, claim=claim, now=timezone.now())
 
     def done(self, form_data: dict[str, Any]) -> str:
-        """Say that it is there."""
         return "The order was created."
 
 
 class ReleaseForm(StepForm):
-    """What became of the money."""
-
     reason = reason_field("Reason", "What happened to the money. It is kept in the audit log.")
 
 
 class Release(OrphanStep):
-    """Let the checkout be bought again."""
+    """Allow the checkout to be paid again."""
 
     route = "release_orphan"
     title, button_words, is_grave = "Release the checkout", "Release it", True
     form_class = ReleaseForm
 
     def sentences(self) -> list[str]:
-        """Say what has to be done first."""
         return [
             (
                 "The checkout can then be paid again. This moves no money: refund the charge at"
@@ -97,7 +90,6 @@ class Release(OrphanStep):
         )
 
     def done(self, form_data: dict[str, Any]) -> str:
-        """Say that it is open."""
         return "The checkout is released."
 
 
@@ -105,21 +97,16 @@ ORPHAN_STEPS: dict[str, type[OrphanStep]] = {"order": MakeOrder, "release": Rele
 
 
 class OrphanFilters(Filters):
-    """What the charges are narrowed to."""
-
     merchant = merchant_field()
 
 
 def _state(orphan: OrphanCharge) -> str:
-    """Return whether a charge waits for somebody."""
     if orphan.is_held:
         return "unresolved"
     return "released" if orphan.released_at else "order created"
 
 
 class OrphanCharges(Looking):
-    """Every charge whose purchase was lost, and what became of it."""
-
     columns = ("reference", "found", "merchant", "amount_text", "state_word")
     filters = OrphanFilters
     joined = ("merchant",)
@@ -150,9 +137,7 @@ class OrphanCharges(Looking):
     lost_order = column("Lost order", lambda row: code(row.planned_order_id))
 
     def steps(self, name: str) -> list[URLPattern]:
-        """Return the addresses of the decisions."""
         return step_paths(self, ORPHAN_STEPS)
 
     def context_of(self, request: HttpRequest, row: OrphanCharge) -> dict[str, Any]:
-        """Return what who asks may decide."""
         return {"offers": offers(request, row, ORPHAN_STEPS)}

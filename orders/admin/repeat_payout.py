@@ -20,7 +20,7 @@ from orders.ui.forms.step_forms import StepForm
 
 
 class RepeatForm(StepForm):
-    """What the person checked, and their consent if the mandate has been stopped."""
+    """The user's findings, and their consent if the mandate has been stopped."""
 
     reason = reason_field(
         "Reason", "What you checked at the provider. It is kept in the audit log."
@@ -30,13 +30,13 @@ class RepeatForm(StepForm):
         required=False,
     )
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         self.ask_only_if("accept_stopped_mandate", is_asked=bool(self.step.notice()))
 
 
 class RepeatPayout(OperationStep):
-    """Send the same payout again. It can move money, so it needs the right to settle by hand."""
+    """Resend a payout. This can move money, so it needs permission to resolve operations."""
 
     route, permission = ROUTE, "orders.resolve_operation"
     title, button_words, is_grave = "Repeat the payout", "Send it again", True
@@ -47,7 +47,7 @@ class RepeatPayout(OperationStep):
         return [reason] if reason else []
 
     def facts(self) -> list[tuple[str, Any]]:
-        """Add what the person must look for in the provider's dashboard."""
+        """Add the details to search for in the provider's dashboard."""
         if (payout := self.row.payout) is None:
             return super().facts()
         recipient = f"{payout.beneficiary.name} ({payout.beneficiary.destination})"

@@ -1,4 +1,4 @@
-"""What a second person may do with a refund request."""
+"""Action forms that approve or reject a refund request."""
 
 from __future__ import annotations
 
@@ -29,7 +29,6 @@ class RequestStep(RowStep[RefundRequest]):
     """A decision about a request."""
 
     def facts(self) -> list[tuple[str, Any]]:
-        """Return what was asked, by whom and why, and where the order's money is."""
         order, items = self.row.order, self.row.items
         return [
             ("Requested by", self.row.asked_by.removeprefix("staff:")),
@@ -48,21 +47,19 @@ class RequestStep(RowStep[RefundRequest]):
         ]
 
     def obstacles(self) -> list[str]:
-        """Say who has decided, if somebody has."""
         if self.row.status == Status.WAITING:
             return []
         return [f"{self.row.decided_by.removeprefix('staff:')} has {self.row.status} this request."]
 
 
 class Approve(RequestStep):
-    """Stand by a request as its second person, and send the refund."""
+    """Approve a refund request and send the refund."""
 
     route, permission = "approve_refund", "orders.decide_refundrequest"
     title, is_grave = "Approve", True
 
     @property
     def money(self) -> str:
-        """How much is refunded."""
         return format_amount(self.row.amount, self.row.currency)
 
     @property
@@ -70,15 +67,14 @@ class Approve(RequestStep):
         return f"Approve and refund {self.money}"
 
     def may(self) -> bool:
-        """Whether who asks is a second person with the right to decide."""
+        """Requesters cannot approve their own requests."""
         return super().may() and self.row.asked_by != self.viewer.actor
 
     def obstacles(self) -> list[str]:
-        """Let what was not sent be sent again."""
+        """Allow another approval if the refund was never sent."""
         return [] if was_not_sent(self.row) else super().obstacles()
 
     def sentences(self) -> list[str]:
-        """Say what follows."""
         sentences = [
             (
                 "The refund goes to the original payment method. Your name is recorded as the"
@@ -90,25 +86,24 @@ class Approve(RequestStep):
         return sentences
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer | str:
-        """Approve it; of several who do so at once all hear of the one refund."""
-        answer = approve_refund(request_id=self.row.id, claim=claim, now=timezone.now())
+        """Concurrent approvals send one refund, and each reports its result."""
+        response = approve_refund(request_id=self.row.id, claim=claim, now=timezone.now())
         self.row.refresh_from_db()
-        if answer.replayed and self.row.decided_by != claim.actor:
-            who = self.row.decided_by.removeprefix("staff:")
-            end = "the refund was sent once" if answer.status == 200 else "the provider declined it"
-            return f"{who} had approved it before you; {end}."
-        return answer
+        if response.replayed and self.row.decided_by != claim.actor:
+            approver = self.row.decided_by.removeprefix("staff:")
+            outcome = (
+                "the refund was sent once" if response.status == 200 else "the provider declined it"
+            )
+            return f"{approver} had approved it before you; {outcome}."
+        return response
 
     def done(self, form_data: dict[str, Any]) -> str:
-        """Say what went back."""
         return f"Approved: {self.money} refunded. Banks take 5 to 10 days to show it."
 
     def on_its_way(self, form_data: dict[str, Any]) -> str:
-        """Say that a bank has yet to end it."""
         return f"Approved: the refund of {self.money} is on its way; banks take 5 to 10 days."
 
     def unknown(self, form_data: dict[str, Any]) -> str:
-        """Say that the money may have gone back."""
         return (
             f"Approved: {self.money} may have been refunded; it is being checked. Do not refund it"
             " again."
@@ -116,24 +111,20 @@ class Approve(RequestStep):
 
 
 class RefuseForm(StepForm):
-    """Why not."""
-
     note = reason_field("Reason", "The requester will see this.")
 
 
 class Refuse(RequestStep):
-    """Answer a request with no; who asked may take it back."""
+    """Reject a refund request. Requesters may withdraw their own."""
 
     route, permission = "refuse_refund", "orders.decide_refundrequest"
     title, button_words = "Reject", "Reject the request"
     form_class = RefuseForm
 
     def may(self) -> bool:
-        """Whether who asks may decide, or has asked for it."""
         return super().may() or self.row.asked_by == self.viewer.actor
 
     def sentences(self) -> list[str]:
-        """Say what follows."""
         return ["Nothing is sent, and the request is closed. Another one can be made."]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> str:

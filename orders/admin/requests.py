@@ -1,4 +1,4 @@
-"""Refund requests: what waits for a second person, and what was decided."""
+"""The list of pending and decided refund requests."""
 
 from __future__ import annotations
 
@@ -16,18 +16,15 @@ from orders.admin.staff import viewer_of
 from orders.admin.steps import offers, step_paths
 from orders.models import RefundRequest
 
-# Approved, and the refund never left us.
+# Approved, but the refund was never sent to the provider.
 NOT_SENT = "approved_and_not_sent"
 
 
 class RequestFilters(Filters):
-    """What the refund requests are narrowed to."""
-
     merchant = merchant_field()
     status = one_of("Status", [*RefundRequest.Status.values, NOT_SENT])
 
     def narrow(self, rows: QuerySet[RefundRequest]) -> QuerySet[RefundRequest]:
-        """Return the requests that meet what was filled in."""
         if self.cleaned_data["status"] != NOT_SENT:
             return super().narrow(rows)
         merchant = self.cleaned_data["merchant"]
@@ -39,13 +36,11 @@ def _refund_link(request: RefundRequest) -> SafeString | str:
     """Return a link to the refund that was sent for an approved request."""
     if request.status != RefundRequest.Status.APPROVED:
         return ""
-    listed = reverse("admin:orders_operation_changelist")
-    return narrowed(listed, "text", request.idempotency_key, text="its refund")
+    list_url = reverse("admin:orders_operation_changelist")
+    return narrowed(list_url, "text", request.idempotency_key, text="its refund")
 
 
 class RefundRequests(Looking):
-    """Refunds that wait, or waited, for a second person."""
-
     columns = (
         "id",
         "asked_on",
@@ -87,11 +82,9 @@ class RefundRequests(Looking):
     refunds = column("Refund", _refund_link)
 
     def steps(self, name: str) -> list[URLPattern]:
-        """Return the addresses of the decision."""
         return step_paths(self, REQUEST_STEPS)
 
     def context_of(self, request: HttpRequest, row: RefundRequest) -> dict[str, Any]:
-        """Return what who asks may decide, and what they are told otherwise."""
         waiting = row.status == RefundRequest.Status.WAITING
         is_own = waiting and row.asked_by == viewer_of(request).actor
         return {"offers": offers(request, row, REQUEST_STEPS), "own": is_own}

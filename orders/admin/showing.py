@@ -1,4 +1,4 @@
-"""Values as the back office shows them."""
+"""Format values and links for the back office."""
 
 from __future__ import annotations
 
@@ -21,9 +21,9 @@ from orders.purchases.actors import buyer_side_name
 from orders.ui.spending.links import PAGES
 
 NOTHING = "–"
-# Rows whose page is the one of their purchase.
+# Models whose detail page is the purchase page.
 PURCHASES = {"orders_order", "orders_checkoutsession"}
-# What an id names, by its prefix. An order's id has none.
+# The model for each id prefix. Order ids have no prefix.
 PREFIXES = {
     "cs": "orders_checkoutsession",
     "op": "orders_operation",
@@ -35,7 +35,7 @@ PREFIXES = {
 }
 SHARED_PAGES = {PREFIXES[prefix]: page for prefix, page in PAGES.items()}
 
-# How a state is told: its colour says no more than its word.
+# Statuses by badge colour. The label alone always conveys the status.
 GOOD = {"confirmed", "shipped", "captured", "succeeded", "completed", "delivered", "approved"}
 GOOD |= {"answered", "won", "enabled", "connected"}
 WARN = {"created", "accepted", "submitting", "open", "unresolved", "waiting", "pending"}
@@ -78,12 +78,12 @@ def status_of(order: Order) -> SafeString | str:
 
 
 def end_of(operation: Operation) -> SafeString:
-    """Return what has become of an operation, and never that it failed where money moved."""
+    """Return an operation's status badge. It never shows "failed" if money moved."""
     if operation.is_waiting:
-        word = f"waiting_for_{operation.waiting_for}"
+        status = f"waiting_for_{operation.waiting_for}"
     else:
-        word = "contradicted" if operation.contradicted_by else operation.status
-    return mark_test(state(word), is_test=operation.livemode is False)
+        status = "contradicted" if operation.contradicted_by else operation.status
+    return mark_test(state(status), is_test=operation.livemode is False)
 
 
 def outcome_of(entry: MutationAttempt) -> SafeString:
@@ -94,7 +94,7 @@ def outcome_of(entry: MutationAttempt) -> SafeString:
 
 
 def payment_of(order: Order) -> SafeString:
-    """Return what has become of an order's money, the buyer's bank included."""
+    """Return an order's payment status badge, including disputes."""
     if order.amount_disputed:
         return state("disputed")
     return state(DIFFERS if order.provider_differs else order.payment_status)
@@ -112,7 +112,7 @@ def moment(at: datetime | None) -> SafeString | str:
 
 
 def age(since: timedelta) -> str:
-    """Return how long something has been, in its two largest units."""
+    """Format a duration in its two largest units."""
     left = max(0, int(since.total_seconds()))
     parts: list[str] = []
     for seconds, unit in ((86_400, "d"), (3_600, "h"), (60, "min"), (1, "s")):
@@ -133,7 +133,7 @@ def actor_of(actor: str) -> SafeString | str:
 
 
 def long(text: str | None) -> SafeString | str:
-    """Return a name or an e-mail address, which a list breaks after its @ when it must."""
+    """Format a name or email address so that it can wrap after the @."""
     if not text:
         return NOTHING
     mailbox, at, host = text.partition("@")
@@ -146,12 +146,12 @@ def as_json(value: Any) -> SafeString:
 
 
 def page_of(row: Model) -> str:
-    """Return the address of a row's page, or "" where it has none."""
-    return _address(f"{row._meta.app_label}_{row._meta.model_name}", row.pk)
+    """Return the URL of a row's detail page, or "" if it has none."""
+    return _detail_url(f"{row._meta.app_label}_{row._meta.model_name}", row.pk)
 
 
-def _address(kind: str, pk: Any) -> str:
-    """Return the address of a page, or "" for what is no id: rows may hold any text as one."""
+def _detail_url(kind: str, pk: Any) -> str:
+    """Return "" for a malformed id, because rows can store any text as one."""
     try:
         if kind in PURCHASES:
             return reverse("admin:purchase", kwargs={"purchase_id": pk})
@@ -164,12 +164,12 @@ def _address(kind: str, pk: Any) -> str:
 
 
 def link_to(row: Model | None) -> SafeString | str:
-    """Return a link to a row's page, in the row's own words."""
+    """Return a link to a row's detail page, labelled with its name."""
     if row is None:
         return NOTHING
-    address = page_of(row)
+    url = page_of(row)
     name = row.name if isinstance(row, Order) else row.id if isinstance(row, Operation) else row
-    return format_html('<a href="{}">{}</a>', address, name) if address else str(name)
+    return format_html('<a href="{}">{}</a>', url, name) if url else str(name)
 
 
 def order_number(order: Order) -> SafeString:
@@ -180,16 +180,16 @@ def order_number(order: Order) -> SafeString:
 
 def buyer_of(order: Order) -> SafeString | str:
     """Return the buyer's name and email."""
-    known = [text for text in (order.buyer.get("name"), order.buyer.get("email")) if text]
-    return lines(known) if known else NOTHING
+    parts = [text for text in (order.buyer.get("name"), order.buyer.get("email")) if text]
+    return lines(parts) if parts else NOTHING
 
 
 def by_id(kind: str, pk: str | None) -> SafeString | str:
-    """Return a link to a row that is known by its id alone, such as `orders_order`."""
+    """Return a link to a row by id. `kind` is its table, such as `orders_order`."""
     if not pk:
         return NOTHING
-    address = _address(kind, pk)
-    return format_html('<a href="{}"><code>{}</code></a>', address, pk) if address else code(pk)
+    url = _detail_url(kind, pk)
+    return format_html('<a href="{}"><code>{}</code></a>', url, pk) if url else code(pk)
 
 
 def lines(parts: list[Any]) -> SafeString | str:
@@ -200,7 +200,7 @@ def lines(parts: list[Any]) -> SafeString | str:
 
 
 def narrowed(address: str, name: str, value: str, *, text: str = "") -> SafeString | str:
-    """Return a link to a list that is narrowed to one value."""
+    """Return a link to a list filtered by one value."""
     if not value:
         return NOTHING
     query = urlencode({name: value})
@@ -208,28 +208,28 @@ def narrowed(address: str, name: str, value: str, *, text: str = "") -> SafeStri
 
 
 def link_to_subject(subject: str) -> SafeString | str:
-    """Return a link to what a key or an event is about, by the look of its id."""
+    """Return a link to the subject of a key or event, based on its id prefix."""
     return by_id(PREFIXES.get(subject.partition("_")[0], "orders_order"), subject)
 
 
 def brief_link(subject: str) -> SafeString | str:
     """Return `link_to_subject` for a list, where only an order's id is short enough to fit."""
     prefix, _, digits = subject.partition("_")
-    address = _address(PREFIXES[prefix], subject) if prefix in PREFIXES else ""
-    if not address:
+    url = _detail_url(PREFIXES[prefix], subject) if prefix in PREFIXES else ""
+    if not url:
         return link_to_subject(subject)
-    return format_html('<a href="{}"><code>{}_…{}</code></a>', address, prefix, digits[-8:])
+    return format_html('<a href="{}"><code>{}_…{}</code></a>', url, prefix, digits[-8:])
 
 
 def link_to_key(key: str) -> SafeString | str:
-    """Return a link to the list of idempotency keys, narrowed to one."""
+    """Return a link to the idempotency key list, filtered by this key."""
     return narrowed(reverse("admin:idempotency_idempotencyrecord_changelist"), "key", key)
 
 
 def day_before(day: date | None) -> datetime | None:
-    """Return the last moment before a day in UTC, which is not of it."""
-    begins = midnight(day)
-    return None if begins is None else begins - timedelta(microseconds=1)
+    """Return the last microsecond before a day starts in UTC."""
+    start = midnight(day)
+    return None if start is None else start - timedelta(microseconds=1)
 
 
 def midnight(day: date | None) -> datetime | None:
@@ -238,8 +238,8 @@ def midnight(day: date | None) -> datetime | None:
 
 
 def merchant_link(merchant_id: str) -> SafeString | str:
-    """Return a link to a merchant that a row names by its id alone."""
+    """Return a link to a merchant by id."""
     if not merchant_id:
         return NOTHING
-    address = _address("orders_merchant", merchant_id)
-    return format_html('<a href="{}">{}</a>', address, merchant_id) if address else merchant_id
+    url = _detail_url("orders_merchant", merchant_id)
+    return format_html('<a href="{}">{}</a>', url, merchant_id) if url else merchant_id

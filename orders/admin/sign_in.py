@@ -21,7 +21,7 @@ def is_staff(user: Any) -> bool:
 
 
 def may_enter(user: Any) -> bool:
-    """Whether the user is staff, and has shown the second factor that they have or must have."""
+    """Whether the user is staff and has passed two-factor authentication, if it applies."""
     if not is_staff(user):
         return False
     if settings.SARVEX_SECOND_FACTOR == "staff":
@@ -36,7 +36,7 @@ def owes_second_factor(user: Any) -> bool:
 
 
 class StaffForm(SignInForm):
-    """Name and password of somebody of the back office; others hear that they do not fit."""
+    """The staff sign-in form. Other users get the same error as for a wrong password."""
 
     is_for_staff = True
 
@@ -55,40 +55,39 @@ class StaffSignIn(SignInView):
     second_step = "admin:second-step"
     redirect_authenticated_user = False
 
-    def dispatch(self, request: HttpRequest, *args: Any, **named: Any) -> HttpResponseBase:
-        """Lead on who is in already; a member of a shop may sign in as somebody else."""
+    def dispatch(self, request: HttpRequest, *args: Any, **kwargs: Any) -> HttpResponseBase:
+        """Redirect signed-in staff. A merchant's user may sign in with another account."""
         if owes_second_factor(request.user):
             return redirect("admin:second-factor")
         if may_enter(request.user):
             return redirect(self.get_success_url())
-        return super().dispatch(request, *args, **named)
+        return super().dispatch(request, *args, **kwargs)
 
 
 class StaffSecondStep(SecondStep):
-    """Show a code, and be in."""
+    """Verify the two-factor code and sign in."""
 
     template_name = "admin/second_step.html"
     first_step = "admin:login"
 
 
 class StaffEnrolment(Enrolment):
-    """Set up a second factor, or give it up."""
+    """Enable or disable two-factor authentication."""
 
     template_name = "admin/second_factor.html"
     itself = "admin:second-factor"
     actors = "staff:{}"
 
-    def dispatch(self, request: HttpRequest, *args: Any, **named: Any) -> HttpResponseBase:
-        """Serve staff, and those of them first who owe a second factor.
+    def dispatch(self, request: HttpRequest, *args: Any, **kwargs: Any) -> HttpResponseBase:
+        """Admit staff, including those who have yet to set up a required second factor.
 
-        Who has one that this session has not shown came in before it was set up.
+        A session that predates the user's second factor must sign in again.
         """
         if not is_staff(request.user) or not second_factor.is_shown(request.user):
             return redirect("admin:login")
-        return super().dispatch(request, *args, **named)
+        return super().dispatch(request, *args, **kwargs)
 
     def frame(self, request: HttpRequest) -> dict[str, Any]:
-        """Say who is signed in, and whether the second factor is demanded of them."""
         return {
             "has_permission": may_enter(request.user),
             "required": settings.SARVEX_SECOND_FACTOR == "staff",

@@ -1,4 +1,4 @@
-"""The back office as a site: who may enter, what it consists of, what stands at its front."""
+"""The admin site: access control, routes and menu."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ from orders.ui.urls import shared_paths
 from orders.ui.viewer import SharedView
 
 Page = Callable[..., HttpResponseBase]
-# What stands in the menu itself; "More" has the rest.
+# Top-level menu items. The rest are under "More".
 DAILY = (
     "Dashboard",
     "Orders",
@@ -49,9 +49,9 @@ DAILY = (
 
 
 class BackOffice(AdminSite):
-    """Django's admin without what changes things by itself, and with pages of its own.
+    """Django's admin site with custom pages and without the built-in delete action.
 
-    `pages` are (address, name, view); each is shown to staff only, and asks for its own rights.
+    `pages` holds (route, name, view). Each view is staff-only and checks its own permissions.
     """
 
     site_header = site_title = "Sarvex"
@@ -66,16 +66,15 @@ class BackOffice(AdminSite):
         self.pages.append((address, name, view))
 
     def has_permission(self, request: HttpRequest) -> bool:
-        """Whether who asks may see any page; found out once for each request."""
-        known = request.__dict__.get("may_enter_back_office")
-        if known is None:
-            known = request.__dict__["may_enter_back_office"] = may_enter(request.user)
-        return bool(known)
+        """Whether the user may enter the back office. The result is cached on the request."""
+        is_allowed = request.__dict__.get("may_enter_back_office")
+        if is_allowed is None:
+            is_allowed = request.__dict__["may_enter_back_office"] = may_enter(request.user)
+        return bool(is_allowed)
 
     def get_urls(self) -> list[URLPattern | URLResolver]:
-        """Return the addresses: the sign-in, the pages, and each list with its rows."""
-        inside = [
-            path(address, self.admin_view(view), name=name) for address, name, view in self.pages
+        protected = [
+            path(route, self.admin_view(view), name=name) for route, name, view in self.pages
         ]
         lists = [
             path(f"{model._meta.app_label}/{model._meta.model_name}/", include(admin.urls))
@@ -94,17 +93,17 @@ class BackOffice(AdminSite):
                 self.admin_view(self.password_change_done),
                 name="password_change_done",
             ),
-            *inside,
+            *protected,
             *lists,
             re_path(r"(?P<url>.*)$", self.admin_view(self.catch_all_view)),
         ]
 
     def login(self, request: HttpRequest, extra_context: dict[str, Any] | None = None) -> Any:
-        """Show the sign-in; Django asks for it here."""
+        """Replace Django's login view with the staff sign-in."""
         return StaffSignIn.as_view()(request)
 
     def logout(self, request: HttpRequest, extra_context: dict[str, Any] | None = None) -> Any:
-        """Sign out, by a form only, and show the sign-in again."""
+        """Sign out on POST only, then redirect to the sign-in page."""
         if request.method == "POST":
             super().logout(request, extra_context)
             messages.success(request, SIGNED_OUT)
@@ -116,7 +115,7 @@ class BackOffice(AdminSite):
         """Change the user's own password, and record that in the audit log."""
         with transaction.atomic():
             if request.method == "POST":
-                hold_account(request.user)  # type: ignore[arg-type]  # staff only come here
+                hold_account(request.user)  # type: ignore[arg-type]  # always a staff user
             response = PasswordChangeView.as_view(
                 form_class=partial(ChangePasswordForm, request=request),
                 success_url=reverse("admin:password_change_done"),
@@ -127,36 +126,36 @@ class BackOffice(AdminSite):
         return response
 
     def admin_view(self, view: Any, cacheable: bool = False) -> Any:
-        """Serve the view to staff; who owes a second factor is led to set it up."""
+        """Restrict a view to staff, and redirect to two-factor setup if it is required."""
         guarded: Page = super().admin_view(from_one_snapshot(view), cacheable)
 
         @wraps(view)
-        def inside(request: HttpRequest, *args: Any, **named: Any) -> HttpResponseBase:
+        def protected(request: HttpRequest, *args: Any, **kwargs: Any) -> HttpResponseBase:
             if not self.has_permission(request) and owes_second_factor(request.user):
                 return HttpResponseRedirect(reverse("admin:second-factor"))
-            return guarded(request, *args, **named)
+            return guarded(request, *args, **kwargs)
 
-        # For who asks whether an address needs a sign-in.
-        inside.guarded = guarded  # type: ignore[attr-defined]
-        return inside
+        # Lets callers check that a route requires sign-in.
+        protected.guarded = guarded  # type: ignore[attr-defined]
+        return protected
 
     def for_viewers(self, view: SharedView[...]) -> Page:
         """Serve a shared page to staff."""
 
         @wraps(view)
-        def shared(request: HttpRequest, **named: Any) -> HttpResponseBase:
+        def shared(request: HttpRequest, **kwargs: Any) -> HttpResponseBase:
             viewer = viewer_of(request, self.each_context(request))
             if not viewer.may("orders.view_order"):
                 raise PermissionDenied
             try:
-                return view(request, viewer, **named)
+                return view(request, viewer, **kwargs)
             except NotFound as error:
                 raise Http404 from error
 
         return self.admin_view(shared)
 
     def each_context(self, request: HttpRequest) -> dict[str, Any]:
-        """Return what every page's frame shows: who is signed in, and where they may go."""
+        """Return the context of the base template."""
         return {
             "site_title": self.site_title,
             "site_header": self.site_header,
@@ -167,13 +166,13 @@ class BackOffice(AdminSite):
         }
 
     def menu(self, request: HttpRequest) -> Menu:
-        """Return the lists and pages that who asks may see: those of every day, then the others."""
+        """Return the menu items that the user may see, the most used first."""
         lists = [
             MenuItem(admin.title, reverse(f"admin:{admin.list_name}"))
             for admin in self._registry.values()
             if isinstance(admin, Looking) and admin.has_view_permission(request)
         ]
-        # The list of orders is that of all purchases.
+        # The purchase list replaces the model's "Orders" item.
         pages = []
         if request.user.has_perm("orders.view_order"):
             pages.append(MenuItem("Dashboard", reverse("admin:dashboard"), section="dashboard"))
@@ -184,5 +183,5 @@ class BackOffice(AdminSite):
         if request.user.has_perm("orders.export_lists"):
             pages.append(MenuItem("Exports", reverse("admin:exports"), section="exports"))
         items = {item.words: item for item in [*lists, *pages]}
-        shown = [items.pop(words) for words in DAILY if words in items]
-        return Menu(shown, list(items.values()))
+        top_level = [items.pop(label) for label in DAILY if label in items]
+        return Menu(top_level, list(items.values()))

@@ -1,4 +1,4 @@
-"""Who is signed in to the back office, as the pages know them that both web faces share."""
+"""Build the `Viewer` that represents a staff user on shared pages."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from orders.ui.viewer import Viewer
 
 
 def viewer_of(request: HttpRequest, frame_context: Mapping[str, Any] | None = None) -> Viewer:
-    """Return who asks; pages need what the frame around them shows."""
+    """Return the request's viewer. Rendering a page requires `frame_context`."""
     username = request.user.get_username()
     return Viewer(
         actor=f"staff:{username}",

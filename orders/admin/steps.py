@@ -1,4 +1,4 @@
-"""Steps on the rows of the back office's lists: their addresses, and what a row's page offers."""
+"""Routes and buttons for the action forms on back office rows."""
 
 from __future__ import annotations
 
@@ -19,19 +19,18 @@ Steps = Mapping[str, type[Step[Any]]]
 
 
 class RowStep(Step[Row]):
-    """A step on a row that has a page of its own in the back office."""
+    """An action on a row that has a detail page in the back office."""
 
     calls_provider = False  # to show its form
 
     @property
     def back(self) -> str:
-        """The row's page."""
         return page_of(self.row)
 
 
 @dataclass(frozen=True)
 class RowStepView:
-    """The page of a step on the rows of a list: on those only that the list shows."""
+    """Serve an action form, only for rows in the list's queryset."""
 
     step: type[Step[Any]]
     admin: Looking
@@ -42,14 +41,13 @@ class RowStepView:
         return issubclass(self.step, RowStep) and self.step.calls_provider
 
     def __call__(self, request: HttpRequest, object_id: str) -> HttpResponse:
-        """Ask, or do it."""
         row = self.admin.row(request, object_id)
         viewer = viewer_of(request, self.admin.admin_site.each_context(request))
         return serve(request, self.step(viewer, row))
 
 
 def step_paths(admin: Looking, steps: Steps) -> list[URLPattern]:
-    """Return the addresses of the steps on a list's rows, by the last word of each."""
+    """Return a route for each action. The keys of `steps` are the last path segments."""
     return [
         path(
             f"<str:object_id>/{verb}/",
@@ -61,7 +59,7 @@ def step_paths(admin: Looking, steps: Steps) -> list[URLPattern]:
 
 
 def offers(request: HttpRequest, row: Any, steps: Steps) -> list[Offer]:
-    """Return what who asks may do to the row now; the first is the main one."""
+    """Return the actions available to the user. The first is the primary action."""
     viewer, name = viewer_of(request), f"{row._meta.app_label}_{row._meta.model_name}"
     possible = [
         (verb, step) for verb, kind in steps.items() if (step := kind(viewer, row)).is_offered()

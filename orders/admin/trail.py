@@ -1,4 +1,4 @@
-"""The audit trail, to be searched and read."""
+"""The searchable audit log in the back office."""
 
 from __future__ import annotations
 
@@ -75,7 +75,7 @@ def _subject_of(entry: MutationAttempt) -> str:
 
 
 class Trail(Looking):
-    """Every attempt to change something, told by its newest line."""
+    """All mutation attempts, each represented by its latest entry."""
 
     columns = (
         "action",
@@ -145,18 +145,18 @@ class Trail(Looking):
     request_code = column("Request", lambda row: code(row.request_id))
 
     def get_queryset(self, request: HttpRequest) -> QuerySet[MutationAttempt]:
-        """Return the newest line of every attempt."""
+        """Return the latest entry of each attempt."""
         return attempts(merchant_id=None)
 
     def name_of(self, row: MutationAttempt) -> str:
         return action_name(row.mutation_type)
 
     def context_of(self, request: HttpRequest, row: MutationAttempt) -> dict[str, Any]:
-        """Return the attempt's earlier lines."""
+        """Return the attempt's earlier entries."""
         earlier = MutationAttempt.objects.filter(mutation_id=row.mutation_id).exclude(pk=row.pk)
         return {
             "lines": [
-                (one.phase, outcome_of(one), moment(one.recorded_at), one.error_message)
-                for one in earlier.order_by("id")
+                (entry.phase, outcome_of(entry), moment(entry.recorded_at), entry.error_message)
+                for entry in earlier.order_by("id")
             ]
         }

@@ -1,4 +1,4 @@
-"""Webhooks: merchants' endpoints, and what was sent to them. No secret is read for these pages."""
+"""The lists of webhook endpoints and deliveries. These pages load no secrets."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from orders.models import WebhookDelivery, WebhookEndpoint
 from orders.ui.forms.webhook_states import WHY_DISABLED, Reason, audience_of, of_endpoint
 from orders.ui.forms.webhook_steps import Disable, Enable, RedeliverSince, RedeliverWebhook
 
-# How an endpoint is doing, by the columns that say so.
+# The column filters for each endpoint status.
 STATES: dict[str, dict[str, Any]] = {
     "enabled": {"disabled_at": None, "failing_since": None, "deleted_at": None},
     "failing": {"disabled_at": None, "failing_since__isnull": False, "deleted_at": None},
@@ -30,9 +30,9 @@ STATES: dict[str, dict[str, Any]] = {
 }
 ENDPOINT_STEPS = {"enable": Enable, "redeliver": RedeliverSince, "disable": Disable}
 DELIVERY_STEPS = {"redeliver": RedeliverWebhook}
-# The merchant's own secrets, where its name is read.
+# The merchant's secret columns, deferred when it is joined for its name.
 OF_MERCHANT = ("merchant__stripe_secret_key_sealed", "merchant__stripe_webhook_secret_sealed")
-# It proves who sent a webhook, for as long as the receiver takes its time for the present.
+# Hidden, because a signature authenticates a webhook while its timestamp is recent.
 SIGNATURE = "signature"
 
 
@@ -47,7 +47,7 @@ def _events_of(endpoint: WebhookEndpoint) -> str:
 
 
 def url_of(endpoint: WebhookEndpoint) -> SafeString:
-    """Return an endpoint's URL, which a list cuts off where it is long."""
+    """Return an endpoint's URL, truncated in lists if it is long."""
     return format_html('<span class="cut" title="{}">{}</span>', endpoint.url, endpoint.url)
 
 
@@ -56,15 +56,12 @@ class EndpointFilters(Filters):
     state = one_of("State", list(STATES))
 
     def narrow(self, rows: QuerySet[WebhookEndpoint]) -> QuerySet[WebhookEndpoint]:
-        """Return the endpoints that meet what was filled in."""
         merchant, wanted = self.cleaned_data["merchant"], self.cleaned_data["state"]
         rows = rows.filter(merchant=merchant) if merchant else rows
         return rows.filter(**STATES.get(wanted, {}))
 
 
 class WebhookEndpoints(Looking):
-    """Every URL that a merchant's events are sent to."""
-
     columns = ("short_url", "merchant", "state", "since", "created")
     filters = EndpointFilters
     joined = ("merchant",)
@@ -104,11 +101,9 @@ class WebhookEndpoints(Looking):
         return row.id
 
     def steps(self, name: str) -> list[URLPattern]:
-        """Return the addresses of what can be done to an endpoint."""
         return step_paths(self, ENDPOINT_STEPS)
 
     def context_of(self, request: HttpRequest, row: WebhookEndpoint) -> dict[str, Any]:
-        """Return what may be done."""
         return {"offers": offers(request, row, ENDPOINT_STEPS)}
 
 
@@ -119,7 +114,7 @@ class DeliveryFilters(Filters):
     status = one_of("Status", list(WebhookDelivery.Status.values))
 
     def narrow(self, rows: QuerySet[WebhookDelivery]) -> QuerySet[WebhookDelivery]:
-        """Return the deliveries that meet what was filled in, by the indexes that there are."""
+        """Apply the filters in a form that the existing indexes support."""
         exact = dict(self.cleaned_data)
         if status := exact.pop("status"):
             rows = rows.filter(status=Inline(status))
@@ -130,7 +125,7 @@ class DeliveryFilters(Filters):
 
 
 class WebhookDeliveries(Looking):
-    """Every event on its way to an endpoint, and each answer to it."""
+    """Webhook deliveries and the responses to their attempts."""
 
     columns = ("event_name", "merchant", "short_url", "status_word", "tries", "created")
     filters = DeliveryFilters
@@ -175,7 +170,7 @@ class WebhookDeliveries(Looking):
         return row.id
 
     def steps(self, name: str) -> list[URLPattern]:
-        """Return the addresses at which events are sent again: one, and those that were chosen."""
+        """Return the routes that resend one delivery or a selection."""
         chosen = self.admin_site.admin_view(redeliver_chosen(self))
         return [
             path("redeliver/", chosen, name=f"{name}_chosen"),
@@ -183,13 +178,13 @@ class WebhookDeliveries(Looking):
         ]
 
     def for_chosen(self, request: HttpRequest) -> tuple[str, str] | None:
-        """Offer to send the chosen ones again."""
+        """Offer to resend the selected deliveries."""
         if not request.user.has_perm(RedeliverWebhook.permission):
             return None
         return "Resend selected", reverse("admin:orders_webhookdelivery_chosen")
 
     def context_of(self, request: HttpRequest, row: WebhookDelivery) -> dict[str, Any]:
-        """Return the request, each answer to it, and whether it may be sent again."""
+        """Return the request, its responses and the available actions."""
         return {
             "offers": offers(request, row, DELIVERY_STEPS),
             "body": as_json(json.loads(row.masked_body)) if row.request_body else "Not sent.",

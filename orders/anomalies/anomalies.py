@@ -1,6 +1,6 @@
-"""What should not be: found by looking at what is.
+"""Detect anomalies by querying the current state of the database.
 
-What only a comparison with a provider can see is read from the findings that it has written down.
+Kinds that only reconciliation can detect are read from its stored findings.
 """
 
 from __future__ import annotations
@@ -89,23 +89,22 @@ def anomalies(
     limit: int = 100,
     anew: bool = False,
 ) -> list[Anomaly]:
-    """Return the newest anomalies of one merchant or of all, those after `before` (time, id).
+    """Return anomalies of one merchant or all, newest first, from the cursor `before` (time, id).
 
-    Each kind is read from an index that holds little but its rows. Likely duplicates and double
-    payments are read from the findings, and looked for among the orders since the latest run. What
-    a person has closed is left out.
+    Each kind is read from a selective index. Likely duplicates and double payments come from the
+    stored findings, plus a check of the orders since the latest scan. Closed findings are omitted.
 
-    With `anew`, for that run, they are looked for among the orders of the last seven days, and what
-    a person has closed is there.
+    The periodic scan passes `anew`, which checks all orders of the last seven days and includes
+    closed findings.
     """
-    shown: list[Anomaly] = []
+    results: list[Anomaly] = []
     while True:
         page = Page(merchant_id=merchant_id, now=now, before=before, limit=limit, anew=anew)
         found = [anomaly for kind in kinds for anomaly in FINDERS[kind](page)]
         rows = sorted(found, key=lambda anomaly: (anomaly.at, anomaly.id), reverse=True)[:limit]
-        shown += without_intended(rows if anew else without_closed(rows))
-        if len(rows) < limit or len(shown) >= limit:
-            return shown[:limit]
+        results += without_intended(rows if anew else without_closed(rows))
+        if len(rows) < limit or len(results) >= limit:
+            return results[:limit]
         before = (rows[-1].at, rows[-1].id)
 
 
@@ -119,7 +118,7 @@ def _two_orders(page: Page) -> list[Anomaly]:
     )
     rows = Order.objects.filter(IS_COUNTED, Exists(earlier), generation__gt=Inline(0))
     return [
-        _about_order(
+        _order_anomaly(
             order,
             TWO_ORDERS,
             "The same idempotency key created a second order within 24 hours.",
@@ -143,7 +142,7 @@ def _two_payments(page: Page) -> list[Anomaly]:
             return []
         rows = Order.objects.filter(is_among("pk", [pk for (pk,) in ids]))
     else:
-        rows = _further_payments(since)
+        rows = _repeated_payments(since)
     return [_payments_for(order) for order in page.of(rows, kind=TWO_PAYMENTS, time="created_at")]
 
 
@@ -151,18 +150,18 @@ def _known_or_new_payments(merchants: Merchants) -> QuerySet[Order, Any]:
     own = owned_by(merchants)
     known = Finding.present().filter(own, kind=Inline(TWO_PAYMENTS)).values("subject")
     newer = Order.objects.filter(own, created_at__gt=time_parameter("checked")).values("pk")
-    rows = _further_payments(time_parameter("since"))
+    rows = _repeated_payments(time_parameter("since"))
     is_candidate = IsAnyOf(F("pk"), ArraySubquery(known.union(newer, all=True)))
     return rows.filter(is_candidate).order_by().values_list("pk")
 
 
-def _further_payments(since: datetime) -> QuerySet[Order]:
+def _repeated_payments(since: datetime) -> QuerySet[Order]:
     earlier = Order.objects.filter(
         MONEY_IS_THERE,
         NUMBERED_BY_MERCHANT | IN_CURRENT_STORE,
         merchant=OuterRef("merchant"),
         merchant_order_id=OuterRef("merchant_order_id"),
-        merchant_order_id__isnull=False,  # says that the index will do
+        merchant_order_id__isnull=False,  # lets PostgreSQL use the partial index
         created_at__lt=OuterRef("created_at"),
     )
     rows = Order.objects.filter(
@@ -171,7 +170,7 @@ def _further_payments(since: datetime) -> QuerySet[Order]:
         merchant_order_id__isnull=False,
         created_at__gt=since,
     )
-    # Looked up for each of them: as a join it would read every order that has such an id.
+    # A subquery per row: a join would read every order that has a merchant order id.
     return rows.alias(before_id=Subquery(earlier.values("pk")[:1])).exclude(before_id=None)
 
 
@@ -184,10 +183,10 @@ def _payments_for(order: Order) -> Anomaly:
         for paid in [*earlier_payments[:MOST_OTHERS], order]
     )
     detail = f"The provider took {payments} for one order of the shop, {order.merchant_order_id}."
-    return _about_order(order, TWO_PAYMENTS, detail, others=earlier_payments)
+    return _order_anomaly(order, TWO_PAYMENTS, detail, others=earlier_payments)
 
 
-def _about_order(
+def _order_anomaly(
     order: Order, kind: str, detail: str, *, others: QuerySet[Order] | None = None
 ) -> Anomaly:
     before = [] if others is None else list(others.order_by("created_at", "id")[:MOST_OTHERS])
@@ -203,14 +202,15 @@ def _about_order(
     )
 
 
-# Where every refund of ours has come to nothing, none overlaps any more.
-_OURS = Operation.objects.filter(order=OuterRef("order"), type=Operation.Type.REFUND)
-_MADE = _OURS.filter(reversed_at=None).exclude(
+# An external refund no longer overlaps once all of Sarvex's refunds have failed, or were cancelled
+# or reversed.
+_SARVEX_REFUNDS = Operation.objects.filter(order=OuterRef("order"), type=Operation.Type.REFUND)
+_EFFECTIVE_REFUNDS = _SARVEX_REFUNDS.filter(reversed_at=None).exclude(
     status__in=[Operation.Status.FAILED, Operation.Status.CANCELLED], contradicted_by=""
 )
 _STILL_OVERLAPS = (
-    Exists(_MADE)
-    | ~Exists(_OURS)
+    Exists(_EFFECTIVE_REFUNDS)
+    | ~Exists(_SARVEX_REFUNDS)
     | ~Q(currency=F("order__currency"))
     | Q(amount__lte=0)
     | Q(order__amount_captured__lt=F("order__amount_refunded") + F("order__amount_disputed"))
@@ -236,19 +236,19 @@ def _overlapping_refunds(page: Page) -> list[Anomaly]:
 
 
 def _overlap(movement: ExternalMovement) -> str:
-    went_back = (
+    description = (
         f"{format_amount(movement.amount, movement.currency)} was returned at the provider as"
         f" {movement.reference}"
     )
     if not movement.counts_in(movement.order.currency):
-        return f"{went_back}, which does not fit the order's amounts."
-    return f"{went_back} and may overlap a refund made in Sarvex."
+        return f"{description}, which does not fit the order's amounts."
+    return f"{description} and may overlap a refund made in Sarvex."
 
 
 def _captured_more(page: Page) -> list[Anomaly]:
     rows = Order.objects.filter(amount_captured__gt=F("amount_total") + F("amount_refunded"))
     return [
-        _about_order(
+        _order_anomaly(
             order,
             CAPTURED_MORE,
             f"The provider captured {format_amount(order.amount_captured, order.currency)} for an"
@@ -262,7 +262,7 @@ def _captured_more(page: Page) -> list[Anomaly]:
 def _provider_differs(page: Page) -> list[Anomaly]:
     rows = Order.objects.exclude(provider_differs=Inline(""))
     return [
-        _about_order(
+        _order_anomaly(
             order,
             PROVIDER_DIFFERS,
             f"{provider_name(order.payment_handler)}'s record differs from the order:"
@@ -275,13 +275,13 @@ def _provider_differs(page: Page) -> list[Anomaly]:
 
 
 def _refunds_needing_funds(page: Page) -> list[Anomaly]:
-    ours, external = (refunds.values("order_id") for refunds in unfunded_refunds())
+    internal, external = (refunds.values("order_id") for refunds in unfunded_refunds())
     # Read first: as a subquery, PostgreSQL may walk all orders by time to find none.
-    rows = Order.objects.filter(pk__in=[row["order_id"] for row in ours.union(external)])
+    rows = Order.objects.filter(pk__in=[row["order_id"] for row in internal.union(external)])
     orders = page.of(rows, kind=REFUND_NEEDS_FUNDS, time="created_at")
     amounts = amounts_unfunded([order.id for order in orders])
     return [
-        _about_order(
+        _order_anomaly(
             order,
             REFUND_NEEDS_FUNDS,
             top_up(

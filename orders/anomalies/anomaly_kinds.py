@@ -1,4 +1,4 @@
-"""What an anomaly is, which kinds there are, and how a page of one kind is read."""
+"""The `Anomaly` type, its kinds and its pagination."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ UNSYNCED = (STORE_ORDER_DIFFERS, STORE_ORDER_MISSING, STORE_ORDER_REJECTED, STOR
 STORE_ORDER_DOUBLED = "store_order_doubled"
 STORE_ORDER_UNKNOWN = "store_order_unknown"
 EXTRA_COPIES = (STORE_ORDER_DOUBLED, STORE_ORDER_UNKNOWN)
-# What only a comparison with a provider or store can see; they are read from its findings.
+# Only reconciliation with a provider or store detects these, so they are read from findings.
 ORDER_DIFFERED = "order_differed"
 NOT_COMPARED = "not_compared"
 NOT_AT_THE_PROVIDER = "not_at_the_provider"
@@ -106,8 +106,7 @@ KINDS = (
     *COMPARED,
 )
 
-# Likely duplicates and further payments are looked for among the orders of so long; the other kinds
-# have no end.
+# The search window for likely duplicates and repeated payments. Other kinds have no time limit.
 LOOKED_BACK = timedelta(days=7)
 Row = TypeVar(
     "Row",
@@ -125,13 +124,13 @@ Row = TypeVar(
     Product,
     ProviderEvent,
 )
-# Of the rows that stand beside an anomaly's own.
+# The maximum number of related rows listed with an anomaly.
 MOST_OTHERS = 20
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Anomaly:
-    """One thing that should not be. `id` stays the same for as long as it is there."""
+    """A possible problem that needs review. `id` is stable while the problem persists."""
 
     id: str
     kind: str
@@ -146,15 +145,15 @@ class Anomaly:
 
     @property
     def subject(self) -> str:
-        """The id of what it is about."""
+        """The id of the affected object."""
         return self.id.partition(":")[2]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Page:
-    """Whose anomalies, where the last page ended, and how many more.
+    """The merchant, cursor and size of a page of anomalies.
 
-    `anew` is for the run that writes the findings: it looks at everything, and reads none of them.
+    The periodic scan sets `anew` to check all rows instead of relying on stored findings.
     """
 
     merchant_id: str | None

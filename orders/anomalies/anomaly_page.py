@@ -101,7 +101,7 @@ def anomaly_page(merchant_id: str, *, parameters: dict[str, str], now: datetime)
     `parameters` may hold `limit`, `cursor` and one `kind`.
 
     Raises:
-        Invalid: the limit or the cursor is not one of ours.
+        Invalid: the limit or the cursor is invalid.
     """
     page, cursor = anomalies_after(
         parameters.get("cursor", ""),
@@ -119,12 +119,12 @@ def anomaly_page(merchant_id: str, *, parameters: dict[str, str], now: datetime)
 def anomalies_after(
     cursor: str, *, merchant_id: str | None, kinds: tuple[str, ...], size: int, now: datetime
 ) -> tuple[list[Anomaly], str]:
-    """Return one page, newest first, and the cursor of the next one; "" where there is none.
+    """Return one page, newest first, and the next cursor, which is "" on the last page.
 
     Raises:
-        Invalid: the cursor is not one of ours.
+        Invalid: the cursor is invalid.
     """
-    before = _place(cursor) if cursor else None
+    before = _parse_cursor(cursor) if cursor else None
     rows = anomalies(merchant_id, now=now, kinds=kinds, before=before, limit=size + 1)
     page = rows[:size]
     if len(rows) == len(page):
@@ -132,9 +132,9 @@ def anomalies_after(
     return page, spell_cursor("anomaly", [page[-1].at.isoformat(), page[-1].id])
 
 
-def _place(cursor: str) -> tuple[datetime, str]:
+def _parse_cursor(cursor: str) -> tuple[datetime, str]:
     with own_cursors_only():
         at, anomaly_id = read_cursor("anomaly", cursor)
         if not ANOMALY_ID.fullmatch(anomaly_id):
-            raise ValueError("no anomaly is called so")
+            raise ValueError("invalid anomaly id")
         return in_utc(datetime.fromisoformat(at)), anomaly_id

@@ -1,4 +1,4 @@
-"""What needs a person, and for how long it has."""
+"""Count the items that need attention, and find the oldest of each kind."""
 
 from __future__ import annotations
 
@@ -18,17 +18,17 @@ from orders.handlers.registry import for_configured_handler
 from orders.models import Operation, ProviderComparison
 from orders.models.operations import SUBJECTS
 
-# A worker takes what is due within seconds; what waits longer waits for a worker.
+# Workers pick up due jobs within seconds, so a longer wait means that none is available.
 LATE = timedelta(minutes=1)
 MOST_ANOMALIES = 100
-# Each half of a day is compared with the provider soon after it is over.
+# Each half-day period is normally reconciled soon after it ends.
 UNCOMPARED = timedelta(days=2)
 MISCONFIGURED_WINDOW = timedelta(hours=1)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Queue:
-    """How many wait, and since when the oldest does."""
+    """The number of waiting items and the time of the oldest."""
 
     count: int
     oldest_at: datetime | None
@@ -39,10 +39,10 @@ EMPTY = Queue(count=0, oldest_at=None)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Attention:
-    """Everything that waits for a person or stands still, counted.
+    """Counts of the items that are stalled or need manual action.
 
-    `anomalies` counts each kind by itself, up to one more than a hundred. `uncompared` are
-    merchants of whose payments it says little that nothing is known to be wrong with them.
+    `anomalies` has a count for each kind, capped at 101. `uncompared` counts overdue
+    reconciliations: those merchants may have undetected discrepancies.
     """
 
     indeterminate: Queue
@@ -56,7 +56,7 @@ class Attention:
 
     @property
     def is_calm(self) -> bool:
-        """Whether nothing needs anybody."""
+        """Whether nothing needs attention."""
         queues = (self.indeterminate, self.accepted, self.parked, self.overdue, self.uncompared)
         return not self.anomalies and not any(
             queue.count for queue in (*queues, self.misconfigured)
@@ -64,7 +64,7 @@ class Attention:
 
 
 def needs_attention(merchant_id: str | None = None, *, now: datetime) -> Attention:
-    """Return what needs a person, at one merchant or at all of them."""
+    """Return the counts for one merchant or all merchants."""
     operations, events = Operation.objects.all(), OutboxEvent.objects.all()
     if merchant_id is not None:
         operations = operations.filter(merchant_id=merchant_id)
@@ -108,17 +108,17 @@ def misconfigured_operations() -> QuerySet[Operation]:
 
 
 def queue_of(rows: QuerySet[Any], column: str) -> Queue:
-    """Count what waits, by the index that holds only such rows.
+    """Count the rows, using their partial index.
 
-    They are so few that PostgreSQL's statistics may not know of them; then it takes them for a
-    share of all rows, and would rather read the whole table.
+    They can be too rare to appear in PostgreSQL's statistics. The planner would then overestimate
+    them and scan the whole table.
     """
     with planned_for_a_page():
         return Queue(**rows.aggregate(count=Count("pk"), oldest_at=Min(column)))
 
 
 def count_anomalies(merchant_id: str | None, *, now: datetime) -> dict[str, int]:
-    """Count each kind that there is any of, up to one more than a hundred."""
+    """Count the anomalies of each kind, up to 101. Kinds with none are omitted."""
     counts = {
         kind: len(anomalies(merchant_id, now=now, kinds=(kind,), limit=MOST_ANOMALIES + 1))
         for kind in KINDS

@@ -1,4 +1,4 @@
-"""Close a finding: somebody has looked at it, and says why it needs nobody."""
+"""Close a finding that a user has reviewed and that needs no action."""
 
 from __future__ import annotations
 
@@ -23,16 +23,16 @@ class FindingNotOpen(Refusal):
 
 
 def close_finding(*, finding_id: int, reason: str, claim: Claim, now: datetime) -> Answer:
-    """Hide a finding for as long as it is there and says the same, once for the claim's key.
+    """Hide a finding until its details change. The claim's key makes this idempotent.
 
-    Likely duplicates are closed for good: both purchases were meant. An unconfirmed event is tried
-    again at once, and ends if the provider responds without showing it.
+    Likely duplicates are permanently marked as intended. An unconfirmed event is retried
+    immediately, and ends if the provider responds without confirming it.
 
-    200 with its kind and subject. Nothing else changes, and no money moves.
+    Responds with 200 and the finding's kind and subject. Nothing else changes, and no money moves.
 
     Raises:
-        Invalid: no reason.
-        FindingNotOpen: it has ended, or was closed before.
+        Invalid: the reason is empty.
+        FindingNotOpen: the finding is already resolved or closed.
         NotFound, KeyReused, RequestInProgress
     """
     if not reason.strip():
@@ -57,8 +57,8 @@ def close_finding(*, finding_id: int, reason: str, claim: Claim, now: datetime) 
             closed_at=now, closed_by=claim.actor, closed_because=reason
         )
         facts = {"kind": finding.kind, "subject": finding.subject, "detail": finding.detail}
-        line = audit_lines.decided(claim, "close_finding", facts=facts, reason=reason, now=now)
-        answer = done({"kind": finding.kind, "subject": finding.subject})
-        return Change(rows=[line], answer=answer, result_id=str(finding.id))
+        entry = audit_lines.decided(claim, "close_finding", facts=facts, reason=reason, now=now)
+        response = done({"kind": finding.kind, "subject": finding.subject})
+        return Change(rows=[entry], answer=response, result_id=str(finding.id))
 
     return keys.change_once(claim, close, now=now)

@@ -1,4 +1,4 @@
-"""Confirm a repeat: a buyer has meant to buy the same twice, so it is no likely duplicate."""
+"""Mark two matching purchases as intended, so that they are not reported as duplicates."""
 
 from __future__ import annotations
 
@@ -17,13 +17,12 @@ from orders.models import CheckoutSession, Finding, IntendedRepeat
 def confirm_repeat(
     one: CheckoutSession, other: CheckoutSession, *, reason: str, actor: str, now: datetime
 ) -> None:
-    """Say for good that two purchases of a merchant were both meant; the first who says so stands.
+    """Permanently mark two purchases as not duplicates. The first confirmation is kept.
 
-    They are no likely duplicates of one another any more, wherever those are shown or counted.
-    Neither purchase changes.
+    The pair is excluded from all lists and counts of likely duplicates. Neither purchase changes.
 
     Raises:
-        Invalid: no reason, or these are not two purchases of one merchant.
+        Invalid: the reason is empty, or these are not two purchases of one merchant.
     """
     if not reason.strip():
         raise Invalid(
@@ -39,9 +38,9 @@ def confirm_repeat(
 def remember_repeat(
     merchant_id: str, pair: list[str], *, reason: str, actor: str, now: datetime
 ) -> None:
-    """Write down, in the caller's transaction, that the two purchases of a sorted pair were meant.
+    """Record a sorted pair of checkout ids as intended, in the caller's transaction.
 
-    The finding that names them is closed at once; the next run ends it.
+    The pair's finding is closed immediately, and the next scan resolves it.
     """
     first, second = pair
     _, is_new = IntendedRepeat.objects.get_or_create(

@@ -83,8 +83,8 @@ def find_holds(orders: Sequence[Order], *, resending: bool = False) -> dict[str,
             money = format_amount(request.amount, request.currency)
             detail = f"A refund of {money} is awaiting approval."
             found[request.order_id][Code.REFUND_TO_APPROVE] = detail
-    for order_id, twins in unresolved_duplicates(by_id.values()).items():
-        found[order_id][Code.LIKELY_DUPLICATE] = duplicate_warning(twins)
+    for order_id, duplicates in unresolved_duplicates(by_id.values()).items():
+        found[order_id][Code.LIKELY_DUPLICATE] = duplicate_warning(duplicates)
     return found
 
 

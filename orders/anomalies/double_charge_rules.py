@@ -1,4 +1,4 @@
-"""Was something charged twice? What operations and requests prove, as a verdict and a sentence."""
+"""Derive the double-charge verdict and its explanation from operations and logged requests."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ STILL_COMPARED = (
     " running."
 )
 
-# The verdicts to show before any other; one that is not here is no reason to worry.
+# Severity by verdict; the highest is shown first. Unlisted verdicts need no attention.
 GRAVITY = {UNDER_WAY: 2, NOT_KNOWN: 3, MORE_THAN_ONCE: 4}
 
 Status, Type = Operation.Status, Operation.Type
@@ -38,9 +38,9 @@ Status, Type = Operation.Status, Operation.Type
 
 @dataclass(frozen=True, slots=True)
 class Movement:
-    """Money that moved: by an operation, or beside its end, under the provider's `reference`.
+    """A provider transaction: an operation's own, or one that contradicts its recorded outcome.
 
-    `is_over` says that it was released, or that all of it is back although there is no order.
+    `is_over` means that it was released, or that it has no order and was returned in full.
     """
 
     operation: Operation
@@ -51,12 +51,12 @@ class Movement:
 def verdict_about(
     operations: Sequence[Operation], later_requests: Mapping[str, int]
 ) -> tuple[str, str]:
-    """Return the verdict about operations of one key or checkout, and its sentence.
+    """Return the verdict and explanation for the operations of one key or checkout.
 
-    `later_requests` counts the requests after the first one of each key, by their outcome.
+    `later_requests` counts each key's requests after the first, by outcome.
 
-    A charge stands for one movement of money; a try that was proven not to have been sent, or was
-    declined, for none. Money of which nobody knows is never counted as not moved.
+    A charge counts as one transaction, unless it was declined or provably never sent. An unknown
+    outcome never counts as a failure.
     """
     if not operations:
         return NO_MONEY, "No payment was attempted."
@@ -73,19 +73,21 @@ def verdict_about(
     errors = [f"{charge.summary}." for charge in in_error]
     is_held = not all(charge.is_returned for charge in in_error)
     if remaining:
-        verdict, sentence = _of_moved(remaining, unfinished, later_requests)
+        verdict, sentence = _movements_verdict(remaining, unfinished, later_requests)
         if verdict == ONCE and is_held:
             verdict, sentence = NOT_KNOWN, f"Not known yet: a refund is not confirmed. {sentence}"
         if verdict == ONCE and released:
             verdict, sentence = NOT_KNOWN, f"{sentence} {_unconfirmed(released[-1])}"
-        return verdict, " ".join([sentence, *_besides(movements), *errors])
+        return verdict, " ".join([sentence, *_returned_charge_notes(movements), *errors])
     if unfinished:
-        return _of_unfinished(unfinished[-1])
+        return _unfinished_verdict(unfinished[-1])
     if released:
         return NOT_KNOWN, _unconfirmed(released[-1])
     if errors:
         return NOT_KNOWN if is_held else NOT_AT_ALL, " ".join(errors)
-    return NOT_AT_ALL, _given_up(movements[-1]) if movements else _not_moved(operations[-1])
+    return NOT_AT_ALL, _describe_release(movements[-1]) if movements else _describe_failure(
+        operations[-1]
+    )
 
 
 def with_lost_charge(verdict: str, sentence: str, charge: OrphanCharge | None) -> tuple[str, str]:
@@ -109,7 +111,7 @@ def with_lost_charge(verdict: str, sentence: str, charge: OrphanCharge | None) -
 def with_possible_charge(
     verdict: str, sentence: str, charge: OrphanCharge | None
 ) -> tuple[str, str]:
-    """Return the verdict and its sentence, where a lost charge does not say what it was for."""
+    """Adjust the verdict for a lost charge that does not identify its purchase."""
     if charge is None or verdict not in (NO_MONEY, NOT_AT_ALL):
         return verdict, sentence
     return NOT_KNOWN, (
@@ -122,24 +124,24 @@ def with_possible_charge(
 def with_released_charge(
     verdict: str, sentence: str, released: OrphanCharge | None
 ) -> tuple[str, str]:
-    """Return the verdict and its sentence, naming a lost charge that a person has given up.
+    """Adjust the verdict for a lost charge that staff have released.
 
-    What became of its money rests on that person's word.
+    The only record of its outcome is the staff user's statement.
     """
     if released is None:
         return verdict, sentence
     money = format_amount(released.amount, released.currency)
-    given_up = (
+    note = (
         f"{money} was charged as {released.reference}; the database has lost that purchase, and"
         " staff released it."
     )
     if verdict == NO_MONEY:
-        return NOT_AT_ALL, given_up
-    return verdict, f"{sentence} In addition, {given_up}"
+        return NOT_AT_ALL, note
+    return verdict, f"{sentence} In addition, {note}"
 
 
 def after_restore(verdict: str, sentence: str, merchant: Merchant) -> tuple[str, str]:
-    """Return the verdict and its sentence, as long as payments may be lost that nobody knows of."""
+    """Report "not known" instead of "not charged" until a restore has been reconciled."""
     if merchant.restored_since is None or verdict not in (NO_MONEY, NOT_AT_ALL):
         return verdict, sentence
     return NOT_KNOWN, f"{STILL_COMPARED} From the remaining records: {sentence}"
@@ -158,14 +160,14 @@ def _succeeded(operations: Sequence[Operation]) -> list[Movement]:
 
 
 def _is_kept(charge: Operation) -> bool:
-    """Whether the provider has money of a charge that was released as far as we know."""
+    """Whether the provider still holds money for a charge that is recorded as released."""
     return charge.order is not None and bool(charge.order.provider_differs)
 
 
 def _contradicted(operations: Sequence[Operation]) -> list[Movement]:
-    """Return what the provider made although an operation had ended without it, or without more.
+    """Return the provider transactions that contradict an operation's recorded outcome.
 
-    A later try under the same provider key finds that same movement, and then it counts once.
+    A retry under the same provider key can return the same transaction, which counts once.
     """
     settled = {movement.reference for movement in _succeeded(operations)}
     return [
@@ -179,13 +181,17 @@ def _contradicted(operations: Sequence[Operation]) -> list[Movement]:
     ]
 
 
-def _besides(movements: Iterable[Movement]) -> list[str]:
-    """Return the sentence about charges that no order was made for and that are over."""
-    over = [
+def _returned_charge_notes(movements: Iterable[Movement]) -> list[str]:
+    """Describe the charges that created no order and were returned to the buyer."""
+    returned = [
         movement.reference for movement in movements if movement.is_over and _has_no_order(movement)
     ]
-    verb = "was" if len(over) == 1 else "were"
-    return [f"{' and '.join(over)} {verb} also charged, and returned to the buyer."] if over else []
+    verb = "was" if len(returned) == 1 else "were"
+    return (
+        [f"{' and '.join(returned)} {verb} also charged, and returned to the buyer."]
+        if returned
+        else []
+    )
 
 
 def _has_no_order(movement: Movement) -> bool:
@@ -194,7 +200,7 @@ def _has_no_order(movement: Movement) -> bool:
     return is_contradicted or operation.order_id is None
 
 
-def _of_moved(
+def _movements_verdict(
     movements: list[Movement], unfinished: list[Operation], later_requests: Mapping[str, int]
 ) -> tuple[str, str]:
     by_checkout = defaultdict(list)
@@ -207,28 +213,31 @@ def _of_moved(
         return MORE_THAN_ONCE, sentence
     if len(movements) > 1:
         descriptions = "; ".join(
-            f"{_done(movement.operation).lower()} {_moved(movement)}" for movement in movements
+            f"{_past_tense(movement.operation).lower()} {_describe_movement(movement)}"
+            for movement in movements
         )
         sentences = [f"{len(movements)} separate transactions, each made once: {descriptions}."]
     else:
-        sentences = [f"{_done(movements[0].operation)} once: {_moved(movements[0])}."]
+        sentences = [
+            f"{_past_tense(movements[0].operation)} once: {_describe_movement(movements[0])}."
+        ]
     if unfinished and all(operation.is_waiting for operation in unfinished):
-        return UNDER_WAY, " ".join([*sentences, _of_unfinished(unfinished[-1])[1]])
+        return UNDER_WAY, " ".join([*sentences, _unfinished_verdict(unfinished[-1])[1]])
     if any(operation.status != Status.ACCEPTED for operation in unfinished):
         sentences.append("The outcome of another attempt is not known yet.")
         return NOT_KNOWN, " ".join(sentences)
     return ONCE, " ".join([*sentences, *repeats(later_requests)])
 
 
-def _done(operation: Operation) -> str:
+def _past_tense(operation: Operation) -> str:
     is_manual = operation.purchase.capture == CheckoutSession.Capture.MANUAL
-    is_taken = operation.order is not None and operation.order.amount_captured > 0
-    if operation.type == Type.CHARGE and is_manual and not is_taken:
+    is_captured = operation.order is not None and operation.order.amount_captured > 0
+    if operation.type == Type.CHARGE and is_manual and not is_captured:
         return "Authorised"
     return VERBS[operation.type].money.capitalize()
 
 
-def _moved(movement: Movement) -> str:
+def _describe_movement(movement: Movement) -> str:
     operation = movement.operation
     charge = error_charge_of(operation) if _has_no_order(movement) else None
     money = charge.money if charge else format_amount(operation.amount, operation.currency)
@@ -240,7 +249,7 @@ def _moved(movement: Movement) -> str:
         text += ", which later failed at the bank"
     order = operation.order
     if operation.type == Type.CHARGE and order is not None:
-        text += _taken_otherwise(order)
+        text += _capture_note(order)
         if is_settling(order):
             text += ", which may have been captured since"
     if operation.type == Type.CHARGE and order is not None and order.amount_refunded:
@@ -253,8 +262,8 @@ def _moved(movement: Movement) -> str:
     return text
 
 
-def _taken_otherwise(order: Order) -> str:
-    """Return how much was taken, where that is not what was agreed."""
+def _capture_note(order: Order) -> str:
+    """Describe the captured amount if it differs from the order's total."""
     if order.amount_captured in (0, order.amount_total):
         return ""
     return f", for which {format_amount(order.amount_captured, order.currency)} was captured"
@@ -265,23 +274,23 @@ def repeats(later_requests: Mapping[str, int]) -> list[str]:
     if not later_requests:
         return []
     total = sum(later_requests.values())
-    again = later_requests.get("sent_again", 0)
-    same = sum(later_requests.get(outcome, 0) for outcome in ("replayed", "waited", "taken_up"))
+    resent = later_requests.get("sent_again", 0)
+    replayed = sum(later_requests.get(outcome, 0) for outcome in ("replayed", "waited", "taken_up"))
     mismatched = later_requests.get("mismatch", 0)
     counts = {
-        "retried an attempt that was never sent": again,
-        "got the same response": same,
+        "retried an attempt that was never sent": resent,
+        "got the same response": replayed,
         "reused the key for a different request": mismatched,
-        "got an error or had to wait": total - again - same - mismatched,
+        "got an error or had to wait": total - resent - replayed - mismatched,
     }
     parts = ", ".join(f"{count} {outcome}" for outcome, count in counts.items() if count)
     sentences = [f"{total} more request{'s' if total > 1 else ''} arrived: {parts}."]
-    if total > again:
-        sentences.append(f"None of {'the others' if again else 'them'} moved money.")
+    if total > resent:
+        sentences.append(f"None of {'the others' if resent else 'them'} moved money.")
     return sentences
 
 
-def _of_unfinished(operation: Operation) -> tuple[str, str]:
+def _unfinished_verdict(operation: Operation) -> tuple[str, str]:
     money = format_amount(operation.amount, operation.currency)
     if operation.status == Status.ACCEPTED:
         return UNDER_WAY, f"The {operation.type} of {money} is accepted and not sent yet."
@@ -318,14 +327,14 @@ def _unconfirmed(operation: Operation) -> str:
     return f"The outcome of one {operation.type} of {money} is not known. {RELEASED_UNCONFIRMED}"
 
 
-def _given_up(movement: Movement) -> str:
+def _describe_release(movement: Movement) -> str:
     money = format_amount(movement.operation.amount, movement.operation.currency)
     if charge := error_charge_of(movement.operation):
         return f"{charge.summary} ({movement.reference})."
     return f"No money was taken: the authorisation of {money} ({movement.reference}) was released."
 
 
-def _not_moved(operation: Operation) -> str:
+def _describe_failure(operation: Operation) -> str:
     if operation.status == Status.CANCELLED:
         return f"No money moved: the {operation.type} was cancelled before it was sent."
     if operation.error_code == BY_HAND:

@@ -1,4 +1,4 @@
-"""Likely duplicates among the anomalies: those that a run has found, and those since."""
+"""Likely duplicates as anomalies, from stored findings and from orders since the last scan."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from orders.search.merchant_scope import Merchants
 
 
 def likely_duplicates(page: Page) -> list[Anomaly]:
-    """Return those of a page. Without a recent run, the orders of a week are sorted."""
+    """Return one page. Without a recent scan, this sorts a week of orders."""
     since = page.now - LOOKED_BACK
     checked = checked_until(page, LIKELY_DUPLICATE)
     if checked is None:
@@ -71,7 +71,7 @@ def _of_finding(subject: str, merchant_id: str, at: datetime, detail: str, text:
 
 
 def all_likely_duplicates(*, now: datetime, size: int) -> Iterator[list[Anomaly]]:
-    """Yield those of the last week in batches, closed ones too. The orders are matched once."""
+    """Yield the last week's likely duplicates in batches, closed ones too, matching only once."""
     repeats = list(repeats_within(since=now - LOOKED_BACK, merchant_id=None).items())
     page = Page(merchant_id=None, now=now, before=None, limit=size)
     for start in range(0, len(repeats), size):
@@ -79,7 +79,7 @@ def all_likely_duplicates(*, now: datetime, size: int) -> Iterator[list[Anomaly]
 
 
 def _repeats(page: Page, rows: QuerySet[Order]) -> list[Anomaly]:
-    # Annotated with what came before, which the model knows nothing of.
+    # The rows are annotated with the earlier order, which the model does not declare.
     orders: list[Any] = page.of(rows, kind=LIKELY_DUPLICATE, time="created_at")
     return [
         Anomaly(

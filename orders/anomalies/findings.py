@@ -1,4 +1,4 @@
-"""Findings among the anomalies: those of comparisons are shown, and those closed are not."""
+"""Read reconciliation findings as anomalies, and filter out closed findings."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def _last_run(_merchants: None, kind: str) -> QuerySet[AnomalyRun, Any]:
 
 
 def compared(kind: str) -> Callable[[Page], list[Anomaly]]:
-    """Return what reads the anomalies of a kind that only a comparison with a provider can see."""
+    """Return the finder for a kind that only reconciliation can detect."""
 
     def find(page: Page) -> list[Anomaly]:
         rows = Finding.still_open().filter(kind=kind)
@@ -69,7 +69,7 @@ def compared(kind: str) -> Callable[[Page], list[Anomaly]]:
 
 
 def without_closed(anomalies: list[Anomaly]) -> list[Anomaly]:
-    """Leave out what a person has closed, for as long as it is there and says the same."""
+    """Omit anomalies whose finding is closed, unless their details have changed."""
     if not anomalies:
         return []
     columns = zip(*((each.merchant_id, each.kind, each.subject) for each in anomalies), strict=True)
@@ -82,7 +82,7 @@ def without_closed(anomalies: list[Anomaly]) -> list[Anomaly]:
 
 
 def without_intended(anomalies: list[Anomaly]) -> list[Anomaly]:
-    """Leave out the likely duplicates of which a person has said that both were meant."""
+    """Omit the pairs that a user has marked as not duplicates."""
     pairs = {
         anomaly.id: tuple(sorted(anomaly.checkout_ids))
         for anomaly in anomalies

@@ -36,7 +36,7 @@ from orders.models import (
 )
 from orders.search.merchant_scope import is_among
 
-# Whose dispute is open may have the money back, and was charged all the same.
+# An open dispute may have returned the money, but the buyer was still charged.
 _MAY_BE_WON = Exists(
     ExternalMovement.objects.filter(
         order=OuterRef("pk"),
@@ -44,7 +44,7 @@ _MAY_BE_WON = Exists(
         status=ExternalMovement.Status.OPEN,
     )
 )
-# Reserved or taken, and neither sent nor taken back in full for good.
+# Authorised or captured, and not permanently returned in full by refunds or disputes.
 MONEY_IS_THERE = IS_COUNTED & (
     Q(payment_status=Order.Payment.AUTHORIZED)
     | Q(amount_captured__gt=F("amount_refunded") + F("amount_disputed"))
@@ -59,7 +59,7 @@ def _matches(orders: QuerySet[Order]) -> list[QuerySet[Order]]:
 
     There is one for each index. The caller limits their time.
     """
-    alike = orders.filter(
+    similar = orders.filter(
         # `+ 0` avoids `orders_by_amount`, which would read every order of a popular price.
         Exact(F("amount_total") + 0, OuterRef("amount_total")),
         merchant=OuterRef("merchant"),
@@ -68,7 +68,7 @@ def _matches(orders: QuerySet[Order]) -> list[QuerySet[Order]]:
         line_items__contained_by=OuterRef("line_items"),
     ).exclude(idempotency_key=OuterRef("idempotency_key"))
     conditions = same_buyer(order_identity(), order_identity(OuterRef))
-    return [alike.filter(condition) for condition in conditions]
+    return [similar.filter(condition) for condition in conditions]
 
 
 def _in_day_before(orders: QuerySet[Order]) -> QuerySet[Order]:
@@ -127,13 +127,13 @@ def unresolved_duplicates(orders: Iterable[Order]) -> dict[str, list[Order]]:
     intended = {frozenset(pair) for pair in repeats.values_list("first_id", "second_id")}
     duplicates = {}
     for order_id, other_ids in ids.items():
-        twins = [
+        matches = [
             others[other_id]
             for other_id in other_ids
             if {by_id[order_id].checkout_id, others[other_id].checkout_id} not in intended
         ]
-        if twins:
-            duplicates[order_id] = sorted(twins, key=lambda twin: (twin.created_at, twin.id))
+        if matches:
+            duplicates[order_id] = sorted(matches, key=lambda match: (match.created_at, match.id))
     return duplicates
 
 
@@ -171,7 +171,7 @@ class _Field(Func):
 
 
 def known_repeats() -> QuerySet[Finding]:
-    """Return the findings of likely duplicates that need a person, of which both still stand."""
+    """Return the open likely-duplicate findings whose orders are both still in effect."""
     findings = Finding.still_open().filter(kind=Inline(LIKELY_DUPLICATE))
     return findings.annotate(before_id=KT("evidence__order_ids__0")).filter(
         Exists(STANDING.filter(pk=OuterRef("subject"))),
@@ -180,7 +180,7 @@ def known_repeats() -> QuerySet[Finding]:
 
 
 def paying_for(merchant_id: str, merchant_order_id: str) -> QuerySet[Order]:
-    """Return the orders by which money is there for one order of the merchant's own shop."""
+    """Return the orders that hold a payment for one `merchant_order_id`."""
     orders = Order.objects.filter(merchant_id=merchant_id, merchant_order_id=merchant_order_id)
     is_paid_again = Exists(
         orders.filter(NUMBERED_BY_MERCHANT, created_at__gt=OuterRef("created_at"))
@@ -190,14 +190,14 @@ def paying_for(merchant_id: str, merchant_order_id: str) -> QuerySet[Order]:
 
 
 def is_money_back(order: Order) -> bool:
-    """Whether nothing is left of an order's money. A refund that was made may fail later."""
+    """Whether the whole payment has been returned. A completed refund can still fail later."""
     if order.provider_differs or order.amount_refunded < order.amount_captured:
         return False
     if order.status in MONEY_IS_BACK:
         return True
-    # One that was shipped stays so; what the bank has not confirmed may come back.
-    on_its_way = ExternalMovement.on_their_way(order).exists()
-    return order.payment_status == Order.Payment.REFUNDED and not on_its_way
+    # A shipped order keeps its status when refunded, and a pending refund can still fail.
+    is_pending = ExternalMovement.on_their_way(order).exists()
+    return order.payment_status == Order.Payment.REFUNDED and not is_pending
 
 
 def looking_like(order: Order) -> QuerySet[Order]:
@@ -234,7 +234,7 @@ def buyer_name(order: Order) -> str:
 
 
 def intended_repeats_of(checkout_id: str) -> dict[str, IntendedRepeat]:
-    """Return what people have said was meant beside a purchase, by the other purchase's id."""
+    """Return a purchase's confirmed repeats, by the other checkout's id."""
     repeats = IntendedRepeat.objects.filter(Q(first=checkout_id) | Q(second=checkout_id))
     return {
         repeat.second_id if repeat.first_id == checkout_id else repeat.first_id: repeat

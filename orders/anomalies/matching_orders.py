@@ -103,12 +103,12 @@ class _Row(NamedTuple):
 
 
 class _Orders:
-    """Orders by time. A group lists the places of those with equal goods and buyer details."""
+    """Orders by time. A group lists the positions of orders with equal items and buyer."""
 
     def __init__(self, rows: list[tuple[Any, ...]]) -> None:
         self.rows: list[_Row] = []
         groups: dict[tuple[Any, ...], list[int]] = defaultdict(list)
-        for place, (order_id, checkout_id, at, key, purchase, *rest) in enumerate(rows):
+        for position, (order_id, checkout_id, at, key, purchase, *rest) in enumerate(rows):
             goods, buyer = tuple(rest[:4]), dict(zip(_DETAILS, rest[4:], strict=True))
             sought = []
             for rule in RULES:
@@ -116,15 +116,15 @@ class _Orders:
                 if None in details:
                     continue
                 group = groups[goods, rule, details]
-                group.append(place)
+                group.append(position)
                 if not rule.allows_other_email:
                     without_email = groups[goods, rule, details, None]
                     if buyer["email"] is None:
-                        without_email.append(place)
+                        without_email.append(position)
                     else:  # the first rule finds those with the same email
                         group = without_email
                 sought.append(group)
-            self.rows.append(_Row(place, order_id, checkout_id, at, key, purchase, sought))
+            self.rows.append(_Row(position, order_id, checkout_id, at, key, purchase, sought))
 
     def repeats(self, since: datetime, span: timedelta) -> dict[str, Earlier]:
         repeats = {}
@@ -134,12 +134,12 @@ class _Orders:
         return repeats
 
     def around(self, row: _Row, limit: int) -> set[str]:
-        places: set[int] = set()
+        positions: set[int] = set()
         for group in row.groups:
             start, end = bisect_left(group, row.place), bisect_right(group, row.place)
-            places.update(group[max(start - limit, 0) : end + limit])
+            positions.update(group[max(start - limit, 0) : end + limit])
         first, last = row.created_at - DAY, row.created_at + DAY
-        others = (self.rows[place] for place in places)
+        others = (self.rows[position] for position in positions)
         return {
             each.id for each in others if each.key != row.key and first < each.created_at < last
         }

@@ -1,4 +1,4 @@
-"""Charges and other operations that did not end as they should have."""
+"""Anomalies of operations that are stuck or had an unexpected outcome."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ MAX_UNCLAIMED = timedelta(days=32)
 
 
 def _charges_of_the_checkout() -> QuerySet[Operation]:
-    """Return, for an outer contradicted operation, what else was charged for its checkout."""
+    """Return a subquery for the successful charges of the outer operation's checkout."""
     return Operation.objects.filter(
         checkout=OuterRef("checkout"),
         type=Operation.Type.CHARGE,
@@ -48,9 +48,9 @@ def _charges_of_the_checkout() -> QuerySet[Operation]:
 
 
 def _contradicted_charges() -> QuerySet[Operation]:
-    """Return the charges that the provider made against, or beside, what they had ended as.
+    """Return the charges with a provider transaction that contradicts their recorded outcome.
 
-    Where all that money has gone back, or has its order, nothing is left to be seen to.
+    Transactions that were fully returned, or that have an order, need no action and are omitted.
     """
     charges = Operation.objects.filter(
         type=Inline(Operation.Type.CHARGE), contradiction_ended_at=None
@@ -62,7 +62,7 @@ def _contradicted_charges() -> QuerySet[Operation]:
 
 
 def two_charges(page: Page) -> list[Anomaly]:
-    """Return the charges that were made for a checkout which another charge has paid for."""
+    """Return the extra charges of checkouts that another charge has paid for."""
     other = _charges_of_the_checkout().exclude(reference=OuterRef("contradicted_by"))
     rows = _contradicted_charges().filter(Exists(other))
     return [
@@ -107,17 +107,17 @@ def charges_without_orders(page: Page) -> list[Anomaly]:
 
 
 def indeterminate_for_long(page: Page) -> list[Anomaly]:
-    """Return the operations whose outcome nobody has known for an hour."""
-    # What asking again cannot end needs a person at once.
-    needs_person = Q(submitted_at__lt=page.now - LONG) | Q(error_code=KEY_TAKEN_ELSEWHERE)
-    rows = Operation.objects.filter(needs_person, IS_UNKNOWN)
+    """Return the operations whose outcome has been unknown for an hour."""
+    # If status checks cannot resolve an operation, report it immediately.
+    needs_review = Q(submitted_at__lt=page.now - LONG) | Q(error_code=KEY_TAKEN_ELSEWHERE)
+    rows = Operation.objects.filter(needs_review, IS_UNKNOWN)
     return [
-        about_operation(operation, INDETERMINATE, _what_is_not_known(operation))
+        about_operation(operation, INDETERMINATE, _describe_unknown_outcome(operation))
         for operation in page.of(rows, kind=INDETERMINATE, time="submitted_at")
     ]
 
 
-def _what_is_not_known(operation: Operation) -> str:
+def _describe_unknown_outcome(operation: Operation) -> str:
     if operation.error_code == AMOUNT_MISMATCH:
         return operation.error_message
     effect = "moved money" if operation.amount else "took effect"
@@ -171,7 +171,7 @@ def _describe(operation: Operation) -> str:
 def about_operation(
     operation: Operation, kind: str, detail: str, *, others: Sequence[Operation] = ()
 ) -> Anomaly:
-    """Return an anomaly about an operation, and about the others that stand beside it."""
+    """Return an anomaly for an operation and its related operations."""
     operations = [*others, operation]
     at = operation.settled_at or operation.submitted_at
     return Anomaly(

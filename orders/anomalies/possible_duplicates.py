@@ -24,10 +24,10 @@ from orders.models.buyers import BuyerEmail
 
 
 def unsettled_like(order: Order) -> list[Operation]:
-    """Return the charges for what looks like the same purchase that may have moved money.
+    """Return the charges for a matching purchase that may have moved money.
 
-    The outcome of some is not known. Others were reported by the provider after they had ended,
-    and have no order. The tries of the order's own checkout are left out: its verdict has them.
+    Their outcome is unknown, or the provider reported them late and they have no order. Attempts
+    for the order's own checkout are omitted, because its verdict covers them.
     """
     if not can_be_compared(order):
         return []
@@ -41,7 +41,7 @@ def unsettled_like(order: Order) -> list[Operation]:
         created_at__lt=order.created_at + DAY,
     ).exclude(idempotency_key=order.idempotency_key)
     charges = charges.exclude(checkout_id=order.checkout_id)
-    # One statement for each of the indexes that hold so few.
+    # One query for each small partial index.
     unsettled = (
         charges.filter(status=Inline(Operation.Status.SUBMITTING)),
         charges.filter(status=Inline(Operation.Status.INDETERMINATE)),
@@ -56,13 +56,13 @@ def unsettled_like(order: Order) -> list[Operation]:
         address="checkout__shipping_address",
         payment_method="payment_method",
     )
-    alike = Operation.objects.filter(
+    similar = Operation.objects.filter(
         _has_buyer_of(order, identity),
         id__in=by_id,
         checkout__line_items__contains=order.line_items,
         checkout__line_items__contained_by=order.line_items,
     )
-    return list(alike.order_by("id"))
+    return list(similar.order_by("id"))
 
 
 def _has_buyer_of(order: Order, identity: Identity) -> Q:
@@ -79,9 +79,9 @@ def _json(value: dict[str, Any]) -> Value:
 
 
 def lost_like(order: Order) -> list[OrphanCharge]:
-    """Return the charges that may be for the same purchase, and whose own the database has lost.
+    """Return the orphan charges that may be for the same purchase.
 
-    Whom a payment named is lost with it, and so may be the basket.
+    The buyer named in the payment request is lost, and the cart may be too.
     """
     charges = OrphanCharge.held().filter(
         merchant_id=order.merchant_id,
@@ -133,7 +133,7 @@ def erased_like(order: Order) -> Order | None:
 def doubt_about(
     order: Order, money: str, *, is_alone: bool, unsettled: list[Operation] | None = None
 ) -> str:
-    """Return why nobody knows what else the buyer has paid for, or nothing."""
+    """Explain why the buyer's other payments are uncertain, or return "" if they are not."""
     unsettled = unsettled_like(order) if unsettled is None else unsettled
     if operations := [charge for charge in unsettled if not charge.is_waiting]:
         return (

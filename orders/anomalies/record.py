@@ -1,4 +1,4 @@
-"""Write down what a run has found: known findings are seen again, and others begin."""
+"""Store a scan's results: update existing findings and create new ones."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ WITH seen AS (
     )
 )
 """
-# A person has closed what it said then, and not what it says now.
+# Closing a finding applies only to its details at that time, so changed details start a new one.
 _END_CHANGED = f"""{_SEEN}
 UPDATE orders_finding SET ended_at = %(now)s, ended_as = 'changed' FROM seen
 WHERE (orders_finding.merchant_id, orders_finding.kind, orders_finding.subject)
     = (seen.merchant_id, seen.kind, seen.subject)
     AND ended_at IS NULL AND closed_at IS NOT NULL AND orders_finding.detail <> seen.detail
 """  # noqa: S608
-_SEE = f"""{_SEEN}
+_UPSERT = f"""{_SEEN}
 INSERT INTO orders_finding (
     merchant_id, kind, subject, detail, evidence, occurred_at, first_seen_at, last_seen_at,
     ended_as, closed_by, closed_because
@@ -39,7 +39,7 @@ SET detail = excluded.detail, evidence = excluded.evidence, last_seen_at = exclu
 
 @transaction.atomic
 def see(findings: Iterable[Finding], *, now: datetime) -> None:
-    """Write down that a run which began at `now` sees these; one of each merchant and subject."""
+    """Upsert the findings of a scan that began at `now`, at most one per merchant and subject."""
     rows = [
         {
             "merchant_id": finding.merchant_id,
@@ -54,4 +54,4 @@ def see(findings: Iterable[Finding], *, now: datetime) -> None:
     parameters: dict[str, str | datetime] = {"seen": orjson.dumps(rows).decode(), "now": now}
     with connection.cursor() as cursor:
         cursor.execute(_END_CHANGED, parameters)
-        cursor.execute(_SEE, parameters)
+        cursor.execute(_UPSERT, parameters)

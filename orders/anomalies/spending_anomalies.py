@@ -110,8 +110,8 @@ def _describe_duplicates(operation: Operation) -> str:
     assert operation.payout is not None, "a constraint requires it"
     if operation.status == Operation.Status.SUCCEEDED:
         return "The beneficiary was paid twice."
-    if rivals := list(operation.payout.rivals().order_by("id").values_list("id", flat=True)):
-        return f"The beneficiary may be paid twice: {', '.join(rivals)} has the same reference."
+    if duplicates := list(operation.payout.rivals().order_by("id").values_list("id", flat=True)):
+        return f"The beneficiary may be paid twice: {', '.join(duplicates)} has the same reference."
     return "No other payout has its reference, but the agent may have paid another way."
 
 
@@ -171,7 +171,9 @@ def late_writes(page: Page) -> list[Anomaly]:
 
 
 def _describe_contradiction(operation: Operation) -> str:
-    made = f"The provider made this {operation_name(operation)} as {operation.contradicted_by}"
+    description = (
+        f"The provider made this {operation_name(operation)} as {operation.contradicted_by}"
+    )
     if operation.status == Operation.Status.SUCCEEDED:
-        return f"{made}, in addition to {operation.reference}."
-    return f"{made} after it was recorded as {operation.status}."
+        return f"{description}, in addition to {operation.reference}."
+    return f"{description} after it was recorded as {operation.status}."

@@ -1,4 +1,4 @@
-"""What the attempts of a payout, card or beneficiary request prove. Pure."""
+"""Derive a verdict from the attempts of a payout, card or beneficiary request. Pure."""
 
 from __future__ import annotations
 

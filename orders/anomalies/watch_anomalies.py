@@ -1,4 +1,4 @@
-"""Watch the anomalies: write down which are there, since when, and when each is gone."""
+"""The periodic scan that records when each anomaly appears and disappears."""
 
 from __future__ import annotations
 
@@ -26,17 +26,17 @@ from orders.models import AnomalyRun, Finding
 log = structlog.get_logger(__name__)
 
 PAGE = 10_000
-# Nobody waits for it, so it may take longer than what a request asks.
+# The scan runs in the background, so it may take longer than a request.
 STATEMENT_TIMEOUT = "2min"
-# They are looked for among the orders or payouts of the last days only.
+# These kinds are detected only among recent orders or payouts.
 LAPSING = (LIKELY_DUPLICATE, TWO_PAYMENTS, LIKELY_DUPLICATE_PAYOUT)
 
 
 def watch_anomalies() -> list[str]:
-    """Write down every anomaly that there is, and end the findings that are not there any more.
+    """Record all current anomalies as findings, and resolve the findings that no longer apply.
 
-    Each kind by itself: what keeps one from being looked for keeps no other. Returns the kinds that
-    could not be looked for, of which nobody knows whether there are any.
+    Each kind is scanned separately, so one failure does not block the others. Returns the kinds
+    whose scan failed, which may have undetected anomalies.
     """
     missed = []
     for kind in KINDS:
@@ -44,7 +44,7 @@ def watch_anomalies() -> list[str]:
             try:
                 _watch(kind)
             except OperationalError as error:
-                # Too slow, or somebody has closed one meanwhile. Nothing of it is written down.
+                # A timeout, or a concurrently closed finding. This kind's scan is rolled back.
                 log.warning("anomalies_not_watched", kind=kind, error=str(error))
                 missed.append(kind)
     return missed
@@ -52,9 +52,9 @@ def watch_anomalies() -> list[str]:
 
 @transaction.atomic(durable=True)
 def _watch(kind: str) -> None:
-    """Watch one kind, in one snapshot: a run that is cut short has seen nothing and ended nothing.
+    """Scan one kind in one transaction, so that an interrupted scan changes nothing.
 
-    Of several at once one runs.
+    An advisory lock lets only one scan run at a time.
     """
     with connection.cursor() as cursor:
         cursor.execute("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ")

@@ -23,7 +23,7 @@ from orders.ui.forms.claims import new_intent
 from orders.ui.sign_in.confirm_password import is_confirmed
 from orders.ui.times import Clock
 
-# A form that is sent twice shows its key twice, within this time: a double click, no more.
+# A resubmitted form shows its key again for this long, which covers only a double click.
 SHOWN_AGAIN_FOR = timedelta(minutes=1)
 
 MAY_DO = {
@@ -34,7 +34,7 @@ MAY_DO = {
 
 
 class KeyForm(forms.Form):
-    """A new key: what it may do, and as whom it acts."""
+    """The role and name of a new API key."""
 
     role = forms.ChoiceField(
         label="Role", choices=[("", "Choose a role"), *((r.value, w) for r, w in MAY_DO.items())]
@@ -57,17 +57,17 @@ class KeyForm(forms.Form):
 @require_safe
 @for_members
 def keys(request: HttpRequest, member: Member) -> HttpResponse:
-    """List the merchant's keys; managers find the form for a new one below."""
-    return _listed(request, member, KeyForm(initial={"intent": new_intent()}))
+    """List the merchant's keys. Managers also see the form to create one."""
+    return _list_page(request, member, KeyForm(initial={"intent": new_intent()}))
 
 
-def _listed(
+def _list_page(
     request: HttpRequest, member: Member, form: KeyForm, *, status: int = 200
 ) -> HttpResponse:
     clock = Clock.of(member.merchant.time_zone)
     rows = ApiKey.objects.filter(merchant_id=member.merchant_id).order_by("-created_at", "-id")
 
-    def told(moment: datetime | None) -> str:
+    def format_time(moment: datetime | None) -> str:
         return clock.brief(moment) if moment else ""
 
     listed = [
@@ -78,9 +78,9 @@ def _listed(
             "is_agent": key.role == ApiKey.Role.AGENT,
             "requires_mandate": key.requires_mandate,
             "requires_signature": key.requires_signature,
-            "created": told(key.created_at),
-            "used": told(key.last_used_at),
-            "revoked": told(key.revoked_at),
+            "created": format_time(key.created_at),
+            "used": format_time(key.last_used_at),
+            "revoked": format_time(key.revoked_at),
         }
         for key in rows.defer("hash")
     ]
@@ -95,29 +95,29 @@ def _listed(
 @require_POST
 @for_managers
 def create(request: HttpRequest, member: Member) -> HttpResponse:
-    """Create a key and show it, this once."""
+    """Create a key and show it once."""
     form, now = KeyForm(request.POST), timezone.now()
     if not is_confirmed(request, form):
-        return _listed(request, member, form, status=400)
-    said = form.cleaned_data
+        return _list_page(request, member, form, status=400)
+    values = form.cleaned_data
     try:
-        whole, key = create_api_key(
+        secret, key = create_api_key(
             merchant_id=member.merchant_id,
-            role=said["role"],
-            name=said["name"].strip(),
+            role=values["role"],
+            name=values["name"].strip(),
             actor=actor_of(member),
             now=now,
-            intent=f"{member.merchant_id}:{said['intent']}:{said['role']}",
-            requires_mandate=said["requires_mandate"],
+            intent=f"{member.merchant_id}:{values['intent']}:{values['role']}",
+            requires_mandate=values["requires_mandate"],
         )
     except NotAnAgent:
         form.add_error("requires_mandate", "Only an agent key can require a mandate.")
-        return _listed(request, member, form, status=400)
+        return _list_page(request, member, form, status=400)
     except NameReserved as error:
         form.add_error("name", f"Choose another name: {error}.")
-        return _listed(request, member, form, status=400)
+        return _list_page(request, member, form, status=400)
     if key.revoked_at is not None or now - key.created_at > SHOWN_AGAIN_FOR:
         messages.info(request, f"This form already created the key {key.prefix}.")
         return redirect("pages:keys")
-    context = {"whole": whole, "key": key}
+    context = {"whole": secret, "key": key}
     return page(request, member, "key_created.html", context, section="keys")

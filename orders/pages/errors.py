@@ -1,4 +1,4 @@
-"""What people are told when a page cannot be shown; programs get problem documents instead."""
+"""HTML error pages. API clients get problem documents instead."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ ORDERS = {"Go to your orders": "/orders/"}
 
 
 def is_for_people(request: HttpRequest) -> bool:
-    """Whether the address is one that people look at."""
+    """Whether the URL belongs to an HTML page."""
     return request.path_info.startswith(PATHS) or request.path_info in {"/orders", "/admin"}
 
 
@@ -33,8 +33,8 @@ def bad_request(request: HttpRequest) -> HttpResponse:
         400,
         "Invalid request",
         ["The URL or form contains invalid data. Nothing was changed."],
-        request_id=_id_of(request),
-        links=_ways_on(request),
+        request_id=_request_id(request),
+        links=_navigation_links(request),
     )
 
 
@@ -43,36 +43,36 @@ def file_too_large(request: HttpRequest, *, megabytes: int) -> HttpResponse:
         413,
         "This file is too large",
         [f"Split it into files of at most {megabytes} MB. Nothing was imported."],
-        request_id=_id_of(request),
+        request_id=_request_id(request),
         links={"Choose another file": request.path},
     )
 
 
 def forbidden(request: HttpRequest, exception: Exception) -> HttpResponse:
-    """Return the 403, which names who may where the exception's text is a permission."""
+    """Return the 403 page. If the exception names a permission, say which roles have it."""
     return error_page(
         403,
         "Permission denied",
-        [f"{_who_may(request, permission=str(exception))} Nothing was done."],
-        request_id=_id_of(request),
-        links=_ways_on(request),
+        [f"{_permission_hint(request, permission=str(exception))} Nothing was done."],
+        request_id=_request_id(request),
+        links=_navigation_links(request),
     )
 
 
-def _who_may(request: HttpRequest, *, permission: str) -> str:
+def _permission_hint(request: HttpRequest, *, permission: str) -> str:
     app, _, codename = permission.partition(".")
     if codename and not _is_in_office(request):
         return (
             f"Only {'shippers and managers' if permission in SHIPPERS else 'managers'} can do this."
         )
-    who = Permission.objects.filter(content_type__app_label=app, codename=codename)
-    if groups := Group.objects.filter(permissions__in=who).order_by("name"):
+    permissions = Permission.objects.filter(content_type__app_label=app, codename=codename)
+    if groups := Group.objects.filter(permissions__in=permissions).order_by("name"):
         return f"This is for staff of the group {' or '.join(group.name for group in groups)}."
     return "Your account does not have this permission."
 
 
 def csrf_failed(request: HttpRequest, reason: str = "") -> HttpResponse:
-    """Return the 403 of a form that did not come from a page of ours; Django looks for this."""
+    """Return the 403 page for a failed CSRF check. Django calls this view."""
     return error_page(
         403,
         "This form has expired",
@@ -83,24 +83,24 @@ def csrf_failed(request: HttpRequest, reason: str = "") -> HttpResponse:
             ),
             "Nothing was done. Go back, reload the page and try again.",
         ],
-        request_id=_id_of(request),
-        links=_ways_on(request),
+        request_id=_request_id(request),
+        links=_navigation_links(request),
     )
 
 
 def not_found(request: HttpRequest) -> HttpResponse:
-    """Return the 404, in the same words for what is not there and for what is somebody else's."""
+    """Return the 404 page, which is the same for missing objects and other merchants' objects."""
     return error_page(
         404,
         "Page not found",
         [NOT_IN_OFFICE if _is_in_office(request) else NOT_YOURS],
-        request_id=_id_of(request),
-        links=_ways_on(request, ORDERS | {"What happened to my request?": WHAT_HAPPENED}),
+        request_id=_request_id(request),
+        links=_navigation_links(request, ORDERS | {"What happened to my request?": WHAT_HAPPENED}),
     )
 
 
 def failed(request: HttpRequest) -> HttpResponse:
-    """Return the 500, or the 503 when the database is out of reach."""
+    """Return the 500 page, or 503 if the database is unavailable."""
     error = sys.exc_info()[1]
     if isinstance(error, OperationalError | InterfaceError):
         page = error_page(
@@ -113,8 +113,8 @@ def failed(request: HttpRequest) -> HttpResponse:
                     " You can safely submit the same form again."
                 ),
             ],
-            request_id=_id_of(request),
-            links=_ways_on(request),
+            request_id=_request_id(request),
+            links=_navigation_links(request),
         )
         page.headers["Retry-After"] = str(REFUSALS["service_unavailable"].retry_after)
         return page
@@ -127,12 +127,12 @@ def failed(request: HttpRequest) -> HttpResponse:
                 " first. You can safely submit the same form again."
             ),
         ],
-        request_id=_id_of(request),
-        links=_ways_on(request),
+        request_id=_request_id(request),
+        links=_navigation_links(request),
     )
 
 
-def _id_of(request: HttpRequest) -> str:
+def _request_id(request: HttpRequest) -> str:
     return getattr(request, "request_id", "")
 
 
@@ -140,8 +140,10 @@ def _is_in_office(request: HttpRequest) -> bool:
     return request.path_info.startswith("/admin")
 
 
-def _ways_on(request: HttpRequest, of_a_merchant: dict[str, str] = ORDERS) -> dict[str, str]:
-    """Return where who asked belongs: the back office, or a merchant's orders."""
+def _navigation_links(
+    request: HttpRequest, merchant_links: dict[str, str] = ORDERS
+) -> dict[str, str]:
+    """Return links to the back office or the merchant's orders, depending on the request."""
     if _is_in_office(request):
         return {"Go to the back office": "/admin/"}
-    return of_a_merchant
+    return merchant_links

@@ -1,4 +1,4 @@
-"""The evidence of an order, taken away by its merchant's people."""
+"""The merchant's download of an order's dispute evidence."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from orders.ui.snapshots import writes_on_get
 @for_members
 @writes_on_get  # seals the order's latest audit entries
 def evidence(request: HttpRequest, member: Member, order_id: str) -> HttpResponse:
-    """Send all that is known of an order, as one file for a dispute."""
+    """Send an order's complete records as one file."""
     order = access.order(principal_of(member), order_id)
     file = give_evidence(order, now=timezone.now(), as_pdf=request.GET.get("format") == "pdf")
     return HttpResponse(file.content, content_type=file.content_type, headers=file.headers)

@@ -24,7 +24,6 @@ class KeyStep(Step[ApiKey]):
 
     @property
     def back(self) -> str:
-        """The list of keys."""
         return reverse("pages:keys")
 
     @property
@@ -35,7 +34,7 @@ class KeyStep(Step[ApiKey]):
         return ["This key is already revoked."] if self.row.revoked_at else []
 
     def facts(self) -> list[tuple[str, Any]]:
-        """Return which key it is, and whether something still uses it."""
+        """Identify the key, and show whether it is still in use."""
         used = self.row.last_used_at
         return [
             ("Key prefix", self.row.prefix),
@@ -94,13 +93,12 @@ class WaiveMandate(RequireMandate):
 
 
 class RevokeKey(KeyStep):
-    """Have a key refused everywhere, for good."""
+    """Permanently revoke an API key."""
 
     route = "revoke_api_key"
     title, button_words, is_grave = "Revoke API key", "Revoke key", True
 
     def sentences(self) -> list[str]:
-        """Say what follows."""
         return ["Requests with this key will fail within 5 seconds. You cannot undo this."]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> str:

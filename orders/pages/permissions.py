@@ -1,4 +1,4 @@
-"""Who is signed in, for which merchant, and whether they may act."""
+"""Authentication and access control for the merchant UI."""
 
 from __future__ import annotations
 
@@ -27,29 +27,29 @@ View = Callable[..., HttpResponseBase]
 
 
 def for_members(view: View) -> View:
-    """Give the view the member who asks; send everybody else to where they can become one.
+    """Require a signed-in member, and pass it to the view.
 
-    What the view cannot find, because it is not there or is another merchant's, is a 404.
+    A missing object and another merchant's object both return 404.
     """
 
     @from_one_snapshot
     @wraps(view)
-    def signed_in(request: HttpRequest, **named: Any) -> HttpResponseBase:
+    def signed_in(request: HttpRequest, **kwargs: Any) -> HttpResponseBase:
         members = Member.objects.select_related("merchant", "user")
         member = members.filter(user_id=cast("int", request.user.pk)).first()
         if member is None:
             return _without_merchant(request)
         try:
-            return view(request, member, **named)
+            return view(request, member, **kwargs)
         except NotFound:
             return errors.not_found(request)
 
     @wraps(view)
-    def guarded(request: HttpRequest, **named: Any) -> HttpResponseBase:
+    def guarded(request: HttpRequest, **kwargs: Any) -> HttpResponseBase:
         # Outside the snapshot, because loading the user can delete an outdated session.
         if not request.user.is_authenticated or not second_factor.is_shown(request.user):
             return redirect_to_login(request.get_full_path(), reverse("pages:sign-in"))
-        return signed_in(request, **named)
+        return signed_in(request, **kwargs)
 
     return guarded
 
@@ -58,10 +58,10 @@ def for_managers(view: View) -> View:
     """Serve a view to managers, and return 403 to other members."""
 
     @wraps(view)
-    def guarded(request: HttpRequest, member: Member, **named: Any) -> HttpResponseBase:
+    def guarded(request: HttpRequest, member: Member, **kwargs: Any) -> HttpResponseBase:
         if member.role != Member.Role.MANAGER:
             return page(request, member, "viewers_only_look.html", {}, section="", status=403)
-        return view(request, member, **named)
+        return view(request, member, **kwargs)
 
     return for_members(guarded)
 
@@ -70,14 +70,14 @@ def for_viewers(view: SharedView[...]) -> View:
     """Serve a shared page to the members of a merchant."""
 
     @wraps(view)
-    def shared(request: HttpRequest, member: Member, **named: Any) -> HttpResponseBase:
-        return view(request, viewer_of(member), **named)
+    def shared(request: HttpRequest, member: Member, **kwargs: Any) -> HttpResponseBase:
+        return view(request, viewer_of(member), **kwargs)
 
     return for_members(shared)
 
 
 def viewer_of(member: Member) -> Viewer:
-    """Return the member as the shared pages know them."""
+    """Return the member's `Viewer` for shared pages."""
     return Viewer(
         actor=actor_of(member),
         name=member.user.get_username(),
@@ -90,20 +90,20 @@ def viewer_of(member: Member) -> Viewer:
 
 
 def actor_of(member: Member) -> str:
-    """Return how the member is named in every record.
+    """Return the actor name under which the member's actions are recorded.
 
-    API keys act as `merchant:NAME`; names of keys with this ending are not given out.
+    API keys act as `merchant:NAME`, so key names with this suffix are reserved.
     """
     return f"merchant:{member.user.get_username()}@pages"
 
 
 def principal_of(member: Member) -> Principal:
-    """Return the member as the rules of access know it: a reader of all that is its merchant's."""
+    """Return a principal that can read all data of the member's merchant."""
     return Principal(
         merchant_id=member.merchant_id,
         role=ApiKey.Role.MERCHANT,
         actor=actor_of(member),
-        api_key_id=0,  # a person, and no key
+        api_key_id=0,  # a user has no API key
     )
 
 

@@ -1,4 +1,4 @@
-"""From values to a page: the frame around it, and the headers that every page has."""
+"""Render merchant pages with the base layout and common headers."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from orders.ui.menu import Menu, MenuItem
 from orders.ui.spending.approvals import pending
 from orders.ui.viewer import NO_COPY
 
-# The menu: the name of each address, and its words. Pages below it name it as their section.
+# The URL name and label of each menu item. Subpages use the URL name as their section.
 MENU = {
     "dashboard": "Dashboard",
     "purchases": "Orders",
@@ -50,15 +50,15 @@ def page(
     section: str,
     status: int = 200,
 ) -> HttpResponse:
-    """Return a page inside the member's frame; `section` is the part of the menu it belongs to."""
-    known = {**frame_context(member), "section": section}
-    response = render(request, f"pages/{template}", known | context, status=status)
+    """Render a page in the merchant layout. `section` selects the active menu item."""
+    base_context = {**frame_context(member), "section": section}
+    response = render(request, f"pages/{template}", base_context | context, status=status)
     response.headers["Cache-Control"] = NO_COPY
     return response
 
 
 def frame_context(member: Member) -> dict[str, Any]:
-    """Return what the frame around a member's pages shows."""
+    """Return the context of the merchant layout."""
     approvals = pending(member.merchant.confirmation_intents.all()).count()
     return {
         "merchant": member.merchant,
@@ -75,8 +75,8 @@ def frame_context(member: Member) -> dict[str, Any]:
 
 def _menu(approvals: int) -> Menu:
     items = [
-        MenuItem(words, reverse(f"pages:{name}"), section=SECTIONS.get(name, name))
-        for name, words in MENU.items()
+        MenuItem(label, reverse(f"pages:{name}"), section=SECTIONS.get(name, name))
+        for name, label in MENU.items()
     ]
     if approvals:  # the menu item leads straight to them
         spending = MenuItem("Spending", reverse("pages:approvals"), "spending", approvals)
@@ -85,7 +85,7 @@ def _menu(approvals: int) -> Menu:
 
 
 def _stopped_webhooks(merchant: Merchant) -> QuerySet[WebhookEndpoint]:
-    """Return the endpoints that nobody of the merchant's has disabled, and that get nothing."""
+    """Return the disabled endpoints, except those that the merchant's own team disabled."""
     endpoints = merchant.webhook_endpoints.filter(
         SET_UP_BY_MERCHANT, deleted_at=None, disabled_at__isnull=False
     )
@@ -100,9 +100,9 @@ def error_page(
     request_id: str = "",
     links: dict[str, str] | None = None,
 ) -> HttpResponse:
-    """Return a page that says what went wrong; it asks neither the database nor the session.
+    """Render an error page without using the database or the session.
 
-    `links` are addresses by the words that lead there; without any, the way leads to the orders.
+    `links` maps labels to URLs, and defaults to the order list.
     """
     body = render_to_string(
         "pages/error.html",

@@ -39,7 +39,6 @@ class TimeZoneForm(forms.Form):
 @require_safe
 @for_members
 def settings(request: HttpRequest, member: Member) -> HttpResponse:
-    """Show what is set."""
     return _settings_page(request, member)
 
 
@@ -95,7 +94,7 @@ def change_receipts(request: HttpRequest, member: Member) -> HttpResponse:
 @require_POST
 @for_managers
 def change_emails(request: HttpRequest, member: Member) -> HttpResponse:
-    """Set whether buyers get updates, and whether managers hear of new orders."""
+    """Set whether buyers get updates, and whether managers are notified of new orders."""
     form = EmailsForm(request.POST)
     if not form.is_valid():
         return _settings_page(request, member, emails_form=form)
@@ -172,7 +171,7 @@ def change_confirmations(request: HttpRequest, member: Member) -> HttpResponse:
 @require_http_methods(["GET", "HEAD", "POST"])
 @for_members
 def password(request: HttpRequest, member: Member) -> HttpResponse:
-    """Change one's own password; every other sign-in of the same person ends with it."""
+    """Change the user's password, which ends their other sessions."""
     given: Any = request.POST if request.method == "POST" else None
     form = ChangePasswordForm(member.user, given, request=request)
     form.fields["old_password"].widget.attrs.pop("autofocus", None)

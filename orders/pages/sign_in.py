@@ -1,4 +1,4 @@
-"""Signing in by name and password, and a code where one is set up; signing out by a button."""
+"""Sign-in, two-factor authentication and sign-out for the merchant UI."""
 
 from __future__ import annotations
 
@@ -16,18 +16,18 @@ from orders.ui.sign_in.second_factor import SecondStep
 
 
 class SignIn(SignInView):
-    """The page before all others. Who is in already goes on to the orders."""
+    """The sign-in page. Signed-in users are redirected to the order list."""
 
     template_name = "pages/sign_in.html"
     next_page = "pages:purchases"
     second_step = "pages:second-step"
     redirect_authenticated_user = False
 
-    def dispatch(self, request: HttpRequest, *args: Any, **named: Any) -> HttpResponseBase:
-        """Lead on who is in already; a password alone is not enough where a code is set up."""
+    def dispatch(self, request: HttpRequest, *args: Any, **kwargs: Any) -> HttpResponseBase:
+        """Redirect signed-in users, provided that they have verified any second factor."""
         if request.user.is_authenticated and second_factor.is_shown(request.user):
             return redirect(self.get_success_url())
-        return super().dispatch(request, *args, **named)
+        return super().dispatch(request, *args, **kwargs)
 
 
 class ShowCode(SecondStep):
@@ -40,20 +40,20 @@ class SetUpSecondFactor(Enrolment):
     itself = "pages:second-factor"
     actors = "merchant:{}@pages"
 
-    def dispatch(self, request: HttpRequest, *args: Any, **named: Any) -> HttpResponseBase:
-        """Serve whoever is signed in."""
+    def dispatch(self, request: HttpRequest, *args: Any, **kwargs: Any) -> HttpResponseBase:
+        """Require a signed-in user."""
         if not request.user.is_authenticated or not second_factor.is_shown(request.user):
             return redirect("pages:sign-in")
-        return super().dispatch(request, *args, **named)
+        return super().dispatch(request, *args, **kwargs)
 
 
 class SignOut(LogoutView):
-    """POST only, so that no image on another page signs anybody out."""
+    """POST only, so that an image on another site cannot sign a user out."""
 
     next_page = "pages:sign-in"
 
-    def post(self, request: HttpRequest, *args: Any, **named: Any) -> HttpResponse:
-        """Sign out, and say so at the sign-in."""
-        told = super().post(request, *args, **named)
+    def post(self, request: HttpRequest, *args: Any, **kwargs: Any) -> HttpResponse:
+        """Sign out, and show a confirmation on the sign-in page."""
+        response = super().post(request, *args, **kwargs)
         messages.success(request, SIGNED_OUT)
-        return told
+        return response

@@ -1,4 +1,4 @@
-"""What the pages behind invitation and password reset links have in common.
+"""Shared code for the pages behind invitation and password reset links.
 
 Their URLs hold a secret. Django's reset view moves it into the session and redirects, but that
 would store it in the database, and a `SameSite=Strict` cookie does not survive a redirect that

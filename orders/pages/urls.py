@@ -1,4 +1,4 @@
-"""The addresses of the merchants' pages. GET looks, POST does."""
+"""Routes of the merchant UI. Changes require POST."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ from orders.ui.viewer import Viewer
 
 
 class KeyPrefix(StringConverter):
-    """What an API key begins with."""
+    """The prefix of an API key."""
 
     regex = "svx_[a-z]+_[0-9a-f]{8}"
 
@@ -72,7 +72,7 @@ app_name = "pages"
 
 
 def _endpoint(viewer: Viewer, endpoint_id: str) -> WebhookEndpoint:
-    """Return one of the merchant's endpoints, also one that was deleted a moment ago."""
+    """Return one of the merchant's endpoints, even if it has been deleted."""
     endpoint = WebhookEndpoint.objects.filter(merchant=viewer.merchant, id=endpoint_id).first()
     if endpoint is None:
         raise NotFound("No such webhook endpoint.")

@@ -1,4 +1,4 @@
-"""The log of an endpoint: what was sent to it, what it answered, and when it is tried next."""
+"""An endpoint's delivery log: requests, responses and scheduled retries."""
 
 from __future__ import annotations
 
@@ -32,13 +32,14 @@ UNDELIVERED = "undelivered"
 
 
 def log_of(endpoint: WebhookEndpoint, clock: Clock, asked: Mapping[str, str]) -> dict[str, Any]:
-    """Return a page of an endpoint's deliveries, newest first: all, or those it has not taken.
+    """Return a page of an endpoint's deliveries, newest first, optionally only undelivered ones.
 
     Raises:
-        BadRequest: the page is none of ours.
+        BadRequest: the cursor is invalid.
     """
     only_undelivered, older = asked.get("only") == UNDELIVERED, asked.get("older", "")
-    # By the merchant, too: its index is in this order. The other one holds what is undelivered.
+    # Filter by merchant too, to use its index, which has this order. The other index covers only
+    # undelivered rows.
     rows = WebhookDelivery.objects.filter(merchant=endpoint.merchant_id, endpoint=endpoint)
     order = ("-id",)
     if only_undelivered:
@@ -48,14 +49,18 @@ def log_of(endpoint: WebhookEndpoint, clock: Clock, asked: Mapping[str, str]) ->
     rows = rows.select_related("endpoint", "event").defer("body", "event__body")
     rows = rows.prefetch_related(Prefetch("log", attempts))
     try:
-        shown, end = page_of(rows, order=order, size=AT_ONCE, after=[older] if older else [])
+        shown, next_cursor = page_of(
+            rows, order=order, size=AT_ONCE, after=[older] if older else []
+        )
     except Invalid as error:
         raise BadRequest("not a page of this list") from error
     return {
         "deliveries": [_row(delivery, clock) for delivery in shown],
         "only_undelivered": only_undelivered,
         "is_first": not older,
-        "older": urlencode({"only": asked.get("only", ""), "older": end[0]}) if end else "",
+        "older": urlencode({"only": asked.get("only", ""), "older": next_cursor[0]})
+        if next_cursor
+        else "",
     }
 
 
@@ -78,7 +83,7 @@ def _row(delivery: WebhookDelivery, clock: Clock) -> dict[str, Any]:
 @require_safe
 @for_members
 def delivery(request: HttpRequest, member: Member, delivery_id: str) -> HttpResponse:
-    """Show one event on its way to an endpoint: the request, and each answer to it."""
+    """Show a delivery's request and the response to each attempt."""
     shown, clock = delivery_of(member, delivery_id), Clock.of(member.merchant.time_zone)
     body = shown.masked_body
     context = {

@@ -37,31 +37,31 @@ ASKS = require_http_methods(["GET", "HEAD", "POST"])
 @require_POST
 @for_managers
 def test(request: HttpRequest, member: Member, endpoint_id: str) -> HttpResponse:
-    """Send a test event, and show what the shop answers."""
+    """Send a test event, and show the endpoint's response."""
     try:
         delivery = send_test_event(
             merchant_id=member.merchant_id, endpoint_id=endpoint_id, now=timezone.now()
         )
-    except Invalid as refusal:
-        messages.info(request, refusal.detail)
+    except Invalid as error:
+        messages.info(request, error.detail)
         return redirect("pages:webhook", endpoint_id=endpoint_id)
-    return _answer_to(delivery)
+    return _send_and_redirect(delivery)
 
 
 @require_POST
 @for_managers
 def send_again(request: HttpRequest, member: Member, delivery_id: str) -> HttpResponse:
-    """Send one event again, and show what the shop answers."""
+    """Resend an event, and show the endpoint's response."""
     delivery = redeliver(
         merchant_id=member.merchant_id,
         delivery_id=delivery_id,
         actor=actor_of(member),
         now=timezone.now(),
     )
-    return _answer_to(delivery)
+    return _send_and_redirect(delivery)
 
 
-def _answer_to(delivery: WebhookDelivery) -> HttpResponse:
+def _send_and_redirect(delivery: WebhookDelivery) -> HttpResponse:
     send_now(delivery)
     return redirect("pages:webhook-delivery", delivery_id=delivery.id)
 
@@ -69,7 +69,7 @@ def _answer_to(delivery: WebhookDelivery) -> HttpResponse:
 @require_POST
 @for_managers
 def enable(request: HttpRequest, member: Member, endpoint_id: str) -> HttpResponse:
-    """Send to an endpoint again, first of all what it has missed."""
+    """Resume deliveries, starting with the missed events."""
     if prompt := password_prompt(
         request,
         viewer_of(member),
@@ -91,7 +91,7 @@ def enable(request: HttpRequest, member: Member, endpoint_id: str) -> HttpRespon
 @require_POST
 @for_managers
 def disable(request: HttpRequest, member: Member, endpoint_id: str) -> HttpResponse:
-    """Send an endpoint nothing until it is enabled."""
+    """Pause deliveries until the endpoint is enabled."""
     disable_endpoint(
         merchant_id=member.merchant_id,
         endpoint_id=endpoint_id,
@@ -105,7 +105,7 @@ def disable(request: HttpRequest, member: Member, endpoint_id: str) -> HttpRespo
 @ASKS
 @for_managers
 def rotate(request: HttpRequest, member: Member, endpoint_id: str) -> HttpResponse:
-    """Ask whether it is meant, and on POST show a new secret, once."""
+    """Ask for confirmation. On POST, rotate the secret and show the new one once."""
     endpoint, now = endpoint_of(member, endpoint_id), timezone.now()
     if endpoint.platform:
         messages.info(request, CANNOT_ROTATE)

@@ -1,4 +1,4 @@
-"""Webhook endpoints: which there are, how each is doing, and a new one, its secret shown once."""
+"""List, create and show webhook endpoints."""
 
 from __future__ import annotations
 
@@ -33,12 +33,12 @@ from orders.ui.times import Clock
 from orders.webhooks.platform_endpoints import register
 from orders.webhooks.webhook_endpoints import create_endpoint
 
-# A form that is sent twice shows its secret twice, within this time: a double click, no more.
+# A resubmitted form shows its secret again for this long, which covers only a double click.
 SHOWN_AGAIN_FOR = timedelta(minutes=1)
 
 
 class EndpointForm(forms.Form):
-    """A new endpoint. Its id is made with the form, so that the form creates no second one."""
+    """A new endpoint. The form carries its id, so resubmitting it creates no duplicate."""
 
     url = forms.CharField(
         label="URL",
@@ -59,11 +59,11 @@ class EndpointForm(forms.Form):
 @require_safe
 @for_members
 def webhooks(request: HttpRequest, member: Member) -> HttpResponse:
-    """List the endpoints; managers find the form for a new one below."""
-    return _listed(request, member)
+    """List the endpoints. Managers also see the form to create one."""
+    return _list_page(request, member)
 
 
-def _listed(
+def _list_page(
     request: HttpRequest,
     member: Member,
     form: EndpointForm | None = None,
@@ -95,25 +95,25 @@ def _listed(
 @require_POST
 @for_managers
 def create(request: HttpRequest, member: Member) -> HttpResponse:
-    """Create an endpoint and show its secret, this once."""
+    """Create an endpoint and show its secret once."""
     form, now = EndpointForm(request.POST), timezone.now()
     if not is_confirmed(request, form):
-        return _listed(request, member, form, status=400)
+        return _list_page(request, member, form, status=400)
     chosen = form.cleaned_data["events"]
     try:
         endpoint, secret = create_endpoint(
             merchant_id=member.merchant_id,
             url=form.cleaned_data["url"],
-            # All of them means those that come later, too.
+            # Selecting every event type also subscribes to future types.
             event_types=[] if len(chosen) == len(FOR_MERCHANTS) else sorted(chosen),
             actor=actor_of(member),
             now=now,
             endpoint_id=form.cleaned_data["endpoint_id"],
         )
-    except Invalid as refusal:
-        for problem in refusal.members.get("errors", {}).get("url", [refusal.detail]):
+    except Invalid as error:
+        for problem in error.members.get("errors", {}).get("url", [error.detail]):
             form.add_error("url", problem)
-        return _listed(request, member, form, status=400)
+        return _list_page(request, member, form, status=400)
     if now - endpoint.created_at > SHOWN_AGAIN_FOR:
         messages.info(request, f"That form was already submitted. It created {endpoint.url}.")
         return redirect("pages:webhooks")
@@ -133,19 +133,19 @@ def register_platform(request: HttpRequest, member: Member) -> HttpResponse:
                 actor=actor_of(member),
                 now=timezone.now(),
             )
-        except Invalid as refusal:
-            for name, problems in refusal.members.get("errors", {"url": refusal.detail}).items():
+        except Invalid as error:
+            for name, problems in error.members.get("errors", {"url": error.detail}).items():
                 form.add_error(name, problems)
         else:
             messages.success(request, "The platform's endpoint is saved.")
             return redirect("pages:webhook", endpoint_id=endpoint.id)
-    return _listed(request, member, platform_form=form, status=400)
+    return _list_page(request, member, platform_form=form, status=400)
 
 
 def secret_page(
     request: HttpRequest, member: Member, endpoint: WebhookEndpoint, secret: str
 ) -> HttpResponse:
-    """Show a new secret, and until when the one before it is valid."""
+    """Show a new secret and the expiry of the previous one."""
     until = endpoint.previous_secret_until
     context = {
         "endpoint": endpoint,
@@ -158,7 +158,7 @@ def secret_page(
 @require_safe
 @for_members
 def webhook(request: HttpRequest, member: Member, endpoint_id: str) -> HttpResponse:
-    """Show an endpoint with the log of what was sent to it."""
+    """Show an endpoint and its delivery log."""
     endpoint, clock = endpoint_of(member, endpoint_id), Clock.of(member.merchant.time_zone)
     context = {
         "endpoint": endpoint,
@@ -166,7 +166,7 @@ def webhook(request: HttpRequest, member: Member, endpoint_id: str) -> HttpRespo
         "audience": audience_of(endpoint),
         "events": [EVENT_TYPES.get(name, name) for name in endpoint.event_types],
         "created": clock.exact(endpoint.created_at),
-        **_trouble(endpoint, clock),
+        **_failure_context(endpoint, clock),
         **log_of(endpoint, clock, request.GET),
     }
     until = endpoint.previous_secret_until
@@ -193,8 +193,8 @@ def _events_of(endpoint: WebhookEndpoint) -> str:
     return f"{number} of {len(FOR_MERCHANTS)} types"
 
 
-def _trouble(endpoint: WebhookEndpoint, clock: Clock) -> dict[str, Any]:
-    """Return since when an endpoint gets nothing, why, and what to do about it."""
+def _failure_context(endpoint: WebhookEndpoint, clock: Clock) -> dict[str, Any]:
+    """Return when and why deliveries stopped, and how to resume them."""
     if endpoint.disabled_at is not None:
         reason = Reason(endpoint.disabled_reason)
         return {

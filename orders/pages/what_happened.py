@@ -1,4 +1,4 @@
-"""What happened to my request? A key or an id goes in, and leads to the purchase."""
+"""The page that looks up a request by idempotency key or id."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from orders.ui.purchases.customer_page import rows_of
 @require_safe
 @for_members
 def asked(request: HttpRequest, member: Member) -> HttpResponse:
-    """Ask for a key or an id, and lead to its purchase, or to the list where there are several."""
+    """Redirect to the matching purchase, or to a list if several match."""
     text = request.GET.get("q", "").strip()[:LONGEST]
     context: dict[str, object] = {"text": text}
     if text:

@@ -18,8 +18,8 @@ from orders.models import Operation
 from orders.purchases.purchase_conditions import FOUND_NO_CHARGE
 from orders.search.merchant_scope import Merchants, owned_by
 
-# Tries to pay that led to no order, each kind by an index that holds nothing else.
-# Those that failed have none, and PostgreSQL would take the question for another condition.
+# Payment attempts without an order. Each kind matches a partial index. Failed charges never have an
+# order, and checking for one would distort PostgreSQL's estimate.
 REFUSED = Q(status=Inline(Operation.Status.FAILED))
 UNKNOWN = Q(status=Inline(Operation.Status.INDETERMINATE), order=None)
 UNDER_WAY = Q(
@@ -44,10 +44,10 @@ class _IsNewest(Func):
 
 IS_NEWEST = Q(_IsNewest("checkout", "id"))
 KINDS = (REFUSED, UNKNOWN, UNDER_WAY, WITHOUT_ORDER)
-# There are next to none of these, which PostgreSQL does not know: it would walk through all charges
-# for them. So their indexes are asked first.
+# PostgreSQL overestimates these rare kinds and would scan all charges, so their ids are read from
+# their indexes first.
 RARE_KINDS = (UNKNOWN, UNDER_WAY, WITHOUT_ORDER, CONTRADICTED)
-# Of which kinds the tries are whose checkouts are shown in a state.
+# The kinds of charge that can put a checkout in each state.
 KINDS_OF: dict[Sign, tuple[Q, ...]] = {
     Sign.CHARGED_WITHOUT_ORDER: (CONTRADICTED, WITHOUT_ORDER),
     Sign.BEING_CHECKED: (UNKNOWN,),

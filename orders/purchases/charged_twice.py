@@ -1,4 +1,4 @@
-"""Was this customer charged twice? One answer about a purchase, made from all that is known."""
+"""Combine the checkout and buyer verdicts into a purchase's double-charge check."""
 
 from __future__ import annotations
 
@@ -27,13 +27,13 @@ TONES = {
     rules.NOT_KNOWN: "warn",
     rules.MORE_THAN_ONCE: "bad",
 }
-# What answers the question before anything else does; what is not here is no reason to worry.
+# Severity by verdict; the highest is shown first. Unlisted verdicts need no attention.
 GRAVITY = {LIKELY_DUPLICATES: 1, **rules.GRAVITY}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Answer:
-    """The answer, what is to be known besides, and what it rests on.
+    """The result of the check, with its details and evidence.
 
     `tone` is good, warn or bad. `similar` are the same buyer's orders of the same goods at the same
     price, within a day. `is_incomplete` means that the buyer's other orders could not be compared.
@@ -55,43 +55,45 @@ class Answer:
 def was_charged_twice(purchase: Purchase) -> Answer:
     """Return whether the buyer paid twice: for this purchase, or for another one just like it."""
     verdict = checkout_verdict(purchase.checkout)
-    about_buyer = buyer_verdict(purchase.order) if purchase.order else None
-    of_purchase = _sentence(verdict, purchase.order)
-    grave = _gravest(verdict, about_buyer)
-    if about_buyer is None:
-        sentences = [of_purchase]
-    elif grave == about_buyer.verdict or (about_buyer.is_reversed and not grave):
-        own = of_purchase.removeprefix("No. ")
-        sentences = [about_buyer.sentence, about_buyer.detail, f"This order: {own}"]
-    elif grave and about_buyer.verdict != LIKELY_DUPLICATES:
-        sentences = [of_purchase]  # that all is well elsewhere is no news
+    buyer_result = buyer_verdict(purchase.order) if purchase.order else None
+    summary = _sentence(verdict, purchase.order)
+    severest = _most_severe(verdict, buyer_result)
+    if buyer_result is None:
+        sentences = [summary]
+    elif severest == buyer_result.verdict or (buyer_result.is_reversed and not severest):
+        own = summary.removeprefix("No. ")
+        sentences = [buyer_result.sentence, buyer_result.detail, f"This order: {own}"]
+    elif severest and buyer_result.verdict != LIKELY_DUPLICATES:
+        sentences = [summary]  # omit the buyer's less severe verdict
     else:
-        sentences = [of_purchase, about_buyer.sentence]
+        sentences = [summary, buyer_result.sentence]
     return Answer(
-        tone=TONES.get(grave, "good"),
+        tone=TONES.get(severest, "good"),
         sentence=sentences[0],
         besides=" ".join(filter(None, sentences[1:])),
-        similar=about_buyer.similar if about_buyer else [],
+        similar=buyer_result.similar if buyer_result else [],
         requests=verdict.requests,
-        is_incomplete=about_buyer is not None and about_buyer.verdict == CANNOT_TELL,
+        is_incomplete=buyer_result is not None and buyer_result.verdict == CANNOT_TELL,
     )
 
 
-def _gravest(verdict: Verdict, about_buyer: BuyerVerdict | None) -> str:
-    """Return the verdict that matters most, or nothing where neither is a reason to worry."""
-    verdicts = [verdict.verdict, *([about_buyer.verdict] if about_buyer else [])]
-    gravest = max(verdicts, key=lambda each: GRAVITY.get(each, 0))
-    return gravest if gravest in GRAVITY else ""
+def _most_severe(verdict: Verdict, buyer_result: BuyerVerdict | None) -> str:
+    """Return the more severe verdict, or "" if neither needs attention."""
+    verdicts = [verdict.verdict, *([buyer_result.verdict] if buyer_result else [])]
+    severest = max(verdicts, key=lambda each: GRAVITY.get(each, 0))
+    return severest if severest in GRAVITY else ""
 
 
 def _sentence(verdict: Verdict, order: Order | None) -> str:
-    """Return what was charged for the purchase itself, as it can be read out."""
+    """Describe the purchase's own charges in a sentence suitable for the customer."""
     in_error = error_charges_among(verdict.operations)
     if verdict.verdict == rules.MORE_THAN_ONCE:
         return f"Yes. {verdict.sentence}"
     if verdict.verdict == rules.NOT_AT_ALL:
-        went_back = in_error or any(operation.contradicted_by for operation in verdict.operations)
-        return f"No. {verdict.sentence if went_back else NO_MONEY_TAKEN}"
+        was_returned = in_error or any(
+            operation.contradicted_by for operation in verdict.operations
+        )
+        return f"No. {verdict.sentence if was_returned else NO_MONEY_TAKEN}"
     if verdict.verdict == rules.NO_MONEY:
         return (
             f"No. {FREE_ORDER}"
@@ -102,11 +104,11 @@ def _sentence(verdict: Verdict, order: Order | None) -> str:
         return verdict.sentence
     if not in_error:
         return f"No. {_charged_once(order)}"
-    return f"{_besides(order, in_error)} For the order, {_charged_once(order)}"
+    return f"{_describe_returned_charges(order, in_error)} For the order, {_charged_once(order)}"
 
 
-def _besides(order: Order, in_error: list[ErrorCharge]) -> str:
-    """Return the answer for an order whose checkout had other payments, all returned since."""
+def _describe_returned_charges(order: Order, in_error: list[ErrorCharge]) -> str:
+    """Describe the checkout's other payments, which have all been returned."""
     charged = [charge for charge in in_error if charge.was_charged]
     opening = "Yes" if len(charged) + bool(order.amount_captured) > 1 else "No"
     parts = []

@@ -1,4 +1,4 @@
-"""Comment on a purchase, and say that a comment was followed up."""
+"""Add a comment to a purchase, or mark a comment as followed up."""
 
 from __future__ import annotations
 
@@ -23,14 +23,14 @@ def comment(
     actor: str,
     now: datetime,
 ) -> None:
-    """Note something about a purchase, once for the comment's id.
+    """Add a comment. A retry with the same `comment_id` has no effect.
 
     Raises:
-        Invalid: nothing was written.
+        Invalid: the text is empty.
     """
     if not text.strip():
         raise Invalid("A comment cannot be empty.", errors={"text": ["Enter a comment."]})
-    written, is_new = Comment.objects.get_or_create(
+    row, is_new = Comment.objects.get_or_create(
         id=comment_id,
         defaults={
             "merchant_id": checkout.merchant_id,
@@ -43,35 +43,35 @@ def comment(
         },
     )
     if is_new:
-        record([_line(written, "comment", actor=actor, now=now)])
+        record([_audit_entry(row, "comment", actor=actor, now=now)])
 
 
 @transaction.atomic(durable=True)
 def follow_up(
     *, comment_id: str, checkout: CheckoutSession, is_by_staff: bool, actor: str, now: datetime
 ) -> None:
-    """Say that a purchase was looked at again as a comment asks; the first who says so stands.
+    """Mark a comment as followed up, unless it already is.
 
     Raises:
-        NotFound: the purchase has no such comment of that side.
+        NotFound: the purchase has no such comment with a follow-up date and this `is_by_staff`.
     """
     comments = Comment.objects.select_for_update().exclude(follow_up_at=None)
-    found = comments.filter(id=comment_id, checkout=checkout, is_by_staff=is_by_staff).first()
-    if found is None:
+    row = comments.filter(id=comment_id, checkout=checkout, is_by_staff=is_by_staff).first()
+    if row is None:
         raise NotFound("No such comment.")
-    if found.followed_up_at is None:
-        found.followed_up_at, found.followed_up_by = now, actor
-        found.save(update_fields=["followed_up_at", "followed_up_by"])
-        record([_line(found, "follow_up", actor=actor, now=now)])
+    if row.followed_up_at is None:
+        row.followed_up_at, row.followed_up_by = now, actor
+        row.save(update_fields=["followed_up_at", "followed_up_by"])
+        record([_audit_entry(row, "follow_up", actor=actor, now=now)])
 
 
-def _line(about: Comment, mutation_type: str, *, actor: str, now: datetime) -> MutationAttempt:
-    """Return the line of the audit log. Merchants read it too, so it has nothing of the text."""
+def _audit_entry(row: Comment, mutation_type: str, *, actor: str, now: datetime) -> MutationAttempt:
+    """Omit the comment's text, because merchants can read the audit log too."""
     return line_at_once(
         mutation_type,
         now=now,
-        merchant_id=about.merchant_id,
-        checkout_session_id=about.checkout_id,
+        merchant_id=row.merchant_id,
+        checkout_session_id=row.checkout_id,
         actor=actor,
-        handler_response={"comment": about.id},
+        handler_response={"comment": row.id},
     )

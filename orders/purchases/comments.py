@@ -1,4 +1,4 @@
-"""Comments on purchases, as one side sees them: staff, or the people of a merchant."""
+"""Read comments on purchases. Staff and merchants each see only their own comments."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from orders.models import Comment
 
 
 def comments_on(checkout_id: str, *, is_by_staff: bool) -> QuerySet[Comment]:
-    """Return one side's comments on a purchase, newest first."""
+    """Return the staff's or the merchant's comments on a purchase, newest first."""
     comments = Comment.objects.filter(checkout=checkout_id, is_by_staff=is_by_staff)
     return comments.order_by("-created_at", "-id")
 
@@ -19,9 +19,9 @@ def comments_on(checkout_id: str, *, is_by_staff: bool) -> QuerySet[Comment]:
 def due_follow_ups(
     merchants: Collection[str] | None, now: datetime, *, is_by_staff: bool
 ) -> QuerySet[Comment]:
-    """Return one side's comments whose follow-up date has come, the longest due first.
+    """Return the staff's or the merchant's comments that are due for follow-up, earliest first.
 
-    `merchants` are whose purchases they are on, None for everybody's.
+    `merchants` is None for all merchants.
     """
     comments = Comment.objects.all()
     if merchants is not None:

@@ -32,7 +32,7 @@ def first_payment(consent: Consent) -> Operation | None:
 
 
 def notices_of(charge: Operation, consent: Consent) -> list[Mail]:
-    """Return the emails that told the buyer of the budget and of this charge, oldest first."""
+    """Return the buyer's emails about the budget and this charge, oldest first."""
     mails = Mail.objects.filter(checkout=consent.checkout_id, kind=Mail.Kind.BUDGET_GRANTED)
     if charge.uses_saved_method:
         mails |= Mail.objects.filter(checkout=charge.checkout_id, kind=Mail.Kind.BUDGET_PURCHASE)

@@ -36,16 +36,16 @@ Type = Operation.Type
 BEING_CHECKED = "Sarvex is checking with the provider and does not send it again."
 MISMATCH = re.compile(r"The payment provider has .+ instead of ")
 
-# What an operation did, by its type; of a charge that only reserves money see `_done`.
+# The result of each operation type. See `_success_text` for a charge that only authorises.
 DONE = {
     Type.CHARGE: "{money} paid",
     Type.CAPTURE: "{money} captured",
     Type.REFUND: "{money} refunded",
     Type.VOID: "Authorisation of {money} voided",
 }
-# The audit log's names of movements of money.
+# The mutation types that move money.
 MOVEMENTS = {VERBS[kind].trail for kind in Type.values}
-# What somebody tried that was not possible.
+# Labels for rejected attempts.
 ATTEMPTS = {
     **{verb.trail: verb.entry for verb in VERBS.values()},
     "update_checkout": "Changing the checkout",
@@ -57,7 +57,7 @@ ATTEMPTS = {
     "update_shipping": "Updating the shipping details",
     "send_receipt": "Sending a receipt",
 }
-# What became known of an operation after its end, by the line's status.
+# Titles for changes reported after an operation ended, by the audit entry's status.
 LATER = {
     "reversed": "Refund of {money} failed",
     "contradicted": "{provider} reported an unexpected transaction",
@@ -80,7 +80,7 @@ EXTERNAL = {
     ("external_dispute", "lost"): "Dispute lost: {money} returned to the buyer",
     ("external_capture", "succeeded"): "{money} captured in the {dashboard}",
 }
-# What people of the back office decide about a refund that one of them may not send alone.
+# Titles for refund requests and the decisions on them.
 DECISIONS = {
     "request_refund": "Refund of {money} requested, awaiting approval",
     "approve_refund": "Refund of {money} approved",
@@ -118,14 +118,14 @@ LOST = {
 
 
 class Sentence(NamedTuple):
-    """What happened, and what is to be known besides."""
+    """The title and detail of a history entry."""
 
     title: str
     detail: str = ""
 
 
 def actor_name(actor: str) -> str:
-    """Return who did something, as people call them."""
+    """Return an actor's display name."""
     kind, _, name = actor.partition(":")
     if actor == "system:hand-off":
         return "The buyer"
@@ -142,14 +142,14 @@ def actor_name(actor: str) -> str:
 
 
 def opened(checkout: CheckoutSession) -> str:
-    """Return that a checkout was created, and for how much unless its total can change."""
+    """Return the title for a new checkout, with its total unless that can change."""
     if checkout.pricing is not None:
         return "Checkout created"
     return f"Checkout created for {format_amount(checkout.amount_total, checkout.currency)}"
 
 
 def sent(operation: Operation) -> str:
-    """Return that the provider was asked."""
+    """Return the title for an operation's submission to the provider."""
     money = format_amount(operation.amount, operation.currency)
     return f"{VERBS[operation.type].entry} of {money} sent to {provider_name(operation.handler)}"
 
@@ -157,14 +157,14 @@ def sent(operation: Operation) -> str:
 def of_operation(
     line: MutationAttempt, operation: Operation, checkout: CheckoutSession
 ) -> Sentence:
-    """Return what a line of the audit log says about a movement of money."""
+    """Describe an audit entry about an operation."""
     money = format_amount(operation.amount, operation.currency)
     provider = provider_name(operation.handler)
     noun = f"{VERBS[operation.type].entry} of {money}"
     match line.local_status:
         case "succeeded":
             detail = f"{refunded_items(operation, checkout, is_done=True)} {reason_of(operation)}"
-            return Sentence(_done(operation, checkout, money), detail.strip())
+            return Sentence(_success_text(operation, checkout, money), detail.strip())
         case "failed":
             return _failed(line, operation, noun)
         case "refused":
@@ -173,7 +173,7 @@ def of_operation(
             return Sentence(f"{noun} cancelled before it was sent")
         case "indeterminate" if MISMATCH.match(line.error_message):
             return Sentence(f"{noun}: {provider} reported a different amount", line.error_message)
-        case "indeterminate" if _is_on_its_way(line, operation):
+        case "indeterminate" if _is_refund_pending(line, operation):
             if line.handler_response.get("pending_reason") == INSUFFICIENT_FUNDS:
                 return Sentence(f"{noun} delayed", f"The {provider} balance did not cover it.")
             return Sentence(f"{noun} pending", BANKS_TAKE)
@@ -186,17 +186,17 @@ def of_operation(
     return Sentence(title.format(money=money, provider=provider, noun=noun, status=status))
 
 
-def _done(operation: Operation, checkout: CheckoutSession, money: str) -> str:
-    is_reserved = checkout.capture == CheckoutSession.Capture.MANUAL
-    if operation.type == Type.CHARGE and is_reserved:
+def _success_text(operation: Operation, checkout: CheckoutSession, money: str) -> str:
+    is_authorisation = checkout.capture == CheckoutSession.Capture.MANUAL
+    if operation.type == Type.CHARGE and is_authorisation:
         return f"{money} authorised"
     if operation.type == Type.CAPTURE and (rest := checkout.amount_total - operation.amount) > 0:
         return f"{money} captured, {format_amount(rest, operation.currency)} released"
     return DONE[Type(operation.type)].format(money=money)
 
 
-def _failed(line: MutationAttempt, operation: Operation, noun: str) -> Sentence:
-    facts, message = line.handler_response, line.error_message
+def _failed(audit_entry: MutationAttempt, operation: Operation, noun: str) -> Sentence:
+    facts, message = audit_entry.handler_response, audit_entry.error_message
     if facts.get(BY_HAND) and operation.may_complete_late:
         return Sentence(f"{noun} not confirmed", RELEASED_UNCONFIRMED)
     if facts.get(BY_HAND):
@@ -228,25 +228,25 @@ def after_settlement(handler: str) -> str:
 
 
 def why_refused(message: str) -> str:
-    """Return why a payment was refused, as a sentence of its own."""
+    """Return a payment's decline reason as a sentence."""
     reason = reason_of_refusal(message)
     return f"{reason[0].upper()}{reason[1:]}"
 
 
-def _is_on_its_way(line: MutationAttempt, operation: Operation) -> bool:
+def _is_refund_pending(audit_entry: MutationAttempt, operation: Operation) -> bool:
     """Whether the provider has made a refund that the bank has yet to confirm."""
-    has_made_it = bool({"id", "reference"} & line.handler_response.keys())
-    return operation.type == Type.REFUND and has_made_it
+    is_accepted = bool({"id", "reference"} & audit_entry.handler_response.keys())
+    return operation.type == Type.REFUND and is_accepted
 
 
 def reason_of(operation: Operation) -> str:
-    """Return why somebody asked for a movement of money, where they said so."""
+    """Return the reason given for an operation, if any."""
     reason = operation.handler_request.get("reason")
     return f"Reason: {reason}" if reason else ""
 
 
 def of_order(line: MutationAttempt, order: Order | None) -> Sentence:
-    """Return what a line of the audit log says about an order or a checkout."""
+    """Describe an audit entry about an order or a checkout."""
     if entry := store_entry(line):
         return Sentence(*entry)
     if sentence := _without_operation(line):
@@ -274,49 +274,56 @@ def of_order(line: MutationAttempt, order: Order | None) -> Sentence:
     return Sentence(OTHERS.get(line.mutation_type, name), line.error_message)
 
 
-def _progress_title(line: MutationAttempt, order: Order | None) -> str:
+def _progress_title(audit_entry: MutationAttempt, order: Order | None) -> str:
     """Return the title of a change of status, a parcel or a delivery; "" for other entries."""
-    facts, is_last = line.handler_response, line.to_status == Order.Status.SHIPPED
-    if line.mutation_type == "ship":
-        place = " in the store" if line.actor == STORE else ""
+    facts, is_last = audit_entry.handler_response, audit_entry.to_status == Order.Status.SHIPPED
+    if audit_entry.mutation_type == "ship":
+        location = " in the store" if audit_entry.actor == STORE else ""
         if order and is_pickup(order):
-            return f"{'Order' if is_last else 'Items'} collected{place}"
-        return f"{'Order' if is_last else 'Parcel'} shipped{place}"
-    if order and (title := taken_off(line, order)):
+            return f"{'Order' if is_last else 'Items'} collected{location}"
+        return f"{'Order' if is_last else 'Parcel'} shipped{location}"
+    if order and (title := taken_off(audit_entry, order)):
         return title
     if is_last and order and order.item_refunds:
         return "Nothing left to ship: the other items were refunded or released"
     if facts.get("delivered_at") and facts.get("previous") == {"delivered_at": None}:
         return "Parcel delivered"
-    return STATUSES.get(line.to_status, "")
+    return STATUSES.get(audit_entry.to_status, "")
 
 
-def _without_operation(line: MutationAttempt) -> Sentence | None:
+def _without_operation(audit_entry: MutationAttempt) -> Sentence | None:
     """Return the entry for money that no operation accounts for."""
-    if line.mutation_type == CHARGED_IN_ERROR:
-        return Sentence(ErrorCharge(**line.handler_response).event)
-    if line.mutation_type == "offline_refund" and line.local_status == "succeeded":
-        return Sentence(f"{_amount(line)} paid to the buyer another way", line.error_message)
-    if line.mutation_type == "orphan_charge" and line.local_status in LOST:
-        return Sentence(LOST[line.local_status].format(money=_amount(line)), line.error_message)
+    if audit_entry.mutation_type == CHARGED_IN_ERROR:
+        return Sentence(ErrorCharge(**audit_entry.handler_response).event)
+    if audit_entry.mutation_type == "offline_refund" and audit_entry.local_status == "succeeded":
+        return Sentence(
+            f"{_amount(audit_entry)} paid to the buyer another way", audit_entry.error_message
+        )
+    if audit_entry.mutation_type == "orphan_charge" and audit_entry.local_status in LOST:
+        return Sentence(
+            LOST[audit_entry.local_status].format(money=_amount(audit_entry)),
+            audit_entry.error_message,
+        )
     return None
 
 
-def _decision(line: MutationAttempt) -> Sentence:
-    facts, money = line.handler_response, _amount(line)
-    if line.mutation_type == "refuse_refund" and facts.get("asked_by") == line.actor:
-        return Sentence(f"Refund request for {money} withdrawn", line.error_message)
-    return Sentence(DECISIONS[line.mutation_type].format(money=money), line.error_message)
+def _decision(audit_entry: MutationAttempt) -> Sentence:
+    facts, money = audit_entry.handler_response, _amount(audit_entry)
+    if audit_entry.mutation_type == "refuse_refund" and facts.get("asked_by") == audit_entry.actor:
+        return Sentence(f"Refund request for {money} withdrawn", audit_entry.error_message)
+    return Sentence(
+        DECISIONS[audit_entry.mutation_type].format(money=money), audit_entry.error_message
+    )
 
 
-def _external(line: MutationAttempt, order: Order | None) -> Sentence:
-    kind = line.mutation_type.removeprefix("external_").capitalize()
-    words = EXTERNAL.get((line.mutation_type, line.to_status), f"{kind} of {{money}}")
+def _external(audit_entry: MutationAttempt, order: Order | None) -> Sentence:
+    kind = audit_entry.mutation_type.removeprefix("external_").capitalize()
+    text = EXTERNAL.get((audit_entry.mutation_type, audit_entry.to_status), f"{kind} of {{money}}")
     dashboard = dashboard_name(order.payment_handler) if order else "provider's dashboard"
-    return Sentence(words.format(money=_amount(line), dashboard=dashboard))
+    return Sentence(text.format(money=_amount(audit_entry), dashboard=dashboard))
 
 
-def _amount(line: MutationAttempt) -> str:
-    facts: dict[str, Any] = line.handler_response
+def _amount(audit_entry: MutationAttempt) -> str:
+    facts: dict[str, Any] = audit_entry.handler_response
     amount = facts.get("amount", facts.get("amount_captured"))
     return "money" if amount is None else format_amount(amount, facts["currency"])

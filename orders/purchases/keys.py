@@ -1,4 +1,4 @@
-"""Everything that is known of an idempotency key."""
+"""Look up an idempotency key's outcome, earlier uses and logged requests."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from orders.models import ExternalMovement, Operation, OrphanCharge
 from orders.models.orders import request_digits
 
 MOST_ARRIVALS = 500
-# The order in which requests speak for a key that they share.
+# The order of precedence among requests that share a key.
 IN_DOUBT, PAID, NOT_PAID, NO_PAYMENT = range(4)
 
 
@@ -98,7 +98,7 @@ class IdempotencyKeyDocument(Document):
 
 @dataclass(frozen=True, slots=True)
 class _Request:
-    """One stored key's generations, newest first, and the records whose arrivals it shows."""
+    """A stored key's generations, newest first, and the records whose requests it lists."""
 
     generations: list[IdempotencyRecord]
     related: list[IdempotencyRecord]
@@ -126,9 +126,9 @@ class _Request:
 
 
 def key_as_seen_by(principal: Principal, key: str) -> dict[str, Any]:
-    """Return what a key means in its newest generation, what it meant before, and all arrivals.
+    """Return a key's latest generation, its earlier generations and its logged requests.
 
-    An agent sees only the meanings that its own requests gave the key. The alias `checkout:<id>`
+    An agent sees only the generations that its own requests created. The alias `checkout:<id>`
     returns the latest keyless attempt, with the requests of all attempts. If several requests were
     sent with the key, one that moved money or may have is returned. Raises `NotFound`.
     """
@@ -167,7 +167,7 @@ def _document(
 
 
 def _stored_under(principal: Principal, key: str) -> tuple[list[_Request], str]:
-    """Return the request under this very key or alias, if any, and the key that was looked for."""
+    """Return the request stored under this exact key or alias, if any, and the resolved key."""
     keys = expand_alias(key, merchants=[principal.merchant_id])
     visible = list(_records(principal, keys).order_by("-generation"))
     if checkout_id := aliased_checkout(key):
@@ -203,7 +203,7 @@ def _records(principal: Principal, keys: list[str]) -> QuerySet[IdempotencyRecor
 
 
 def _operations(records: list[IdempotencyRecord]) -> dict[str, Operation]:
-    """Return each record's operation by its id; if it was contradicted, the try with the order."""
+    """Return each record's operation by id or, if contradicted, the attempt with the order."""
     operations = Operation.objects.filter(id__in=[record.operation_id for record in records])
     return {row.id: row.newest_try() if row.contradicted_by else row for row in operations}
 

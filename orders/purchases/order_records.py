@@ -1,4 +1,4 @@
-"""The records of a purchase: lines of the audit log, the provider's events, and ours."""
+"""Read a purchase's audit entries, provider events and outbox events."""
 
 from __future__ import annotations
 
@@ -12,26 +12,28 @@ from audit.queries import lines_of_checkout, lines_of_keys, lines_of_order
 from idempotency.models import IdempotencyRecord, OutboxEvent
 from orders.models import CheckoutSession, Operation, Order, ProviderEvent, WebhookDelivery
 
-MOST = 500  # of each
+MOST = 500  # rows of each type
 CLOCK_MARGIN = timedelta(minutes=5)
 
 
 def trail_lines(
     checkout: CheckoutSession, orders: Iterable[Order], keys: set[str], planned: Iterable[str] = ()
 ) -> list[MutationAttempt]:
-    """Return the audit log's lines about a checkout and its orders; `keys` were used for them.
+    """Return the audit entries of a checkout, its orders and their idempotency `keys`.
 
     `planned` are the ids of orders that its charges would have created.
     """
     order_ids = dict.fromkeys([*(order.id for order in orders), *planned])
-    of_orders = [line for order_id in order_ids for line in lines_of_order(order_id, at_most=MOST)]
+    of_orders = [
+        entry for order_id in order_ids for entry in lines_of_order(order_id, at_most=MOST)
+    ]
     of_keys = lines_of_keys(checkout.merchant_id, keys - {""}, at_most=MOST)
-    lines = {
-        line.id: line
-        for line in [*of_orders, *of_keys, *_changes(checkout)]
-        if line.checkout_session_id in {"", checkout.id}
+    entries = {
+        entry.id: entry
+        for entry in [*of_orders, *of_keys, *_changes(checkout)]
+        if entry.checkout_session_id in {"", checkout.id}
     }
-    return list(lines.values())
+    return list(entries.values())
 
 
 def creation_records(checkout: CheckoutSession) -> list[IdempotencyRecord]:
@@ -42,10 +44,10 @@ def creation_records(checkout: CheckoutSession) -> list[IdempotencyRecord]:
     if checkout.client_data is None:
         return []
     begin, end = checkout.created_at - CLOCK_MARGIN, checkout.created_at + CLOCK_MARGIN
-    lines = lines_of_checkout(checkout.merchant_id, checkout.id, begin=begin, end=end, at_most=1)
+    entries = lines_of_checkout(checkout.merchant_id, checkout.id, begin=begin, end=end, at_most=1)
     records = IdempotencyRecord.objects.filter(
         merchant=checkout.merchant_id,
-        key__in=[line.idempotency_key for line in lines],
+        key__in=[entry.idempotency_key for entry in entries],
         subject="",
         result_id=checkout.id,
     )
@@ -56,14 +58,14 @@ def _changes(checkout: CheckoutSession) -> list[MutationAttempt]:
     """Return the changes of a store-priced checkout, which need no idempotency key."""
     if checkout.pricing is None or checkout.version <= 1:
         return []
-    lines = lines_of_checkout(
+    entries = lines_of_checkout(
         checkout.merchant_id,
         checkout.id,
         begin=checkout.created_at - CLOCK_MARGIN,
         end=datetime.fromisoformat(checkout.pricing["quoted_at"]) + CLOCK_MARGIN,
         at_most=MOST,
     )
-    return [line for line in lines if line.mutation_type == "update_checkout"]
+    return [entry for entry in entries if entry.mutation_type == "update_checkout"]
 
 
 def provider_events(
@@ -98,6 +100,6 @@ def webhooks_of(events: Iterable[OutboxEvent]) -> defaultdict[str, list[WebhookD
 
 
 def events_out(orders: Iterable[Order], operations: Iterable[Operation]) -> list[OutboxEvent]:
-    """Return the events about orders and operations that others were sent."""
+    """Return the outbox events about these orders and operations."""
     subjects = [row.id for rows in (orders, operations) for row in rows]
     return list(OutboxEvent.objects.filter(subject__in=subjects).order_by("id")[:MOST])

@@ -1,4 +1,4 @@
-"""Find and count the orders that are shown in a state, above all one that few have."""
+"""Find and count orders by displayed state, with a fast path for rare states."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ from orders.purchases.purchase_conditions import (
 from orders.purchases.purchase_facts import has_state
 from orders.search.merchant_scope import IsAnyOf, Merchants, is_among
 
-# More than so many are no few, and are found by a walk through the newest.
+# Above this many matches, scan from the newest order instead of collecting ids.
 FEW = 5_000
 Ids = QuerySet[Any, Any]
 
@@ -49,15 +49,15 @@ def _operations(*statuses: str) -> list[Ids]:
 
 
 def _failed_refunds() -> list[Ids]:
-    """Return the orders whose refunds may have come back."""
-    is_money_back_here = Q(
+    """Return the orders whose refunds may have failed."""
+    has_unrefunded_balance = Q(
         status=Inline(Order.Status.REFUNDED),
         amount_captured__gt=F("amount_refunded") + F("amount_refund_pending"),
     )
     return [
         failed_refunds().values_list("order_id"),
         _movements(ExternalMovement.Status.FAILED),
-        Order.objects.filter(is_money_back_here).values_list("pk"),
+        Order.objects.filter(has_unrefunded_balance).values_list("pk"),
     ]
 
 
@@ -69,7 +69,7 @@ def _charged_twice() -> list[Ids]:
     return [Order.objects.filter(checkout__in=ids).values_list("pk") for ids in checkouts]
 
 
-def _refunds_under_way() -> list[Ids]:
+def _pending_refunds() -> list[Ids]:
     statuses = (
         Operation.Status.INDETERMINATE,
         Operation.Status.ACCEPTED,
@@ -85,7 +85,7 @@ def _to_confirm() -> list[Ids]:
 
 
 def restoring_merchants() -> list[str]:
-    """Return the merchants whose payments are still compared after a restore."""
+    """Return the merchants that are still being reconciled after a restore."""
     rows = Merchant.objects.filter(restored_since__isnull=False)
     return list(rows.values_list("pk", flat=True))
 
@@ -98,7 +98,7 @@ def _restoring() -> list[Ids]:
     ]
 
 
-# What few orders have, by indexes that hold nothing else: PostgreSQL would rather walk through all.
+# Candidates for rare states, read from partial indexes. PostgreSQL would otherwise scan all orders.
 RARE: dict[Sign, Callable[[], list[Ids]]] = {
     Sign.CHARGED_TWICE: _charged_twice,
     Sign.DISPUTED: lambda: [_movements(ExternalMovement.Status.OPEN)],
@@ -113,7 +113,7 @@ RARE: dict[Sign, Callable[[], list[Ids]]] = {
         Order.objects.filter(~Q(provider_differs=Inline(""))).values_list("pk")
     ],
     Sign.REFUND_FAILED: _failed_refunds,
-    Sign.REFUND_PENDING: _refunds_under_way,
+    Sign.REFUND_PENDING: _pending_refunds,
     Sign.RESTORING: _restoring,
     Sign.OUT_OF_STOCK: _to_confirm,
     Sign.TO_CONFIRM: _to_confirm,
@@ -134,7 +134,7 @@ def orders_in(
 ) -> QuerySet[Order]:
     """Return the orders among `rows` that are shown in one of these states.
 
-    `merchants` says whose the rows are, or None for everybody's; it never widens `rows`.
+    `merchants` names the owners of `rows`, or is None for all. It never widens `rows`.
     `for_shipping` disregards a failed refund of part of the payment.
     """
     signs = [sign for sign in signs if sign in ORDER_SIGNS]

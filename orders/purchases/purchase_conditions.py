@@ -1,4 +1,4 @@
-"""Each sign of a purchase as a condition on its order, or on its checkout where it has none."""
+"""Each status flag as a query condition on an order, or on a checkout without one."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from orders.models import (
 
 Status, Type = Operation.Status, Operation.Type
 IS_RESTORING = Q(merchant__restored_since__isnull=False)
-# What was cancelled may have been bought again in the time that the database has lost.
+# A cancelled purchase may have been paid again during the period lost in a restore.
 MAY_HAVE_CHANGED = (*Order.UNSHIPPED, Order.Status.CANCELLED)
 IS_BACK_OR_PENDING = Q(
     amount_captured__gt=0,
@@ -73,14 +73,14 @@ def second_payments() -> QuerySet[Operation]:
     return charges.filter(~Q(contradicted_by=Inline("")))
 
 
-def _strays(**of: OuterRef) -> QuerySet[Operation]:
+def _late_charges(**of: OuterRef) -> QuerySet[Operation]:
     return Operation.stray_charges().filter(~Q(contradicted_by=Inline("")), **of)
 
 
 ORDER_SIGNS: dict[Sign, Q] = {
     Sign.CHARGED_TWICE: Q(
         Exists(
-            _strays(checkout=OuterRef("checkout_id")).exclude(
+            _late_charges(checkout=OuterRef("checkout_id")).exclude(
                 contradicted_by=OuterRef("payment_reference")
             )
         )
@@ -149,7 +149,7 @@ _SENT_CHARGES = _CHARGES.exclude(submitted_at=None)
 IS_TEST_CHECKOUT = Q(Exists(_SENT_CHARGES)) & ~Q(Exists(_SENT_CHARGES.exclude(IS_TEST)))
 
 CHECKOUT_SIGNS: dict[Sign, Q] = {
-    Sign.CHARGED_WITHOUT_ORDER: Q(Exists(_strays(checkout=OuterRef("pk"))))
+    Sign.CHARGED_WITHOUT_ORDER: Q(Exists(_late_charges(checkout=OuterRef("pk"))))
     | Q(Exists(OrphanCharge.held().filter(checkout_session_id=OuterRef("pk"))))
     | Q(Exists(_CHARGES.filter(status=Status.SUCCEEDED, order=None, released_at=None))),
     Sign.BEING_CHECKED: _has_operation(IS_UNKNOWN, checkout=OuterRef("pk")),

@@ -1,4 +1,4 @@
-"""Date filters on what happened to a purchase, such as a refund, instead of on its own date.
+"""Filter purchases by the date of an event, such as a refund, instead of their own date.
 
 To add one, add a line to `DATE_FILTERS`. The list, its export and saved views then accept it.
 """
@@ -127,14 +127,14 @@ def _captures() -> list[Events]:
 
 
 def _refunds() -> list[Events]:
-    ours = Operation.objects.filter(
+    internal = Operation.objects.filter(
         type=Inline(Operation.Type.REFUND), status=Inline(Operation.Status.SUCCEEDED)
     )
     external = ExternalMovement.objects.filter(kind=ExternalMovement.Kind.REFUND, operation=None)
     made = external.exclude(status=External.PENDING).annotate(at=Coalesce("made_at", "created_at"))
     return [
-        Events(ours, "submitted_at"),
-        Events(ours.exclude(reversed_at=None), "reversed_at"),
+        Events(internal, "submitted_at"),
+        Events(internal.exclude(reversed_at=None), "reversed_at"),
         Events(made, "at", "order__checkout"),
         Events(external.filter(status=External.FAILED), "updated_at", "order__checkout"),
     ]

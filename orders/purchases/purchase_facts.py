@@ -1,7 +1,7 @@
-"""What is true of purchases: as facts for a page of them, and as conditions for lists.
+"""Purchase status flags, as loaded values for display and as conditions for filters.
 
-Both come from the same conditions, so that a filter finds what the list shows. A page of purchases
-costs one query, and a few more where something is out of the ordinary.
+Both use the same conditions, so a filter always agrees with the displayed status. A page of
+purchases costs one query, plus a few for unusual states.
 """
 
 from __future__ import annotations
@@ -69,7 +69,7 @@ from orders.purchases.purchase_conditions import (
 Row = TypeVar("Row", Order, CheckoutSession)
 Operations = Mapping[str, list[Operation]]
 
-# The signs whose sentences need more than the row itself.
+# The flags whose messages need related rows.
 OPEN = {Sign.BEING_CHECKED, Sign.WAITING_FOR_BUYER, Sign.WAITING_FOR_PROVIDER, Sign.UNDER_WAY}
 FAILED = {Sign.NOT_CHARGED, Sign.REFUSED, Sign.NOT_SENT}
 CHARGED = OPEN | FAILED | {Sign.CHARGED_WITHOUT_ORDER, Sign.LAPSED}
@@ -93,18 +93,19 @@ def checkout_has_state(sign: Sign) -> Q:
 
 
 def _first_true(sign: Sign, signs: Mapping[Sign, Q]) -> Q:
-    """Return the condition that a sign is true, and none that is graver."""
+    """Return the condition that a flag is set and no more severe flag is."""
     if sign not in signs:
         return Q(pk__in=[])
-    graver = [signs[other] for other in takewhile(sign.__ne__, Sign) if other in signs]
-    if not graver:
+    more_severe = [signs[other] for other in takewhile(sign.__ne__, Sign) if other in signs]
+    if not more_severe:
         return signs[sign]
-    # PostgreSQL takes each of them for true of half the rows. Spelt as one value they are taken for
-    # one such condition, and a walk through the newest rows for what it is: soon at its end.
-    is_gravest = Case(
-        When(reduce(or_, graver), then=False), default=True, output_field=BooleanField()
+    # PostgreSQL estimates that each condition matches half of the rows. Combined into one value
+    # they count as one condition, so the planner correctly expects a scan of the newest rows to end
+    # early.
+    is_most_severe = Case(
+        When(reduce(or_, more_severe), then=False), default=True, output_field=BooleanField()
     )
-    return signs[sign] & Q(is_gravest)
+    return signs[sign] & Q(is_most_severe)
 
 
 def states_of_orders(orders: Iterable[Order], *, zone: ZoneInfo = UTC) -> dict[str, PurchaseState]:
@@ -120,8 +121,8 @@ def full_state_of(order: Order, *, zone: ZoneInfo = UTC) -> PurchaseState:
     if facts.is_unshipped:
         details = {hold.code: hold.detail for hold in facts.holds}
         facts = replace(facts, duplicate=details.get(Code.LIKELY_DUPLICATE, ""))
-    elif twins := unresolved_duplicates([order]).get(order.id):
-        facts = replace(facts, duplicate=duplicate_warning(twins))
+    elif duplicates := unresolved_duplicates([order]).get(order.id):
+        facts = replace(facts, duplicate=duplicate_warning(duplicates))
     return state_of(facts, zone=zone)
 
 
@@ -152,7 +153,7 @@ def facts_of_orders(orders: Iterable[Order]) -> dict[str, PurchaseFacts]:
     operations = _operations(unsettled, by="order_id")
     authorised = _capture_dues([row.id for row in rows if Sign.AUTHORISED in signs[row.id]])
     charged_twice = [row.checkout_id for row in rows if Sign.CHARGED_TWICE in signs[row.id]]
-    strays, lost = _operations(charged_twice, by="checkout_id"), _lost_charges(charged_twice)
+    late_charges, lost = _operations(charged_twice, by="checkout_id"), _lost_charges(charged_twice)
     movements = _disputes([row.id for row in rows if signs[row.id] & WITH_DISPUTE])
     requests = _requests([row.id for row in rows if Sign.REFUND_TO_APPROVE in signs[row.id]])
     owed = amounts_owed([row.id for row in rows if Sign.REFUND_FAILED in signs[row.id]])
@@ -164,7 +165,7 @@ def facts_of_orders(orders: Iterable[Order]) -> dict[str, PurchaseFacts]:
     repeated = _refunded_after_offline([row.id for row in rows if row.amount_refunded_offline])
     facts = {}
     for row in rows:
-        charges = [each for each in strays[row.checkout_id] if each.contradicted_by]
+        charges = [each for each in late_charges[row.checkout_id] if each.contradicted_by]
         dispute = movements.get(row.id)
         facts[row.id] = PurchaseFacts(
             signs=signs[row.id],
@@ -232,8 +233,8 @@ def _signs_of(
 ) -> tuple[dict[str, frozenset[Sign]], dict[str, _Mode]]:
     """Return each row's status flags, and its mode."""
     signs, modes = {}, {}
-    for row_id, is_test, is_live, *truths in fetch(_statement(model), [ids]) if ids else ():
-        signs[row_id] = frozenset(compress(_signs(model), truths))
+    for row_id, is_test, is_live, *flags in fetch(_statement(model), [ids]) if ids else ():
+        signs[row_id] = frozenset(compress(_signs(model), flags))
         modes[row_id] = _Mode(is_test=bool(is_test), is_excluded=bool(is_test and is_live))
     return signs, modes
 
@@ -244,7 +245,7 @@ def _signs(model: type[Order | CheckoutSession]) -> dict[Sign, Q]:
 
 @cache
 def _statement(model: type[Order | CheckoutSession]) -> str:
-    """Return the statement that asks for all signs of some rows."""
+    """Return the SQL that selects all status flags of the given rows."""
     mode = {"test": IS_TEST if model is Order else IS_TEST_CHECKOUT, "live": MERCHANT_IS_LIVE}
     conditions: dict[str, Any] = {
         f"is_{sign}": ExpressionWrapper(condition, output_field=BooleanField())
@@ -267,7 +268,7 @@ def _operations(ids: Sequence[str], *, by: str) -> Operations:
 
 
 def _capture_dues(order_ids: list[str]) -> dict[str, datetime]:
-    """Return until when authorised money can be captured, where the provider has said it."""
+    """Return the capture deadlines that the provider has reported."""
     if not order_ids:
         return {}
     charges = Operation.objects.filter(
@@ -280,7 +281,7 @@ def _capture_dues(order_ids: list[str]) -> dict[str, datetime]:
 
 
 def _unknown(operations: Sequence[Operation], *, amount: int = 0) -> dict[str, Any]:
-    """Return what has no known end or no order: the newest operation that says so."""
+    """Describe the latest operation that has an unknown outcome or lacks an order."""
     for operation in reversed(operations):
         is_pending_refund = operation.is_waiting and operation.type == Operation.Type.REFUND
         is_open = not operation.is_final and not is_pending_refund
@@ -324,7 +325,7 @@ def _release(operations: Sequence[Operation]) -> Release:
 
 
 def _lost_charges(checkout_ids: list[str]) -> dict[str, int]:
-    """Return what the provider took for each checkout by a charge that the database has lost."""
+    """Return the amount of each checkout's orphan charge."""
     if not checkout_ids:
         return {}
     rows = OrphanCharge.held().filter(checkout_session_id__in=checkout_ids)

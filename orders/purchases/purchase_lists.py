@@ -1,7 +1,7 @@
-"""Lists of purchases: orders, and tries to pay that led to none, in one order by time.
+"""List orders, and payment attempts without an order, merged by time.
 
-Ask for them inside `planned_for_a_page`, or PostgreSQL may read all that there are.
-Baskets that nobody has tried to pay for are not in them.
+Run these queries inside `planned_for_a_page`, or PostgreSQL may read every row. Checkouts without a
+payment attempt are not listed.
 """
 
 from __future__ import annotations
@@ -57,13 +57,12 @@ COUNTED = 200
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PurchaseFilters:
-    """What a list of purchases is narrowed to. Times are from the first on, before the second.
+    """The filters of a purchase list. `since` is inclusive and `before` is exclusive.
 
-    `merchants` are whose purchases it shows, None for everybody's. `orders` is a condition that
-    only orders can meet; with one, tries without an order are left out. `without_order` leaves out
-    the orders instead, and names the states that the rest must be in. With `date`, the times are
-    those of that event, not of the purchase. `matches` caches what `text` finds.
-    `mode` is a key of `MODES`.
+    `merchants` is None for all merchants. `orders` is a condition on orders, and excludes attempts
+    without one. `without_order` excludes orders instead, and names the states that the rest must be
+    in. With `date`, the times apply to that event, not to the purchase. `matches` caches the search
+    results for `text`. `mode` is a key of `MODES`.
     """
 
     merchants: Sequence[str] | None
@@ -85,7 +84,7 @@ class PurchaseFilters:
 
     @property
     def signs(self) -> tuple[Sign, ...]:
-        """The states of which a purchase must be in one; empty where any will do."""
+        """The allowed states, or empty for any state."""
         first, *others = self._state_choices or [()]
         return tuple(sign for sign in first if all(sign in other for other in others))
 
@@ -106,7 +105,7 @@ class PurchaseFilters:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ListedPurchase:
-    """An order, or else the checkout that was tried to be paid for, and when.
+    """An order, or a checkout without one, and the time by which it is sorted.
 
     Without an order, `charge` is the latest payment attempt, if there is one.
     """
@@ -119,9 +118,9 @@ class ListedPurchase:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PurchasePage:
-    """A page of a list, and the places where it begins and where it ended.
+    """A page of purchases, with the cursors of its first and last row.
 
-    `end` is empty where nothing comes after the page. `count` is that of the whole list.
+    `end` is empty on the last page. `count` covers the whole list.
     """
 
     purchases: list[ListedPurchase]
@@ -133,20 +132,20 @@ class PurchasePage:
 def purchases_page(
     filters: PurchaseFilters, *, order: tuple[str, str], size: int, after: Sequence[str] = ()
 ) -> PurchasePage:
-    """Return one page of the purchases that meet the filters, in one order by time.
+    """Return one page of the matching purchases, sorted by time.
 
-    Raises `Invalid`: `after` is not a place in such a list.
+    Raises `Invalid` if `after` is not a valid cursor.
     """
     queries = purchase_queries(filters)
     # The first page reads enough keys to count them too.
     keys = _first_keys(
         queries, order, limit=size + 1 if after else max(size, COUNTED) + 1, after=after
     )
-    shown = _load(keys[:size])
+    rows = _load(keys[:size])
     return PurchasePage(
-        purchases=[listed_purchase(row) for row in shown],
-        begin=place_of(shown[0], order) if shown else [],
-        end=place_of(shown[-1], order) if len(keys) > size else [],
+        purchases=[listed_purchase(row) for row in rows],
+        begin=place_of(rows[0], order) if rows else [],
+        end=place_of(rows[-1], order) if len(keys) > size else [],
         count=_count(queries, at_most=COUNTED) if after else _capped(len(keys), COUNTED),
     )
 
@@ -193,15 +192,17 @@ def count_queue(
     number = count_orders_in(
         *queue.signs, merchants=merchants, limit=limit, for_shipping=filters.is_for_shipping
     )
-    others = (rows.order_by()[:limit].count() for rows in (*_tries(filters), *_lost(filters)))
+    others = (
+        rows.order_by()[:limit].count() for rows in (*_payment_attempts(filters), *_lost(filters))
+    )
     return _capped(number + sum(others), at_most)
 
 
 def _among_checkouts(_merchants: None) -> QuerySet[Any, Any]:
     """The ids are already the merchant's. Naming it would offer PostgreSQL a worse index."""
     filters = PurchaseFilters(merchants=None)
-    tries = [_charges(filters).filter(reduce(or_, KINDS), IS_NEWEST)]
-    queries = _of_checkouts(ids_parameter("ids"), filters, tries)
+    attempts = [_charges(filters).filter(reduce(or_, KINDS), IS_NEWEST)]
+    queries = _of_checkouts(ids_parameter("ids"), filters, attempts)
     first, *others = (rows.order_by().values_list("created_at") for rows in queries)
     return first.union(*others, all=True)
 
@@ -251,8 +252,8 @@ def purchase_queries(filters: PurchaseFilters) -> list[QuerySet[Any]]:
     if filters.queue and filters.queue.checkout_ids:
         ids = sorted(filters.queue.checkout_ids(filters.merchants, filters.is_staff))
         array = Value(ids, ArrayField(TextField()))
-        return _of_checkouts(array, filters, _tries(filters)) if ids else []
-    return [_orders(filters), *_tries(filters), *_lost(filters)]
+        return _of_checkouts(array, filters, _payment_attempts(filters)) if ids else []
+    return [_orders(filters), *_payment_attempts(filters), *_lost(filters)]
 
 
 def listed_purchase(row: Any) -> ListedPurchase:
@@ -264,7 +265,7 @@ def listed_purchase(row: Any) -> ListedPurchase:
     return ListedPurchase(checkout=row, order=None, at=row.created_at)
 
 
-def _narrowed(rows: QuerySet[Any], filters: PurchaseFilters, *, amount: str) -> QuerySet[Any]:
+def _filtered(rows: QuerySet[Any], filters: PurchaseFilters, *, amount: str) -> QuerySet[Any]:
     wanted = {
         "created_at__gte": filters.since,
         "created_at__lt": filters.before,
@@ -288,10 +289,10 @@ def orders_that_meet(filters: PurchaseFilters) -> QuerySet[Order]:
 
 
 def _orders(filters: PurchaseFilters) -> QuerySet[Order]:
-    """Return the orders that meet all but a queue that has its own purchases."""
+    """Return the orders that match the filters, ignoring a queue's `checkout_ids`."""
     if filters.without_order:
         return Order.objects.none()
-    rows = _narrowed(Order.objects.filter(filters.orders), filters, amount="amount_total")
+    rows = _filtered(Order.objects.filter(filters.orders), filters, amount="amount_total")
     if filters.signs:
         rows = orders_in(
             rows, filters.signs, merchants=filters.merchants, for_shipping=filters.is_for_shipping
@@ -302,11 +303,11 @@ def _orders(filters: PurchaseFilters) -> QuerySet[Order]:
 
 
 def _of_checkouts(
-    ids: Expression, filters: PurchaseFilters, tries: list[QuerySet[Operation]]
+    ids: Expression, filters: PurchaseFilters, attempts: list[QuerySet[Operation]]
 ) -> list[QuerySet[Any]]:
-    """Return the purchases of some checkouts, also of those that nobody has tried to pay for."""
+    """Return the purchases of these checkouts, including those without a payment attempt."""
     orders = _orders(filters).filter(IsAnyOf(F("checkout"), ids))
-    tries = [charges.filter(IsAnyOf(F("checkout"), ids)) for charges in tries]
+    attempts = [charges.filter(IsAnyOf(F("checkout"), ids)) for charges in attempts]
     charges = Operation.objects.filter(checkout=OuterRef("pk")).exclude(
         status=Operation.Status.CANCELLED
     )
@@ -315,31 +316,31 @@ def _of_checkouts(
         amount_total=0, status=CheckoutSession.Status.COMPLETED
     )  # free orders
     if filters.orders or filters.signs:
-        return [orders, *tries]
+        return [orders, *attempts]
     if filters.matches is not None:
         untried = untried.filter(filters.matches.checkouts.condition)
-    return [orders, *tries, _narrowed(untried, filters, amount="amount_total")]
+    return [orders, *attempts, _filtered(untried, filters, amount="amount_total")]
 
 
 def _lost(filters: PurchaseFilters) -> list[QuerySet[CheckoutSession]]:
-    """Return the checkouts that were charged, of which only the provider knows, if not in a list.
+    """Return the checkouts with an orphan charge that no other query lists.
 
-    They are listed already by what else was tried, where that is shown in the state asked for.
+    A checkout is already listed if it has an order, or a payment attempt in the requested state.
     """
     if filters.orders or (filters.signs and Sign.CHARGED_WITHOUT_ORDER not in filters.signs):
         return []
     ids = [checkout_id for (checkout_id,) in rows_of(_held_checkouts, filters.merchants, FEW)]
     if not ids:
         return []
-    tries = Operation.objects.filter(checkout=OuterRef("pk"), type=Operation.Type.CHARGE)
-    tries = tries.exclude(status=Operation.Status.CANCELLED)
+    attempts = Operation.objects.filter(checkout=OuterRef("pk"), type=Operation.Type.CHARGE)
+    attempts = attempts.exclude(status=Operation.Status.CANCELLED)
     if filters.signs:
-        tries = tries.filter(CONTRADICTED | WITHOUT_ORDER)
+        attempts = attempts.filter(CONTRADICTED | WITHOUT_ORDER)
     orders = Order.objects.filter(checkout=OuterRef("pk"))
-    rows = CheckoutSession.objects.filter(~Exists(tries), ~Exists(orders), pk__in=ids)
+    rows = CheckoutSession.objects.filter(~Exists(attempts), ~Exists(orders), pk__in=ids)
     if filters.matches is not None:
         rows = rows.filter(filters.matches.checkouts.condition)
-    return [_narrowed(rows, filters, amount="amount_total")]
+    return [_filtered(rows, filters, amount="amount_total")]
 
 
 def _held_checkouts(merchants: Merchants, limit: int) -> QuerySet[OrphanCharge, Any]:
@@ -347,7 +348,7 @@ def _held_checkouts(merchants: Merchants, limit: int) -> QuerySet[OrphanCharge, 
     return held.values_list("checkout_session_id")[:limit]
 
 
-def _tries(filters: PurchaseFilters) -> list[QuerySet[Operation]]:
+def _payment_attempts(filters: PurchaseFilters) -> list[QuerySet[Operation]]:
     """Return the newest charge of each checkout, where that has led to no order."""
     wanted: list[tuple[Sign | None, Q]] = [
         (sign, kind) for sign in filters.signs for kind in KINDS_OF.get(sign, ())
@@ -370,7 +371,7 @@ def _tries(filters: PurchaseFilters) -> list[QuerySet[Operation]]:
 
 def _charges(filters: PurchaseFilters) -> QuerySet[Operation]:
     charges = Operation.objects.filter(type=Inline("charge"))
-    charges = _narrowed(charges, filters, amount="amount").select_related("checkout", "merchant")
+    charges = _filtered(charges, filters, amount="amount").select_related("checkout", "merchant")
     if filters.matches is not None:
         found = CheckoutSession.objects.filter(filters.matches.checkouts.condition)
         charges = charges.filter(checkout__in=found)

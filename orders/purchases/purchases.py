@@ -1,4 +1,4 @@
-"""Purchases as people mean them: a checkout, its order if there is one, and the state of both."""
+"""A purchase combines a checkout, its order if there is one, and their status."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from orders.purchases.purchase_facts import full_state_of, states_of_checkouts, 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Purchase:
-    """A checkout with what became of it. `order` is the one that stands, or else the newest."""
+    """A checkout and its outcome. `order` is the active order, or else the newest."""
 
     checkout: CheckoutSession
     order: Order | None
@@ -27,7 +27,7 @@ class Purchase:
 
     @property
     def id(self) -> str:
-        """What its page is addressed by."""
+        """The id in the URL of the purchase page."""
         return self.order.id if self.order else self.checkout.id
 
     @property
@@ -42,7 +42,7 @@ class Purchase:
 
     @property
     def buyer_name(self) -> str:
-        """What people call the buyer: the name, or else the address; empty where none is known."""
+        """The buyer's name, or else their email. Empty if both are unknown."""
         return str(self.buyer.get("name") or self.buyer.get("email") or "")
 
 
@@ -50,11 +50,11 @@ def purchases_of(checkouts: Iterable[CheckoutSession], *, zone: ZoneInfo = UTC) 
     """Return the purchases of some checkouts, in the same order, in a fixed number of queries."""
     checkouts = list(checkouts)
     orders = _orders_of(checkouts)
-    unbought = [checkout for checkout in checkouts if checkout.id not in orders]
-    buyers = _buyers_who_paid(unbought)
+    without_order = [checkout for checkout in checkouts if checkout.id not in orders]
+    buyers = _buyers_from_charges(without_order)
     states = states_of_orders(orders.values(), zone=zone)
-    if unbought:
-        states |= states_of_checkouts(unbought, zone=zone)
+    if without_order:
+        states |= states_of_checkouts(without_order, zone=zone)
     return [
         Purchase(
             checkout=checkout,
@@ -67,12 +67,12 @@ def purchases_of(checkouts: Iterable[CheckoutSession], *, zone: ZoneInfo = UTC) 
 
 
 def _orders_of(checkouts: Sequence[CheckoutSession]) -> dict[str, Order]:
-    """Return the order that speaks for each checkout; one that was cancelled only if alone.
+    """Return each checkout's newest order, preferring orders that are not cancelled.
 
-    None speaks for a checkout that is being paid for again.
+    Checkouts that are being paid again are omitted.
     """
-    is_paid_for = CheckoutSession.Status.COMPLETING
-    ids = [checkout.id for checkout in checkouts if checkout.status != is_paid_for]
+    completing = CheckoutSession.Status.COMPLETING
+    ids = [checkout.id for checkout in checkouts if checkout.status != completing]
     rows = Order.objects.filter(checkout__in=ids)
     rows = rows.select_related("merchant", "checkout")
     newest_last = sorted(
@@ -81,8 +81,8 @@ def _orders_of(checkouts: Sequence[CheckoutSession]) -> dict[str, Order]:
     return {order.checkout_id: order for order in newest_last}
 
 
-def _buyers_who_paid(checkouts: Sequence[CheckoutSession]) -> dict[str, dict[str, Any]]:
-    """Return whom the last try to pay named, by the checkout; not every one names anybody."""
+def _buyers_from_charges(checkouts: Sequence[CheckoutSession]) -> dict[str, dict[str, Any]]:
+    """Return, by checkout id, the buyer of the latest payment attempt that named one."""
     if not checkouts:
         return {}
     charges = Operation.objects.filter(
@@ -93,24 +93,24 @@ def _buyers_who_paid(checkouts: Sequence[CheckoutSession]) -> dict[str, dict[str
 
 
 def checkout_id_of(purchase_id: str) -> str | None:
-    """Return the checkout that an id belongs to: a checkout's own, or an order's.
+    """Resolve a checkout id or an order id to a checkout id.
 
-    The order may never have come to be: then only the audit log knows what was to be bought. Whose
-    the checkout is has to be seen to by the caller.
+    If the order was never created, the audit log supplies its checkout. The caller must check which
+    merchant owns the checkout.
     """
     if purchase_id.startswith("cs_"):
         return purchase_id
     if order := Order.objects.filter(id=purchase_id).only("checkout_id").first():
         return order.checkout_id
-    lines = lines_of_order(purchase_id, at_most=1)
-    return next((line.checkout_session_id for line in lines if line.checkout_session_id), None)
+    entries = lines_of_order(purchase_id, at_most=1)
+    return next((entry.checkout_session_id for entry in entries if entry.checkout_session_id), None)
 
 
 def order_of_checkout(checkout: CheckoutSession) -> Order | None:
-    """Return the order of a checkout that speaks for it: of several, the one that is not off.
+    """Return the current order of a completed checkout.
 
-    A checkout that was bought again after a release has two; one that can be bought again has none
-    that does.
+    A checkout that was paid again after a void has two orders, and the newest is current. A
+    reopened checkout has no current order.
     """
     if checkout.status != CheckoutSession.Status.COMPLETED:
         return None
@@ -124,9 +124,9 @@ def merchant_order_document(order: Order, holds: Sequence[Hold] | None = None) -
 
 
 def purchase_document(checkout: CheckoutSession, *, order: Order | None = None) -> dict[str, Any]:
-    """Return a purchase as the API shows it; without `order` the one that stands now.
+    """Return a purchase's API representation. `order` defaults to the current order.
 
-    None speaks for a checkout that is being paid for again.
+    While a checkout is being paid again, the status is the checkout's instead of the order's.
     """
     order = order or order_of_checkout(checkout)
     if order is None or checkout.status == CheckoutSession.Status.COMPLETING:

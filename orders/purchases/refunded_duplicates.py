@@ -1,4 +1,4 @@
-"""Explain a set of likely duplicates once some of their money has gone back."""
+"""Explain a set of likely duplicates after some of them were refunded or voided."""
 
 from __future__ import annotations
 
@@ -55,8 +55,8 @@ def answer_about(orders: Sequence[Order], reversals: dict[str, str]) -> str:
         return "No; both authorisations were voided."
     if len(orders) > len(ORDINALS):
         counts = [
-            f"{outcomes.count(outcome)} {words}"
-            for outcome, words in (
+            f"{outcomes.count(outcome)} {label}"
+            for outcome, label in (
                 (REFUNDED, "refunded"),
                 (VOIDED, "voided"),
                 (PENDING, "with a pending refund"),
@@ -84,7 +84,7 @@ def position_of(order: Order, orders: Sequence[Order]) -> str:
 
 
 def incomplete_refunds(orders: Sequence[Order]) -> list[str]:
-    """Return the partial and failed refunds of orders that still stand."""
+    """Return the partial and failed refunds of orders that are still in effect."""
     owed = amounts_owed([order.id for order in orders])
     sentences = []
     for order in orders:

@@ -1,4 +1,4 @@
-"""What happened to my request? The answer to a pasted key or id, in plain words."""
+"""Look up a request by key, id or email, and explain its outcome."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ LOOK_FURTHER = (
     "Otherwise, money may have moved under a different ID. Search by another ID or by"
     " the buyer before anyone pays again."
 )
-MOST = 20  # purchases of one id or address that are judged
+MOST = 20  # the maximum number of purchases checked for one id or email
 NOT_ALL = (
     f"More than {MOST} purchases match. Only {MOST} were checked, starting with"
     " unresolved and recent ones. Search for any other by its own ID."
@@ -43,7 +43,7 @@ NOT_ALL = (
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RequestStatus:
-    """What happened to a request. `headline` is the answer, `sentences` are what it rests on."""
+    """A request's outcome. `headline` summarises it, and `sentences` give the details."""
 
     is_known: bool
     headline: str
@@ -57,13 +57,13 @@ class RequestStatus:
 
 
 def what_happened(text: str, *, merchant_id: str) -> RequestStatus:
-    """Return the status of the request that a key, an id of any kind or an address belongs to.
+    """Return the status of the request that matches an idempotency key, id or email.
 
-    Where several purchases have it, it is of the one whose money is in doubt, and names the
+    If several purchases match, return the one with the most severe verdict and list the rest in
     `others`.
     """
     text = unquoted(text.replace("\0", ""))
-    purchases, are_all = _purchases(text, merchant_id) if text else ([], True)
+    purchases, is_complete = _purchases(text, merchant_id) if text else ([], True)
     if not purchases and Merchant.objects.get(id=merchant_id).restored_since is not None:
         return RequestStatus(is_known=False, headline=NOT_FOUND, sentences=[STILL_COMPARED])
     if not purchases:
@@ -72,64 +72,68 @@ def what_happened(text: str, *, merchant_id: str) -> RequestStatus:
         if is_key and (warning := lost_sent_key_warning(merchant_id)):
             sentences = [NOT_ON_RECORD, warning, LOOK_FURTHER]
         return RequestStatus(is_known=False, headline=NOT_FOUND, sentences=sentences)
-    gravest = max(purchases, key=lambda purchase: GRAVITY.get(purchase.verdict, 0))
+    most_severe = max(purchases, key=lambda purchase: GRAVITY.get(purchase.verdict, 0))
     others = [
-        purchase.checkout for purchase in purchases if purchase is not gravest and purchase.checkout
+        purchase.checkout
+        for purchase in purchases
+        if purchase is not most_severe and purchase.checkout
     ]
-    sentences = gravest.sentences if are_all else [*gravest.sentences, NOT_ALL]
-    return replace(gravest, others=others, sentences=sentences)
+    sentences = most_severe.sentences if is_complete else [*most_severe.sentences, NOT_ALL]
+    return replace(most_severe, others=others, sentences=sentences)
 
 
 def _purchases(text: str, merchant_id: str) -> tuple[list[RequestStatus], bool]:
-    """Return the status of each purchase that a text can name, and whether those are all.
+    """Return the status of each matching purchase, and whether the list is complete.
 
-    The likeliest meaning comes first.
+    The best match comes first.
     """
     matches = named_by(text, merchants=[merchant_id])
-    purchases = _of_likeliest_key(merchant_id, text, matches)
+    purchases = _best_key_status(merchant_id, text, matches)
     orders = Order.objects.filter(merchant_id=merchant_id, id__in=sorted(matches.order_ids))
     newest = list(orders.select_related("checkout").order_by("-created_at", "-id")[: MOST + 1])
     order_of = {order.checkout_id: order for order in reversed(newest)}
     checkouts = [*(order.checkout for order in newest), *matches.checkouts]
     if EMAIL.fullmatch(text):
         checkouts += checkouts_of_buyer(text, merchants=[merchant_id])
-    # Those of which money may have moved are judged, however many there are.
+    # Sort unresolved payments first, so that the limit drops other purchases before them.
     checkouts.sort(key=lambda checkout: checkout.status != CheckoutSession.Status.COMPLETING)
     checkout_ids = {purchase.checkout.id for purchase in purchases if purchase.checkout}
-    further = {checkout.id: checkout for checkout in checkouts if checkout.id not in checkout_ids}
-    judged = list(further.values())[: MOST - len(purchases)]
-    purchases += [_of_checkout(checkout, order=order_of.get(checkout.id)) for checkout in judged]
+    remaining = {checkout.id: checkout for checkout in checkouts if checkout.id not in checkout_ids}
+    checked = list(remaining.values())[: MOST - len(purchases)]
     purchases += [
-        _of_lost(charge)
+        _checkout_status(checkout, order=order_of.get(checkout.id)) for checkout in checked
+    ]
+    purchases += [
+        _orphan_status(charge)
         for charge in matches.others
         if isinstance(charge, OrphanCharge)
-        and charge.checkout_session_id not in checkout_ids | set(further)
+        and charge.checkout_session_id not in checkout_ids | set(remaining)
     ]
     if not purchases:
         spending = spending_matches(text, matches, merchants=[merchant_id])
-        purchases = [_of_spending(row) for row in spending[:1]]
+        purchases = [_spending_status(row) for row in spending[:1]]
     if matches.is_sent_key:  # one caller's unpaid checkout must not hide another's payment
         purchases.sort(key=lambda purchase: purchase.verdict != ONCE)
-    return purchases, len(judged) == len(further)
+    return purchases, len(checked) == len(remaining)
 
 
-def _of_likeliest_key(merchant_id: str, text: str, matches: Named) -> list[RequestStatus]:
+def _best_key_status(merchant_id: str, text: str, matches: Named) -> list[RequestStatus]:
     keys = [record.key for record in matches.keys]
     keys = keys or [operation.idempotency_key for operation in matches.operations]
     if not matches.is_sent_key:
-        return [_of_key(merchant_id, key) for key in keys[:1]]
-    # A sent key can name several requests about one checkout, so the whole checkout is judged.
-    status = _of_key(merchant_id, text) if text in keys else None
+        return [_key_status(merchant_id, key) for key in keys[:1]]
+    # A sent key can name several requests about one checkout, so check the whole checkout.
+    status = _key_status(merchant_id, text) if text in keys else None
     return [status] if status and status.checkout not in matches.checkouts else []
 
 
-def _of_spending(row: Spending) -> RequestStatus:
+def _spending_status(row: Spending) -> RequestStatus:
     """Return a pointer to a mandate, card, beneficiary, payout or confirmation intent."""
     headline = f"This matches the {row._meta.verbose_name} {row.id}, not a purchase."
     return RequestStatus(is_known=True, headline=headline, sentences=["Search for it for details."])
 
 
-def _of_key(merchant_id: str, key: str) -> RequestStatus:
+def _key_status(merchant_id: str, key: str) -> RequestStatus:
     verdict = key_verdict(merchant_id, key)
     operations = Operation.tries_under(merchant_id, key).select_related("checkout", "order")
     operation = operations.order_by("-id").first()
@@ -140,7 +144,7 @@ def _of_key(merchant_id: str, key: str) -> RequestStatus:
         is_known=True,
         headline=verdict.sentence,
         verdict=verdict.verdict,
-        sentences=[_requested(record), *_standing(order)],
+        sentences=[_requested(record), *_status_and_advice(order)],
         order=order,
         operation=operation,
         checkout=operation.checkout if operation else _checkout(merchant_id, record),
@@ -151,11 +155,13 @@ def _of_key(merchant_id: str, key: str) -> RequestStatus:
 
 
 def _with_other_keys(status: RequestStatus) -> RequestStatus:
-    """Return what was charged for a key's purchase under any key, where that is another answer."""
-    assert status.checkout is not None, "what was charged had a checkout"
-    checkout_status = _of_checkout(status.checkout, order=None)
-    is_graver = GRAVITY.get(checkout_status.verdict, 0) > GRAVITY.get(status.verdict, 0)
-    if not is_graver and (status.verdict != NOT_AT_ALL or checkout_status.verdict == NOT_AT_ALL):
+    """Return the whole checkout's status if requests under other keys change the verdict."""
+    assert status.checkout is not None, "a charge always has a checkout"
+    checkout_status = _checkout_status(status.checkout, order=None)
+    is_more_severe = GRAVITY.get(checkout_status.verdict, 0) > GRAVITY.get(status.verdict, 0)
+    if not is_more_severe and (
+        status.verdict != NOT_AT_ALL or checkout_status.verdict == NOT_AT_ALL
+    ):
         return status
     return replace(
         checkout_status,
@@ -168,7 +174,7 @@ def _checkout(merchant_id: str, record: IdempotencyRecord) -> CheckoutSession | 
     return CheckoutSession.objects.filter(merchant_id=merchant_id, id__in=ids).first()
 
 
-def _of_checkout(checkout: CheckoutSession, *, order: Order | None) -> RequestStatus:
+def _checkout_status(checkout: CheckoutSession, *, order: Order | None) -> RequestStatus:
     verdict = checkout_verdict(checkout)
     order = order or checkout.orders.order_by("-created_at", "-id").first()
     charge = checkout.operations.select_related("order").order_by("-id").first()
@@ -179,7 +185,7 @@ def _of_checkout(checkout: CheckoutSession, *, order: Order | None) -> RequestSt
         verdict=verdict.verdict,
         sentences=[
             f"The checkout of {price} is {wording.status_label(checkout.status)}.",
-            *_standing(order),
+            *_status_and_advice(order),
         ],
         order=order,
         operation=charge,
@@ -188,13 +194,13 @@ def _of_checkout(checkout: CheckoutSession, *, order: Order | None) -> RequestSt
     )
 
 
-def _of_lost(charge: OrphanCharge) -> RequestStatus:
-    """Return what is known of a purchase of which only the provider's charge is left."""
+def _orphan_status(charge: OrphanCharge) -> RequestStatus:
+    """Return the status of a lost purchase, based on the provider's charge."""
     verdict, sentence = with_lost_charge(NO_MONEY, "", charge)
     if charge.released_at is None:
         return RequestStatus(is_known=True, headline=sentence, verdict=verdict)
-    given_up = "That purchase was released. A new purchase needs a new key."
-    return RequestStatus(is_known=True, headline=sentence, verdict=verdict, sentences=[given_up])
+    note = "That purchase was released. A new purchase needs a new key."
+    return RequestStatus(is_known=True, headline=sentence, verdict=verdict, sentences=[note])
 
 
 def _requested(record: IdempotencyRecord) -> str:
@@ -204,7 +210,7 @@ def _requested(record: IdempotencyRecord) -> str:
     )
 
 
-def _standing(order: Order | None) -> list[str]:
+def _status_and_advice(order: Order | None) -> list[str]:
     """Return what an order's state means, and what to do next."""
     if order is None:
         return []

@@ -29,12 +29,12 @@ def shipping_details(lines: Iterable[MutationAttempt], orders: Iterable[Order]) 
     Only a purchase with corrections costs a query.
     """
     succeeded = sorted(
-        (line for line in lines if line.local_status == "succeeded"), key=lambda line: line.id
+        (entry for entry in lines if entry.local_status == "succeeded"), key=lambda entry: entry.id
     )
     details: dict[str, str] = {}
     for order in orders:
-        own = [line for line in succeeded if line.order_id == order.id]
-        if any(line.mutation_type == ShippingCorrection.MUTATION_TYPE for line in own):
+        own = [entry for entry in succeeded if entry.order_id == order.id]
+        if any(entry.mutation_type == ShippingCorrection.MUTATION_TYPE for entry in own):
             for correction in order.shipping_corrections.all():
                 details[correction.mutation_id] = describe_correction(correction)
         details.update(_shipped(order, own))
@@ -62,18 +62,18 @@ def describe_correction(correction: ShippingCorrection) -> str:
     return " ".join(sentences)
 
 
-def _shipped(order: Order, lines: list[MutationAttempt]) -> Iterator[tuple[str, str]]:
+def _shipped(order: Order, entries: list[MutationAttempt]) -> Iterator[tuple[str, str]]:
     """Undo the later changes, newest first, to find each parcel as it was shipped."""
     parcels: list[dict[str, Any]] = [dict(parcel) for parcel in parcels_of(order)]
     ordered = sum(item["quantity"] for item in order.line_items)
-    for line in reversed(lines):
+    for entry in reversed(entries):
         if not parcels:
             return
-        facts = line.handler_response
-        if line.mutation_type in (ShippingCorrection.MUTATION_TYPE, "add_tracking"):
+        facts = entry.handler_response
+        if entry.mutation_type in (ShippingCorrection.MUTATION_TYPE, "add_tracking"):
             named = (parcel for parcel in parcels if parcel["id"] == facts.get("shipment_id"))
             next(named, parcels[-1]).update(facts.get("previous", {"tracking_number": None}))
-        elif line.mutation_type == "ship":
+        elif entry.mutation_type == "ship":
             parcel = parcels.pop()
             number, items = parcel["tracking_number"], parcel["line_items"]
             is_whole = sum(item["quantity"] for item in items) == ordered
@@ -81,7 +81,7 @@ def _shipped(order: Order, lines: list[MutationAttempt]) -> Iterator[tuple[str, 
             purpose = parcel_purpose(parcels_of(order)[len(parcels)])
             tracking = filter(None, [parcel["carrier"], number and f"tracking number {number}"])
             yield (
-                line.mutation_id,
+                entry.mutation_id,
                 " · ".join(filter(None, [purpose, contents, ", ".join(tracking)])),
             )
 

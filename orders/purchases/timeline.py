@@ -1,4 +1,4 @@
-"""A purchase's whole history in one list, from the basket to the last refund.
+"""A purchase's complete history, from checkout creation to the last refund.
 
 Entries are only ever added. Anything that can still change belongs in an entry's `current`.
 """
@@ -29,7 +29,7 @@ from orders.purchases.order_records import (
 )
 from orders.purchases.shipping_history import shipping_details
 
-# Equal requests that come within so long of one another are shown as one entry.
+# Identical requests within this interval are shown as one entry.
 CLOSE = timedelta(seconds=10)
 
 REQUEST, TRANSITION, PROVIDER_CALL = "request", "transition", "provider_call"
@@ -39,16 +39,15 @@ EVENT_OUT, CHECKOUT, MAIL = "event_out", "checkout", "mail"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class HistoryEntry:
-    """One thing that happened.
+    """An event in a purchase's history.
 
     `kind` is request, provider_call, provider_event, transition, event_out, external, checkout or
-    mail.
-    `is_technical` says that it is a message between systems, of which people need not know.
-    `current` is the present status of a delivery, and is not part of the record.
-    `reference` names what it is about; `data` holds the details that may be shown to whoever may
-    see the order, such as the provider's allow-listed answer. A request has a `sent_key` if the
-    caller's key differs from its `reference`. `mutation_type` is set for entries of the audit log.
-    `is_interim` means that a later entry reports the result.
+    mail. `is_technical` marks a message between systems, which most users do not need. `current` is
+    the present status of a delivery, and is not part of the record. `reference` identifies the
+    subject. `data` holds details that any viewer of the order may see, such as the provider's
+    allow-listed response. A request has a `sent_key` if the caller's key differs from its
+    `reference`. `mutation_type` is set for audit entries. `is_interim` means that a later entry
+    reports the result.
     """
 
     at: datetime
@@ -68,10 +67,10 @@ class HistoryEntry:
 
 
 def purchase_timeline(checkout: CheckoutSession) -> list[HistoryEntry]:
-    """Return everything that happened about a checkout and its orders, oldest first.
+    """Return the history of a checkout and its orders, oldest first.
 
-    The requests that arrived, the calls to the provider with their answers, the provider's own
-    events, the orders' steps, and the notifications that others were sent.
+    It covers requests, provider calls and responses, provider events, status changes and outgoing
+    notifications.
     """
     orders = list(checkout.orders.order_by("created_at", "id"))
     operations = list(Operation.objects.filter(checkout_id=checkout.id).order_by("id"))
@@ -83,10 +82,16 @@ def purchase_timeline(checkout: CheckoutSession) -> list[HistoryEntry]:
     keys = {record.key for record in first} | {arrival.key for arrival in later}
     keys |= {row.idempotency_key for row in operations}
     challenged = [row.planned_order_id for row in operations if row.action_expires_at]
-    lines = trail_lines(checkout, orders, keys, challenged)
-    to_approve = {line.idempotency_key for line in lines if line.mutation_type == REQUEST_REFUND}
-    refused = {line.request_id for line in lines if _was_above_limit(line)}
-    is_erased = any(line.mutation_type == "erase_buyer" for line in lines)
+    audit_entries = trail_lines(checkout, orders, keys, challenged)
+    to_approve = {
+        audit_entry.idempotency_key
+        for audit_entry in audit_entries
+        if audit_entry.mutation_type == REQUEST_REFUND
+    }
+    refused = {
+        audit_entry.request_id for audit_entry in audit_entries if _was_above_limit(audit_entry)
+    }
+    is_erased = any(audit_entry.mutation_type == "erase_buyer" for audit_entry in audit_entries)
     was_compared = is_erased or any(row.shipping_address or can_be_compared(row) for row in orders)
     entries = [
         _opened(checkout),
@@ -95,7 +100,7 @@ def purchase_timeline(checkout: CheckoutSession) -> list[HistoryEntry]:
             [arrival for arrival in later if arrival.request_id not in refused],
         ),
         *_sent(operations),
-        *_from_audit_log(lines, checkout, orders, operations),
+        *_from_audit_log(audit_entries, checkout, orders, operations),
         *_provider_events(checkout, orders, operations),
         *_events_out(orders, operations),
         *_receipts(checkout),
@@ -108,13 +113,13 @@ REQUEST_REFUND = "request_refund"
 SEND_RECEIPT = "send_receipt"
 
 
-def _was_above_limit(line: MutationAttempt) -> bool:
+def _was_above_limit(audit_entry: MutationAttempt) -> bool:
     """Whether a refund was rejected for its amount. A request for approval usually follows."""
-    checked = {condition.get("name") for condition in line.preconditions}
-    return line.local_status == "refused" and "within_support_limit" in checked
+    checked = {condition.get("name") for condition in audit_entry.preconditions}
+    return audit_entry.local_status == "refused" and "within_support_limit" in checked
 
 
-# What comes first of the things that were written down with one time.
+# The sort order of entries with the same timestamp.
 ORDER_AT_ONE_TIME = {
     CHECKOUT: 0,
     REQUEST: 1,
@@ -153,30 +158,30 @@ def _requests(
             platform=record.platform,
             data={"generation": record.generation, "state": record.state},
         )
-    for alike in _together(arrivals):
-        yield _repeated(alike)
+    for group in _group_retries(arrivals):
+        yield _retry_entry(group)
 
 
-def _together(arrivals: Iterable[Arrival]) -> Iterator[list[Arrival]]:
-    """Yield arrivals that belong together: equal ones with the same outcome, close in time."""
-    together: dict[tuple[str, ...], list[Arrival]] = {}
+def _group_retries(arrivals: Iterable[Arrival]) -> Iterator[list[Arrival]]:
+    """Group identical requests that have the same outcome and are close in time."""
+    groups: dict[tuple[str, ...], list[Arrival]] = {}
     for arrival in sorted(arrivals, key=lambda arrival: arrival.arrived_at):
         request = (arrival.key, arrival.sent_key, arrival.platform, arrival.actor, arrival.outcome)
-        alike = together.setdefault(request, [])
-        if alike and arrival.arrived_at - alike[-1].arrived_at > CLOSE:
-            yield list(alike)
-            alike.clear()
-        alike.append(arrival)
-    yield from together.values()
+        group = groups.setdefault(request, [])
+        if group and arrival.arrived_at - group[-1].arrived_at > CLOSE:
+            yield list(group)
+            group.clear()
+        group.append(arrival)
+    yield from groups.values()
 
 
-def _repeated(alike: list[Arrival]) -> HistoryEntry:
-    """Return the entry for one further request, or for many that said the same."""
-    first, count = alike[0], len(alike)
+def _retry_entry(group: list[Arrival]) -> HistoryEntry:
+    """Return one entry for a group of retries."""
+    first, count = group[0], len(group)
     data: dict[str, Any] = {}
     if count > 1:
-        data["requests"] = [arrival.request_id for arrival in alike]
-        data["until"] = alike[-1].arrived_at.isoformat()
+        data["requests"] = [arrival.request_id for arrival in group]
+        data["until"] = group[-1].arrived_at.isoformat()
     return HistoryEntry(
         at=first.arrived_at,
         kind=REQUEST,
@@ -209,78 +214,85 @@ def _sent(operations: Iterable[Operation]) -> Iterator[HistoryEntry]:
 
 
 def _from_audit_log(
-    lines: Sequence[MutationAttempt],
+    audit_entries: Sequence[MutationAttempt],
     checkout: CheckoutSession,
     orders: Sequence[Order],
     operations: Sequence[Operation],
 ) -> Iterator[HistoryEntry]:
     order_of = {order.id: order for order in orders}
     operation_of = {operation.id: operation for operation in operations}
-    shipments = shipping_details(lines, orders)
-    for line in sorted(lines, key=lambda line: line.id):
-        if line.phase == MutationAttempt.Phase.ATTEMPTED:
+    shipments = shipping_details(audit_entries, orders)
+    for audit_entry in sorted(audit_entries, key=lambda audit_entry: audit_entry.id):
+        if audit_entry.phase == MutationAttempt.Phase.ATTEMPTED:
             continue  # the operation's own `submitted_at` says when it was sent
-        if line.mutation_type == SEND_RECEIPT and line.local_status == "succeeded":
-            continue  # the mail itself says more
-        if line.mutation_type == "create_checkout" and line.local_status == "succeeded":
-            continue  # the checkout itself says so
-        sentence = _sentence(line, checkout, order_of, operation_of)
+        if audit_entry.mutation_type == SEND_RECEIPT and audit_entry.local_status == "succeeded":
+            continue  # the email's own entry has more detail
+        if (
+            audit_entry.mutation_type == "create_checkout"
+            and audit_entry.local_status == "succeeded"
+        ):
+            continue  # `_opened` adds this entry
+        sentence = _sentence(audit_entry, checkout, order_of, operation_of)
         yield HistoryEntry(
-            at=line.completed_at or line.recorded_at,
-            kind=_kind(line),
+            at=audit_entry.completed_at or audit_entry.recorded_at,
+            kind=_kind(audit_entry),
             title=sentence.title,
-            detail=shipments.get(line.mutation_id, sentence.detail),
-            actor=_actor(line, operation_of.get(line.operation_id)),
-            is_technical=_says_less_than_the_refund(line) or _was_above_limit(line),
-            request_id=line.request_id,
-            reference=line.operation_id or line.order_id or line.checkout_session_id,
-            mutation_type=line.mutation_type,
-            is_interim=_is_interim(line),
+            detail=shipments.get(audit_entry.mutation_id, sentence.detail),
+            actor=_actor(audit_entry, operation_of.get(audit_entry.operation_id)),
+            is_technical=_is_refund_transition(audit_entry) or _was_above_limit(audit_entry),
+            request_id=audit_entry.request_id,
+            reference=audit_entry.operation_id
+            or audit_entry.order_id
+            or audit_entry.checkout_session_id,
+            mutation_type=audit_entry.mutation_type,
+            is_interim=_is_interim(audit_entry),
             data={
-                "status": line.local_status,
-                "preconditions": line.preconditions,
-                "handler_response": line.handler_response,
+                "status": audit_entry.local_status,
+                "preconditions": audit_entry.preconditions,
+                "handler_response": audit_entry.handler_response,
             },
         )
 
 
-def _is_interim(line: MutationAttempt) -> bool:
+def _is_interim(audit_entry: MutationAttempt) -> bool:
     """A different amount at the provider is a problem of its own, whatever the result."""
-    if line.local_status == "indeterminate":
-        return not history_words.MISMATCH.match(line.error_message)
-    return (line.mutation_type, line.to_status) == ("external_refund", "pending")
+    if audit_entry.local_status == "indeterminate":
+        return not history_words.MISMATCH.match(audit_entry.error_message)
+    return (audit_entry.mutation_type, audit_entry.to_status) == ("external_refund", "pending")
 
 
-def _actor(line: MutationAttempt, operation: Operation | None) -> str:
-    """Return whose doing it was: the provider's, where it came to light after the end."""
-    if operation is not None and line.local_status in history_words.LATER:
+def _actor(audit_entry: MutationAttempt, operation: Operation | None) -> str:
+    """Return the actor. Changes after an operation ended are attributed to the provider."""
+    if operation is not None and audit_entry.local_status in history_words.LATER:
         return f"system:{operation.handler}-event"
-    return str(line.handler_response.get("settled_by") or line.actor)
+    return str(audit_entry.handler_response.get("settled_by") or audit_entry.actor)
 
 
-def _says_less_than_the_refund(line: MutationAttempt) -> bool:
-    return line.mutation_type == "transition" and line.to_status == Order.Status.REFUNDED
+def _is_refund_transition(audit_entry: MutationAttempt) -> bool:
+    return (
+        audit_entry.mutation_type == "transition" and audit_entry.to_status == Order.Status.REFUNDED
+    )
 
 
 def _sentence(
-    line: MutationAttempt,
+    audit_entry: MutationAttempt,
     checkout: CheckoutSession,
     order_of: Mapping[str, Order],
     operation_of: Mapping[str, Operation],
 ) -> history_words.Sentence:
-    if _was_above_limit(line):
-        return history_words.Sentence("Refund needs approval", line.error_message)
-    operation = operation_of.get(line.operation_id)
-    moves_money = line.mutation_type in history_words.MOVEMENTS
+    if _was_above_limit(audit_entry):
+        return history_words.Sentence("Refund needs approval", audit_entry.error_message)
+    operation = operation_of.get(audit_entry.operation_id)
+    moves_money = audit_entry.mutation_type in history_words.MOVEMENTS
     if operation is not None and moves_money:
-        return history_words.of_operation(line, operation, checkout)
-    return history_words.of_order(line, order_of.get(line.order_id))
+        return history_words.of_operation(audit_entry, operation, checkout)
+    return history_words.of_order(audit_entry, order_of.get(audit_entry.order_id))
 
 
-def _kind(line: MutationAttempt) -> str:
-    if line.mutation_type.startswith("external_"):
+def _kind(audit_entry: MutationAttempt) -> str:
+    if audit_entry.mutation_type.startswith("external_"):
         return EXTERNAL
-    return PROVIDER_CALL if line.operation_id else TRANSITION
+    return PROVIDER_CALL if audit_entry.operation_id else TRANSITION
 
 
 def _provider_events(
@@ -303,7 +315,7 @@ def _events_out(orders: Sequence[Order], operations: Sequence[Operation]) -> Ite
     deliveries = webhooks_of(events)
     for event in events:
         if event.topic not in FOR_MERCHANTS:
-            continue  # what we send to ourselves
+            continue  # an internal event
         webhooks = deliveries[event.event_id]
         yield HistoryEntry(
             at=event.created_at,

@@ -1,7 +1,6 @@
-"""Was this customer charged twice? What is known, in words, and the evidence for them.
+"""Double-charge verdicts for a key, checkout or buyer, with their evidence.
 
-A verdict says only what the records prove. Where money may have moved and nobody knows, it says
-that, and never "no".
+A verdict states only what the records prove. An unknown outcome is never reported as "no".
 """
 
 from __future__ import annotations
@@ -55,7 +54,7 @@ MOST = 500
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Verdict:
-    """What was charged for a key or a checkout, and the rows that prove it, oldest first."""
+    """The verdict for a key or checkout, and the supporting rows, oldest first."""
 
     verdict: str
     sentence: str
@@ -65,7 +64,7 @@ class Verdict:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BuyerVerdict:
-    """Whether the same buyer bought the same under another key within a day.
+    """Whether the buyer ordered the same items under another key within a day.
 
     `is_reversed` says that a duplicate was refunded or voided, which answers the question.
     """
@@ -78,13 +77,13 @@ class BuyerVerdict:
 
 
 def key_verdict(merchant_id: str, key: str) -> Verdict:
-    """Return everything that arrived for a key, what it set in motion, and what that proves."""
+    """Return a key's verdict, with its requests and operations."""
     requests = requests_about(merchant_id, key=key)
     if not requests.records:
         sentence = "No request with this key has been processed."
         return Verdict(verdict=UNKNOWN_KEY, sentence=sentence, requests=requests)
-    of_key = Operation.tries_under(merchant_id, key)
-    operations = _that_count(of_key)
+    attempts = Operation.tries_under(merchant_id, key)
+    operations = _relevant_operations(attempts)
     if operations and not operations[-1].checkout_id:
         verdict, sentence = spending_verdict(operations)
     else:
@@ -93,19 +92,19 @@ def key_verdict(merchant_id: str, key: str) -> Verdict:
         verdict, sentence = verdict_about(operations, requests.later_by_outcome)
         verdict, sentence = _with_other_payments(verdict, sentence, operations)
     if not any(operation.type == Operation.Type.CHARGE for operation in operations):
-        # Of a charge its whole checkout is judged.
+        # For a charge, `checkout_verdict` accounts for a restore.
         merchant = Merchant.objects.get(id=merchant_id)
         verdict, sentence = after_restore(verdict, sentence, merchant)
     return Verdict(
-        verdict=verdict, sentence=sentence, requests=requests, operations=_newest(of_key)
+        verdict=verdict, sentence=sentence, requests=requests, operations=_newest(attempts)
     )
 
 
 def checkout_verdict(checkout: CheckoutSession) -> Verdict:
-    """Return every request about a checkout under any key, and what was charged for it."""
+    """Return a checkout's verdict, with its requests and operations under all keys."""
     requests = requests_about(checkout.merchant_id, subject=checkout.id)
     operations = Operation.objects.filter(checkout=checkout)
-    charges = _that_count(operations.filter(type=Operation.Type.CHARGE))
+    charges = _relevant_operations(operations.filter(type=Operation.Type.CHARGE))
     verdict, sentence = verdict_about(charges, requests.later_by_outcome)
     verdict, sentence = _with_other_payments(verdict, sentence, charges)
     verdict, sentence = _with_lost_charges(verdict, sentence, checkout)
@@ -118,11 +117,11 @@ def checkout_verdict(checkout: CheckoutSession) -> Verdict:
 def _with_lost_charges(verdict: str, sentence: str, checkout: CheckoutSession) -> tuple[str, str]:
     """Return the verdict and its sentence, counting charges that the database has lost."""
     of_checkout = Q(checkout_session_id=checkout.id)
-    if checkout.shop_order_digits:  # whose checkout may be lost as well
+    if checkout.shop_order_digits:  # the charge's own checkout may be lost too
         of_checkout |= Q(shop_order_digits=checkout.shop_order_digits)
     charges = OrphanCharge.without_order().filter(of_checkout, merchant_id=checkout.merchant_id)
     released = charges.exclude(released_at=None)
-    # What was recovered and released after that is in the verdict by its operation.
+    # A charge that was recovered and then released is already counted through its operation.
     released = released.exclude(reference__in=checkout.operations.values("reference"))
     orphan = charges.filter(released_at=None).first()
     verdict, sentence = with_lost_charge(verdict, sentence, orphan)
@@ -134,9 +133,9 @@ def _with_lost_charges(verdict: str, sentence: str, checkout: CheckoutSession) -
 def _with_other_payments(
     verdict: str, sentence: str, operations: list[Operation]
 ) -> tuple[str, str]:
-    """Return the verdict and its sentence, counting what else was paid for the same shop's order.
+    """Adjust the verdict for other payments with the same `merchant_order_id`.
 
-    Such a payment was made in another checkout under another key, and each of them once.
+    Each has its own checkout and key, so it looks like a single charge in isolation.
     """
     paid_orders = {
         operation.order.merchant_order_id: operation.merchant_id
@@ -155,7 +154,7 @@ def _with_other_payments(
                 f" This purchase: {sentence}"
             )
             continue
-        other = _paid_beside(merchant_id, merchant_order_id, operations)
+        other = _other_pending_checkout(merchant_id, merchant_order_id, operations)
         if verdict == ONCE and other is not None:
             is_waiting = other.operations.filter(IS_WAITING).exists()
             verdict, opening = (
@@ -168,27 +167,27 @@ def _with_other_payments(
     return verdict, sentence
 
 
-def _paid_beside(
+def _other_pending_checkout(
     merchant_id: str, merchant_order_id: str, operations: list[Operation]
 ) -> CheckoutSession | None:
-    """Return another checkout that may have been paid for the same order of a shop."""
+    """Return another checkout that may have been paid for the same merchant order."""
     rows = CheckoutSession.being_paid_for(merchant_id, merchant_order_id)
     checkout_ids = {operation.checkout_id for operation in operations}
     return next(iter(rows.exclude(id__in=checkout_ids)), None)
 
 
-def _that_count(rows: QuerySet[Operation]) -> list[Operation]:
-    """Return all that moved money or may have, and the newest of all, oldest first.
+def _relevant_operations(rows: QuerySet[Operation]) -> list[Operation]:
+    """Return the operations that moved money or may have, plus the latest, oldest first.
 
-    However many tries moved nothing, none that did is left out.
+    There is no limit, so failed attempts cannot crowd out a payment.
     """
     rows = rows.select_related("checkout", "order")
-    nothing = Q(
+    moved_no_money = Q(
         status__in=(Operation.Status.FAILED, Operation.Status.CANCELLED),
         contradicted_by="",
         mismatch_amount=None,
     ) & ~Q(may_complete_late=True, error_code=BY_HAND)
-    by_id = {row.id: row for row in [*rows.exclude(nothing), *rows.order_by("-id")[:1]]}
+    by_id = {row.id: row for row in [*rows.exclude(moved_no_money), *rows.order_by("-id")[:1]]}
     return [by_id[operation_id] for operation_id in sorted(by_id)]
 
 
@@ -197,7 +196,7 @@ def _newest(rows: QuerySet[Operation]) -> list[Operation]:
 
 
 def buyer_verdict(order: Order) -> BuyerVerdict:
-    """Return the buyer's other orders of the same goods at the same price, a day around this."""
+    """Check the buyer's other orders for the same items and price within 24 hours."""
     if order.is_free or order.merchant.excludes(order.livemode):
         return BuyerVerdict(verdict=ALONE, sentence="")
     same_number = refunded_for_same_order(order)
@@ -208,13 +207,13 @@ def buyer_verdict(order: Order) -> BuyerVerdict:
             " order's customer details are missing or were erased.",
         )
     # An earlier order of the same checkout was released before it could be paid again.
-    alike = looking_like(order).exclude(checkout=order.checkout_id)
-    similar = list(alike.select_related("checkout")[:MOST])
+    matches = looking_like(order).exclude(checkout=order.checkout_id)
+    similar = list(matches.select_related("checkout")[:MOST])
     similar += [other for other in same_number if other not in similar]
     intended = intended_repeats_of(order.checkout_id) if similar else {}
-    twins = [other for other in similar if other.checkout_id not in intended]
-    reversals = reversals_of([order, *twins]) if twins else {}
-    paid = [other for other in twins if other.id not in reversals]
+    duplicates = [other for other in similar if other.checkout_id not in intended]
+    reversals = reversals_of([order, *duplicates]) if duplicates else {}
+    paid = [other for other in duplicates if other.id not in reversals]
     money, buyer = format_amount(order.amount_total, order.currency), buyer_name(order)
     unsettled = unsettled_like(order)
     if doubt := doubt_about(order, money, is_alone=not paid, unsettled=unsettled):
@@ -234,7 +233,7 @@ def buyer_verdict(order: Order) -> BuyerVerdict:
     if not similar:
         sentence = f"No other order by {buyer} has the same items for {money} within 24 hours."
         return BuyerVerdict(verdict=ALONE, sentence=sentence)
-    if not twins:
+    if not duplicates:
         sentence = (
             f"The matching {order_names(similar)} was marked as not a duplicate:"
             if len(similar) == 1
@@ -242,19 +241,19 @@ def buyer_verdict(order: Order) -> BuyerVerdict:
         )
         reason = intended[similar[0].checkout_id].reason
         return BuyerVerdict(verdict=ALONE, sentence=f"{sentence} {reason}", similar=similar)
-    orders = sorted([order, *twins], key=lambda each: (each.created_at, each.id))
-    standing = [each for each in orders if each.id not in reversals]
-    if len(standing) > 1 and order.id not in reversals:
+    orders = sorted([order, *duplicates], key=lambda each: (each.created_at, each.id))
+    active = [each for each in orders if each.id not in reversals]
+    if len(active) > 1 and order.id not in reversals:
         sentence = (
             f"Possibly: {buyer} also placed {order_names(paid)} with the same items for {money}"
             " within 24 hours. Ask the customer whether that was intended."
         )
         earlier = [answer_about(orders, reversals).partition("; ")[2]] if reversals else []
-        details = [*(text[0].upper() + text[1:] for text in earlier), *incomplete_refunds(standing)]
+        details = [*(text[0].upper() + text[1:] for text in earlier), *incomplete_refunds(active)]
         return BuyerVerdict(
             verdict=LIKELY_DUPLICATES, sentence=sentence, detail=" ".join(details), similar=similar
         )
-    is_finished = len(standing) < 2 and not set(reversals.values()) & set(UNFINISHED)
+    is_finished = len(active) < 2 and not set(reversals.values()) & set(UNFINISHED)
     return BuyerVerdict(
         verdict=ALONE if is_finished else LIKELY_DUPLICATES,
         sentence=answer_about(orders, reversals),

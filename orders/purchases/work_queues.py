@@ -1,6 +1,6 @@
-"""Work queues: the purchases that wait for a person.
+"""Work queues of purchases that need manual action.
 
-To add a queue: a line in `QUEUES`. It appears on both web faces, with its count.
+To add a queue, add it to `QUEUES`. It then appears in both UIs, with its count.
 """
 
 from __future__ import annotations
@@ -41,11 +41,11 @@ from orders.search.merchant_scope import Merchants
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class WorkQueue:
-    """Purchases that wait for a person: those in one of some states, or found by `checkout_ids`.
+    """The purchases in one of the states in `signs`, or those returned by `checkout_ids`.
 
-    `name` stands in addresses. `checkout_ids` is asked with the merchants, or None for all, and
-    whether staff ask. Merchants see no empty queues, and `is_hidden_when_empty` hides one from
-    staff too. `reaches` can tell cheaply that the queue has at least `limit` purchases.
+    `name` appears in URLs. `checkout_ids` takes the merchants, or None for all, and whether the
+    viewer is staff. Merchants see no empty queues, and `is_hidden_when_empty` hides one from staff
+    too. `reaches` checks cheaply whether the queue has at least `limit` purchases.
     """
 
     name: str
@@ -72,7 +72,7 @@ def _known_duplicates(merchants: Merchants) -> Ids:
 
 
 def _likely_duplicates(merchants: Sequence[str] | None, is_staff: bool) -> set[str]:
-    """Return the purchases that may have been paid for twice, and that nobody has closed."""
+    """Return the purchases that may have been paid twice, unless their finding is closed."""
     kinds = (LIKELY_DUPLICATE, TWO_PAYMENTS)
     shops: Sequence[str | None] = [None] if merchants is None else merchants
     repeats = [
@@ -89,7 +89,7 @@ def _likely_duplicates(merchants: Sequence[str] | None, is_staff: bool) -> set[s
 
 
 def _follow_ups(merchants: Merchants, is_staff: bool) -> set[str]:
-    """Return the purchases that somebody of one's own side wanted to look at again by now."""
+    """Return the purchases with a visible comment that is due for follow-up."""
     return _checkouts(rows_of(_due_comments, merchants, is_staff, now=timezone.now()))
 
 
@@ -104,10 +104,10 @@ def _unfunded(merchants: Merchants, is_staff: bool) -> set[str]:
 
 
 def _unfunded_refunds(merchants: Merchants) -> Ids:
-    ours, external = (
+    internal, external = (
         of_merchants(rows, merchants).values_list("order__checkout") for rows in unfunded_refunds()
     )
-    return ours.union(external)[:FEW]
+    return internal.union(external)[:FEW]
 
 
 def _unprovable(merchants: Merchants, is_staff: bool) -> set[str]:
@@ -124,10 +124,12 @@ def _unprovable_operations(merchants: Merchants) -> Ids:
 
 def _store_problems(merchants: Merchants, is_staff: bool) -> set[str]:
     """Return the purchases that are late, rejected, missing, different or doubled in a store."""
-    return _checkouts(rows_of(_troubled_in_stores, merchants, late=timezone.now() - MAX_SYNC_DELAY))
+    return _checkouts(
+        rows_of(_store_problem_checkouts, merchants, late=timezone.now() - MAX_SYNC_DELAY)
+    )
 
 
-def _troubled_in_stores(merchants: Merchants) -> Ids:
+def _store_problem_checkouts(merchants: Merchants) -> Ids:
     is_recent = Q(state=StoreOrder.State.PENDING, pending_since__gt=time_parameter("late"))
     closed = of_merchants(Finding.present(), merchants).filter(
         kind__in=UNSYNCED, closed_at__isnull=False

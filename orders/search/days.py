@@ -1,4 +1,4 @@
-"""Days as people write them: `10 Dec`, `yesterday`, `last week`, `2026-12-10`, `10.12.`."""
+"""Parse dates in a search: `10 Dec`, `yesterday`, `last week`, `2026-12-10`, `10.12.`."""
 
 from __future__ import annotations
 
@@ -30,8 +30,8 @@ _DATES = [
         rf"(?P<number>\d\d?)/(?P<day>\d\d?)(?:/{_YEAR})?",
     )
 ]
-# A day without the last point, which alone is an amount.
-_BESIDE_AN_AMOUNT = re.compile(r"(\d\d?\.\d\d?)")
+# A date without its trailing dot. On its own, it is parsed as an amount.
+_AMBIGUOUS_DATE = re.compile(r"(\d\d?\.\d\d?)")
 _WEEKDAY = re.compile(rf"(?:last |on )?({'|'.join(_WEEKDAYS)})")
 _AGO = re.compile(r"(\d{1,3}) days? ago")
 _PAST = re.compile(r"(?:last|past) (\d{1,3}) days?")
@@ -39,13 +39,13 @@ _PAST = re.compile(r"(?:last|past) (\d{1,3}) days?")
 
 @dataclass(frozen=True, slots=True)
 class Span:
-    """From the beginning of a day to the beginning of another one, in somebody's time zone."""
+    """A half-open range of days, interpreted in the viewer's time zone."""
 
     first: date
     end: date
 
     def within(self, field: str, zone: ZoneInfo) -> Q:
-        """Return the condition that a row's time is in it."""
+        """Return the condition that a time field is within the range."""
         begin, end = (
             datetime(day.year, day.month, day.day, tzinfo=zone) for day in (self.first, self.end)
         )
@@ -53,15 +53,15 @@ class Span:
 
 
 def spans(text: str, *, today: date, has_amount: bool = False) -> list[Span]:
-    """Return the days that a text names, as one span or, where it can be read in two ways, two.
+    """Parse a text into one date range, two if it is ambiguous, or none if it is not a date.
 
-    A date without a year is the last one that was. Empty where the text is no day. `10.12` is one
-    only beside an amount (`has_amount`); else it is one itself.
+    A date without a year means its latest occurrence. `10.12` is a date only if the query has
+    another amount (`has_amount`); otherwise it is an amount.
     """
     text = " ".join(text.lower().split())
     if span := _relative(text, today):
         return [span]
-    if has_amount and _BESIDE_AN_AMOUNT.fullmatch(text):
+    if has_amount and _AMBIGUOUS_DATE.fullmatch(text):
         text += "."
     return list(dict.fromkeys(_dates(text, today)))
 

@@ -45,12 +45,12 @@ FROM unchanged WHERE purchase.{key} = unchanged.id
 
 def index_orders(*, at_most: timedelta) -> int:
     """Index purchases until less than a batch is left or the time is up; return how many."""
-    begun_at, count = Stopwatch.now(), 0
+    started_at, count = Stopwatch.now(), 0
     due: list[tuple[Backlog, QuerySet[Any]]] = [
         (ORDERS, ORDERS.newest_first()),
         (CHECKOUTS, CHECKOUTS.newest_first().filter(created_at__lte=Now() - CHECKOUT_DELAY)),
     ]
-    while due and begun_at.ago() < at_most:
+    while due and started_at.ago() < at_most:
         backlog, rows = due.pop(0)
         batch = backlog.terms_of(rows[:PORTION])
         written = write_terms(backlog, batch)

@@ -67,7 +67,7 @@ _NAMED_AMOUNT = re.compile(r"(?P<before>\D*?) ?(?P<number>\d[\d .,']*?) ?(?P<aft
 
 
 def without_id_label(text: str) -> str:
-    """Return `1002` for `Order no. 1002` or `#1002`; "" if the text is no labelled number."""
+    """Return `1002` for `Order no. 1002` or `#1002`; "" if the text is not a labelled number."""
     label = _ID_LABEL.match(text)
     rest = text[label.end() :].strip().rstrip(".,?") if label else ""
     return rest if any(map(str.isdigit, rest)) else ""

@@ -60,11 +60,11 @@ MOST_OF_BUYER = 5_000
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Named:
-    """What has an id, newest first, and the orders that any of it leads to.
+    """The rows that match an id, newest first, and their related orders.
 
-    `others` are an attempt of the trail, an event of ours, an API key, or charges whose purchase
-    the database has lost. `is_sent_key` says that requests with this key are stored under others.
-    `numbered` are the checkouts whose orders have the text as their number, the best match first.
+    `others` holds an audit entry, an outbox event, an API key or orphan charges. `is_sent_key`
+    means that requests with this key are stored under other keys. `numbered` lists the checkouts
+    whose order number matches, the best match first.
     """
 
     operations: list[Operation] = field(default_factory=list)
@@ -78,21 +78,20 @@ class Named:
 
     @property
     def checkout_ids(self) -> set[str]:
-        """The checkouts that have the id, or of which something has it."""
+        """The ids of the matching checkouts, and of the matching operations' checkouts."""
         ids = {checkout.id for checkout in self.checkouts}
         return ids | {
             operation.checkout_id for operation in self.operations if operation.checkout_id
         }
 
     def __bool__(self) -> bool:
-        """Whether anything has the id."""
         rows = (self.operations, self.checkouts, self.keys, self.movements, self.others)
         return any(rows) or bool(self.order_ids)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _Trace:
-    """What a request or an attempt touched, by the audit log and by the requests that arrived."""
+    """The objects that a request or attempt affected, from the audit and request logs."""
 
     operation_ids: set[str]
     checkout_ids: set[str]
@@ -101,19 +100,18 @@ class _Trace:
 
 
 def scope(merchant_id: str | None) -> list[str]:
-    """Return the merchants that are asked about: one, or all there are."""
+    """Return this merchant's id, or all merchant ids for None."""
     if merchant_id is not None:
         return [merchant_id]
     return list(Merchant.objects.values_list("id", flat=True))
 
 
 def named_by(text: str, *, merchants: Merchants, order_numbers: Sequence[str] = ()) -> Named:
-    """Return everything at these merchants that has this id, of whatever kind the id is.
+    """Return these merchants' rows that match an id of any kind.
 
-    An idempotency key and the merchant's own order id may look like anything, so they are asked
-    for in any case; a request id only when nothing else has the text. The merchant's own id is
-    found as it is written, and all in capitals or all in small letters, and so are the
-    `order_numbers`.
+    Idempotency keys and merchant order ids have no fixed format, so they are always looked up.
+    Request ids are tried only if nothing else matches. Merchant order ids and `order_numbers` match
+    as typed, in upper case and in lower case.
     """
     text = unquoted(text)
     return _with_sent_key(_by_stored_id(text, merchants, order_numbers), text, merchants)
@@ -148,9 +146,9 @@ def _merged(rows: list[Row], more: list[Row]) -> list[Row]:
 
 
 def _by_stored_id(text: str, merchants: Merchants, order_numbers: Sequence[str]) -> Named:
-    if matches := _by_our_name(text, merchants):
+    if matches := _by_sarvex_id(text, merchants):
         return matches
-    matches = _by_shape(text, merchants) if KEY.fullmatch(text) else Named()
+    matches = _by_id_format(text, merchants) if KEY.fullmatch(text) else Named()
     spellings = sorted(
         {each for name in (text, *order_numbers) for each in (name, name.upper(), name.lower())}
     )
@@ -169,20 +167,20 @@ def _by_stored_id(text: str, merchants: Merchants, order_numbers: Sequence[str])
 
 
 def has_email(email: str, *, merchants: Merchants) -> Q:
-    """Return the condition that the buyer's whole address is this one, in any case."""
+    """Return the condition that the buyer's email equals this one, ignoring case."""
     return Q(Exact(BuyerEmail("buyer"), Lower(Value(email)))) & probing(merchants)
 
 
 def checkouts_of_buyer(email: str, *, merchants: Merchants) -> list[CheckoutSession]:
-    """Return the checkouts of an address, whether it came with the basket or with its payment.
+    """Return the checkouts that have this email themselves or in a payment attempt.
 
-    Those of which money may have moved come first, however old they are; the rest newest first.
+    Unresolved payments come first regardless of age, then the rest, newest first.
     """
     charges = Operation.objects.filter(
         Exact(RequestedBuyerEmail("handler_request"), Lower(Value(email))),
         probing(merchants),
     )
-    # Asked for in an order, PostgreSQL may walk through all charges in that order.
+    # With ORDER BY, PostgreSQL may scan all charges in that order.
     tried = set(charges.order_by().values_list("checkout_id", flat=True)[:MOST_OF_BUYER])
     condition = has_email(email, merchants=merchants) | Q(id__in=sorted(tried))
     return _unsettled_first(CheckoutSession.objects.filter(condition))
@@ -193,10 +191,10 @@ def _unsettled_first(rows: QuerySet[CheckoutSession]) -> list[CheckoutSession]:
     return list(rows.order_by(completing, "-created_at", "-id")[:MOST])
 
 
-def _by_our_name(text: str, merchants: Merchants) -> Named:
-    """Return what an attempt, an event or an API key of ours leads to, and itself."""
-    if ATTEMPT_ID.fullmatch(text) and (lines := lines_of_attempt(text, merchants=merchants)):
-        return _touched(_trace_of(lines, []), merchants, others=lines[-1:])
+def _by_sarvex_id(text: str, merchants: Merchants) -> Named:
+    """Look up a mutation attempt, outbox event or API key, with its related rows."""
+    if ATTEMPT_ID.fullmatch(text) and (entries := lines_of_attempt(text, merchants=merchants)):
+        return _touched(_trace_of(entries, []), merchants, others=entries[-1:])
     if EVENT_ID.fullmatch(text):
         events = OutboxEvent.objects.filter(owned_by(merchants), event_id=text)
         if event := events.first():
@@ -211,12 +209,12 @@ def _by_our_name(text: str, merchants: Merchants) -> Named:
     return Named()
 
 
-def _by_shape(text: str, merchants: Merchants) -> Named:
+def _by_id_format(text: str, merchants: Merchants) -> Named:
     named_keys = _expanded(text, merchants)
     operations = orders = Q(idempotency_key__in=named_keys) & probing(merchants)
     movements = _lost_refunds(named_keys, merchants)
     orphans = _lost_charges(text, named_keys, merchants)
-    # The operation that recovered a charge stands for whatever the charge was called.
+    # A recovered charge's old identifiers resolve to the operation that recovered it.
     recovered = {charge.operation_id for charge in orphans if charge.checkout_session_id != text}
     operations |= Q(id__in=recovered)
     if OPERATION_ID.fullmatch(text):
@@ -234,7 +232,7 @@ def _by_shape(text: str, merchants: Merchants) -> Named:
     if _may_be_provider_id(text):
         movements += _movements(text, merchants)
         events = _events(text, merchants)
-        # A charge, a refund or a dispute leads to its payment by the provider's events about it.
+        # Provider events link a charge, refund or dispute to its payment.
         payments = {text, *(event.payment for event in events)} - {""}
         operations |= Q(reference=text) | Q(id__in={event.operation_id for event in events})
         operations |= ~Q(contradicted_by=Inline("")) & Q(contradicted_by=text)
@@ -274,10 +272,12 @@ def _may_be_provider_id(text: str) -> bool:
 
 
 def _lost_charges(text: str, keys: list[str], merchants: Merchants) -> list[OrphanCharge]:
-    """Return the charges of this name whose purchase the database had lost."""
+    """Return the orphan charges that match this id or these keys."""
     names = Q(reference=text) | Q(operation_name=text) | Q(planned_order_id=text.lower())
     orphans = OrphanCharge.objects.filter(owned_by(merchants))
-    names |= Q(checkout_session_id=text) | Q(request_digits__in=_digits(keys, orphans, merchants))
+    names |= Q(checkout_session_id=text) | Q(
+        request_digits__in=_key_digests(keys, orphans, merchants)
+    )
     return list(orphans.filter(names).order_by("-id")[:MOST])
 
 
@@ -285,11 +285,11 @@ def _lost_refunds(keys: list[str], merchants: Merchants) -> list[ExternalMovemen
     """Return the refunds of this key whose request the database has lost."""
     is_lost = ~Q(request_digits=Inline("")) & Q(operation=None)
     refunds = ExternalMovement.objects.filter(owned_by(merchants), is_lost)
-    matching = refunds.filter(request_digits__in=_digits(keys, refunds, merchants))
+    matching = refunds.filter(request_digits__in=_key_digests(keys, refunds, merchants))
     return list(matching.select_related("order").order_by("-id")[:MOST])
 
 
-def _digits(keys: list[str], lost: QuerySet[Row], merchants: Merchants) -> list[str]:
+def _key_digests(keys: list[str], lost: QuerySet[Row], merchants: Merchants) -> list[str]:
     """Return each key's digest at each merchant with `lost` rows: all that is left of the key."""
     if merchants is None:
         merchants = list(lost.order_by().values_list("merchant", flat=True).distinct())
@@ -318,27 +318,27 @@ def _touched(trace: _Trace, merchants: Merchants, others: Sequence[Model] = ()) 
 
 
 def _trace(text: str, merchants: Merchants) -> _Trace:
-    lines = lines_of_request(text, merchants=merchants, at_most=MOST)
+    entries = lines_of_request(text, merchants=merchants, at_most=MOST)
     arrivals = Arrival.objects.all()
-    # A key under which nothing was begun is known by what it was refused for.
+    # A key whose requests were all rejected appears only in the request log.
     by_key = arrivals.filter(probing(merchants), key__in=_expanded(text, merchants))
     row_sets = [arrivals.filter(owned_by(merchants), request_id=text)[:MOST], by_key[:MOST]]
-    return _trace_of(lines, [arrival for rows in row_sets for arrival in rows])
+    return _trace_of(entries, [arrival for rows in row_sets for arrival in rows])
 
 
-def _trace_of(lines: list[MutationAttempt], arrivals: list[Arrival]) -> _Trace:
+def _trace_of(entries: list[MutationAttempt], arrivals: list[Arrival]) -> _Trace:
     subjects = {arrival.subject for arrival in arrivals}
-    keys = {line.idempotency_key for line in lines} | {arrival.key for arrival in arrivals}
+    keys = {entry.idempotency_key for entry in entries} | {arrival.key for arrival in arrivals}
     return _Trace(
-        operation_ids={line.operation_id for line in lines} - {""},
-        checkout_ids={line.checkout_session_id for line in lines} - {""} | subjects,
-        order_ids={line.order_id for line in lines} - {""} | subjects,
+        operation_ids={entry.operation_id for entry in entries} - {""},
+        checkout_ids={entry.checkout_session_id for entry in entries} - {""} | subjects,
+        order_ids={entry.order_id for entry in entries} - {""} | subjects,
         keys=keys - {""},
     )
 
 
 def _events(text: str, merchants: Merchants) -> list[ProviderEvent]:
-    """Return the provider's events with this id, or about the thing with this id."""
+    """Return the provider events that have this id or refer to it."""
     rows = ProviderEvent.objects.all()
     if text.startswith("evt_"):
         handlers = list(settings.PAYMENT_HANDLERS)

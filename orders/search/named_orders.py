@@ -1,4 +1,4 @@
-"""Orders by what people call them: the merchant's own number, our id, or the end of our id."""
+"""Find orders by order number, id or id suffix."""
 
 from __future__ import annotations
 
@@ -21,11 +21,10 @@ END_OF_ID = re.compile(r"[0-9a-f]{6,23}")
 def orders_by_name(
     names: Iterable[str], *, merchants: Sequence[str] | None
 ) -> dict[str, list[Order]]:
-    """Return the orders that each name means; none where nothing is called so.
+    """Return the orders that match each name, if any.
 
-    A name is an id, or else the number that an order shows, with or without its #. Only of orders
-    that are to be shipped the end of the id is enough. The caller must refuse a name with several
-    orders.
+    A name is an id or a displayed order number, with or without its #. An id suffix matches only
+    orders that await shipping. The caller must reject a name that matches several orders.
     """
     wanted = {name for name in names if name}
     rows = Order.objects.select_related("merchant", "checkout").filter(owned_by(merchants))
@@ -45,7 +44,7 @@ def orders_by_name(
             by_serial[order.serial].append(order)
     ends = {name.lower() for name in numbers - own.keys() if END_OF_ID.fullmatch(name.lower())}
     by_end: dict[str, list[Order]] = defaultdict(list)
-    for order, end in _ending(rows, ends):
+    for order, end in _by_id_suffix(rows, ends):
         by_end[end].append(order)
     for name in numbers:
         orders = own.get(name) or [*own[respelt(name)], *by_end[name.lower()]]
@@ -54,8 +53,8 @@ def orders_by_name(
     return found
 
 
-def _ending(rows: QuerySet[Order], ends: Iterable[str]) -> list[tuple[Order, str]]:
-    """Return the orders to ship whose ids end so, each with its end."""
+def _by_id_suffix(rows: QuerySet[Order], ends: Iterable[str]) -> list[tuple[Order, str]]:
+    """Return the orders to ship whose ids have these suffixes, each with its suffix."""
     lengths = sorted({len(end) for end in ends})
     if not lengths:
         return []

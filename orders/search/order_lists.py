@@ -13,27 +13,27 @@ from orders.search.lookups import has_email
 from orders.search.text_matches import matching
 
 NEWEST_FIRST = ("-created_at", "-id")
-# What is asked for to find the orders that are shown as disputed, whatever their status.
+# The filter value for orders shown as disputed, regardless of their stored status.
 DISPUTED = "disputed"
-# The same for those that are shown as being refunded, and not to be shipped.
+# The filter value for orders shown as being refunded, which must not ship.
 BEING_REFUNDED = "being_refunded"
 _HAS_MONEY_LEFT = Q(amount_captured=0) | Q(
     amount_captured__gt=F("amount_refunded") + F("amount_refund_pending")
 )
-# Nobody reads further; counting stops here, so that it costs the same with any number of rows.
+# Counting stops here, so that its cost does not grow with the table.
 COUNTED = 1_000
 
 
 @dataclass(frozen=True, slots=True)
 class Count:
-    """How many rows there are: exactly, or at least."""
+    """A row count, either exact or a lower bound."""
 
     number: int
     is_exact: bool
 
     @property
     def brief(self) -> str:
-        """The number for a place where there is room for no more."""
+        """The short form, such as "1,000+"."""
         return f"{self.number:,}" if self.is_exact else f"{self.number:,}+"
 
     def __str__(self) -> str:
@@ -54,11 +54,11 @@ def filtered_orders(
     text: str | None = None,
     time_zone: str = "UTC",
 ) -> QuerySet[Order]:
-    """Return the rows that meet every filter that is given; order and page are the caller's.
+    """Apply the given filters. The caller sorts and paginates.
 
-    Times are exclusive, amounts inclusive and in minor units. `text` is whatever `search` finds
-    orders by; its days are days of the time zone. `merchant_id` says whose the rows are, where they
-    are one merchant's; it never widens what `rows` may hold.
+    Time bounds are exclusive. Amount bounds are inclusive and in minor units. `text` is a `search`
+    query, whose dates are in `time_zone`. `merchant_id` names the owner of `rows`, if they have
+    only one. It never widens `rows`.
     """
     filters = {
         "status": status or None,
@@ -80,7 +80,7 @@ def filtered_orders(
 def shown_with_status(status: str) -> Q:
     """Return the condition that an order is shown with a status.
 
-    Those that are disputed or being refunded are not to ship.
+    The unshipped statuses exclude orders that are disputed or being refunded.
     """
     if not status:
         return Q()
@@ -94,7 +94,7 @@ def shown_with_status(status: str) -> Q:
 
 
 def shown_with_payment(payment: str) -> Q:
-    """Return the condition that an order is shown with a state of its payment."""
+    """Return the condition that an order is shown with a payment status."""
     if not payment:
         return Q()
     if payment == DISPUTED:
@@ -103,6 +103,6 @@ def shown_with_payment(payment: str) -> Q:
 
 
 def counted(rows: QuerySet[Order], *, at_most: int = COUNTED) -> Count:
-    """Count rows up to a bound, so that a list of millions costs what a list of a thousand does."""
+    """Count rows up to `at_most`, which bounds the cost on large tables."""
     number = rows.order_by()[: at_most + 1].count()
     return Count(min(number, at_most), number <= at_most)

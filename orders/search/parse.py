@@ -1,4 +1,4 @@
-"""What a searched text can mean: words, an amount, days, or some of these beside each other."""
+"""Parse a search query into combinations of words, an amount and dates."""
 
 from __future__ import annotations
 
@@ -16,17 +16,17 @@ from orders.search.labels import (
 from orders.search.phones import split_phone
 from orders.search.postcodes import postcodes_in
 
-MOST_WORDS = 12  # a longer text is a sentence, and has no amount beside a day
+MOST_WORDS = 12  # longer queries are not split into an amount and a date
 LONGEST_DAY = 4  # words, as in `on 10 December 2026`
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Reading:
-    """One meaning of a text: purchases that have the words, an amount, and a day of these.
+    """One interpretation of a query: the words, amounts and dates that a purchase must match.
 
-    `amounts` are minor units with the currencies in which they are meant. With `is_number` the
-    words are digits, which are a word of their own or the end of an id, and begin nothing. `phone`
-    is a text search query for a phone number. `postcode` is in lower case, without separators.
+    `amounts` maps minor units to their possible currencies. With `is_number`, the words are digits
+    that match a whole term or an id suffix, never a prefix. `phone` is a text search query for a
+    phone number. `postcode` is in lower case, without separators.
     """
 
     words: str = ""
@@ -38,7 +38,7 @@ class Reading:
 
 
 def readings(text: str, *, today: date) -> Iterator[Reading]:
-    """Yield everything that a text can mean; what any of it finds is meant."""
+    """Yield every interpretation of a query. A purchase may match any of them."""
     text = without_titles(text)
     yield from _literal_readings(text, today)
     if number := without_id_label(text):
@@ -61,7 +61,7 @@ def _literal_readings(text: str, today: date) -> Iterator[Reading]:
         return
     if days := spans(text, today=today):
         yield Reading(days=days)
-        if text.isalpha():  # Friday is also somebody's name
+        if text.isalpha():  # "Friday" can also be a name
             yield Reading(words=text)
         return
     yield Reading(words=text)
@@ -76,7 +76,7 @@ def _literal_readings(text: str, today: date) -> Iterator[Reading]:
 
 
 def _without_days(parts: list[str], today: date) -> tuple[list[str], list[Span]]:
-    """Return the parts that name no day, and the days that the others name."""
+    """Extract dates from the parts. Return the remaining parts and the dates."""
     for length in range(min(LONGEST_DAY, len(parts) - 1), 0, -1):
         for start in range(len(parts) - length + 1):
             rest = parts[:start] + parts[start + length :]
@@ -88,7 +88,7 @@ def _without_days(parts: list[str], today: date) -> tuple[list[str], list[Span]]
 
 
 def _without_amount(parts: list[str]) -> tuple[list[str], dict[int, list[str]]]:
-    """Return the parts that are no amount, and the amount that the others are."""
+    """Extract an amount from the parts. Return the remaining parts and the amount."""
     for length in (3, 2, 1):
         for start in range(len(parts) - length + 1):
             if amounts := spoken_amounts(" ".join(parts[start : start + length])):

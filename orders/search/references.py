@@ -17,7 +17,7 @@ BANK_REFERENCE = re.compile(r"(?=.*\d)[0-9A-Za-z]{6,100}")
 
 
 def find_named(text: str, *, merchants: Merchants) -> tuple[Named, bool]:
-    """Return what has the text as an id, and whether a label says that nothing else is meant."""
+    """Return the rows that match the text as an id, and whether it is labelled as an id."""
     named, number = named_by(text, merchants=merchants), without_id_label(text)
     if number and not named:
         # A shop may store its order numbers with the sign.
@@ -58,8 +58,8 @@ def _refunded_under(text: str, merchants: Merchants) -> set[str]:
         return set()
     spellings = sorted({text, compact, compact.upper()})
     condition = ~Q(trace_reference=Inline("")) & Q(trace_reference__in=spellings)
-    ours, external = (
+    internal, external = (
         rows.filter(condition, owned_by(merchants)).values_list("order", flat=True)[:MOST]
         for rows in (Operation.objects.exclude(order=None), ExternalMovement.objects.all())
     )
-    return set(ours.union(external, all=True))
+    return set(internal.union(external, all=True))

@@ -1,9 +1,8 @@
-"""One search for whatever somebody has in hand, on both web faces.
+"""The search shared by the merchant UI and the back office.
 
-It finds purchases: by an id of any kind or its last characters, by words of the buyer, the goods,
-the card or the parcel, by a phone number, a refund's bank reference, an amount and by days.
-Staff also find merchants, operations and keys. It also finds mandates,
-cards, beneficiaries and payouts: see `orders.search.spending`.
+It finds purchases by any id or id suffix, by buyer, item, card or parcel details, and by phone
+number, refund bank reference, amount or date. Staff also find merchants, operations and keys. For
+mandates, cards, beneficiaries and payouts, see `orders.search.spending`.
 """
 
 from __future__ import annotations
@@ -39,13 +38,12 @@ IN_DOUBT_FIRST = Case(When(status=CheckoutSession.Status.COMPLETING, then=0), de
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SearchResult:
-    """The purchases that a text finds, and what else has it as its id.
+    """The purchases and other objects that match a query.
 
-    `purchases` are checkouts: those whose money is in doubt first, then those with the text as
-    their order number, then the newest. `count` says how many there are in all.
-    `is_exact` says that there is one, and that the text is an id of it.
-    `are_similar` says that none has the text itself, and these have a name that is spelt nearly so.
-    `is_complete` is false while more purchases await indexing than a search matches itself.
+    `purchases` holds checkouts: unresolved payments first, then order number matches, then the
+    newest. `count` is the total. `is_exact` means that the query is an id with a single purchase.
+    `are_similar` means that there was no exact match, and these have a similarly spelt name.
+    `is_complete` is false while the indexing backlog is too large for a search to cover.
     """
 
     text: str
@@ -60,16 +58,16 @@ class SearchResult:
 
     @property
     def is_empty(self) -> bool:
-        """Whether nothing at all was found."""
         return not (self.purchases or self.merchants or self.named or self.spending)
 
 
 def search(
     text: str, *, merchants: Sequence[str] | None, time_zone: str = "UTC", limit: int = 50
 ) -> SearchResult:
-    """Return what a text finds at these merchants or, with None, at all of them.
+    """Search these merchants' data, or all data if `merchants` is None.
 
-    Days in the text are days of the time zone. Who may see every merchant finds merchants, too.
+    Dates in the query are in `time_zone`. A search of all merchants also matches the merchants
+    themselves.
     """
     text = unquoted(text.replace("\0", ""))
     if not text or len(text) > LONGEST:
@@ -78,7 +76,7 @@ def search(
     named, matches = purchase_matches(text, Scope.of(merchants, time_zone))
     orders = matches.orders
     if PART_OF_ORDER_ID.fullmatch(text.lower()):
-        orders |= Selection(frozenset(_begun(text.lower(), merchants, limit)))
+        orders |= Selection(frozenset(_ids_with_prefix(text.lower(), merchants, limit)))
     purchases, count = _purchases(orders, matches.checkouts, merchants, limit)
     purchases = _ranked(purchases, named.numbered[:limit])[:limit]
     return SearchResult(
@@ -100,11 +98,11 @@ def _purchases(
     """Return the first purchases of a selection, and how many there are."""
     own = owned_by(merchants)
     with_order = Order.objects.filter(own, orders.condition)
-    without = CheckoutSession.objects.filter(own, checkouts.condition)
+    without_order = CheckoutSession.objects.filter(own, checkouts.condition)
     newest = list(with_order.order_by(*NEWEST_FIRST).values_list("checkout", "created_at")[:limit])
     by_id = CheckoutSession.objects.in_bulk([checkout_id for checkout_id, _ in newest])
     times = {by_id[checkout_id]: created_at for checkout_id, created_at in reversed(newest)}
-    for checkout in without.order_by(IN_DOUBT_FIRST, "-created_at", "-id")[:limit]:
+    for checkout in without_order.order_by(IN_DOUBT_FIRST, "-created_at", "-id")[:limit]:
         times.setdefault(checkout, checkout.created_at)
     rows = sorted(times, key=lambda row: (times[row], row.id), reverse=True)
     rows.sort(key=_is_settled)
@@ -130,13 +128,13 @@ def _is_settled(checkout: CheckoutSession) -> bool:
 
 
 def _merchants(text: str) -> list[Merchant]:
-    """Return the merchants of an id or with a text in their name; there are few of them."""
+    """Match merchants by id or part of their name. The table is small enough to scan."""
     rows = Merchant.objects.filter(Q(id=text.lower()) | Q(name__icontains=text))
     return list(rows.only("id", "name").order_by("id")[:MOST_MERCHANTS])
 
 
-def _begun(beginning: str, merchants: Merchants, limit: int) -> list[str]:
-    """Return the last ids that begin so; ids begin with their time."""
-    rows = Order.objects.filter(owned_by(merchants), id__gte=beginning)
-    ids = rows.filter(id__lt=f"{beginning}g").order_by("-id").values_list("id", flat=True)
+def _ids_with_prefix(prefix: str, merchants: Merchants, limit: int) -> list[str]:
+    """Return the newest order ids with this prefix. Ids sort by creation time."""
+    rows = Order.objects.filter(owned_by(merchants), id__gte=prefix)
+    ids = rows.filter(id__lt=f"{prefix}g").order_by("-id").values_list("id", flat=True)
     return list(ids[:limit])

@@ -34,15 +34,15 @@ def _falls_back_to_id(build: Callable[..., str]) -> Callable[..., str]:
 
 @_falls_back_to_id
 def order_search(order: Order, charge: Operation | None) -> str:
-    """Return the words of an order, and of the payment that its charge was made with."""
+    """Return the search terms of an order and its payment method."""
     parcels = parcels_of(order)
     return vector(
         merchant=order.merchant_id,
         texts=[
-            *_people(order.buyer, order.shipping_address),
+            *_contact_terms(order.buyer, order.shipping_address),
             order.merchant_order_id,
             *(parcel["carrier"] for parcel in parcels),
-            *_goods(order.line_items),
+            *_item_terms(order.line_items),
             *_card_words(charge),
         ],
         ids=[
@@ -60,21 +60,21 @@ def order_search(order: Order, charge: Operation | None) -> str:
 
 @_falls_back_to_id
 def checkout_search(checkout: CheckoutSession, charge: Operation | None = None) -> str:
-    """Return the words of a checkout without an order, and of a charge that was tried for it."""
+    """Return the search terms of a checkout without an order, and of a payment attempt."""
     paid_by = charge.buyer if charge else {}
     return vector(
         merchant=checkout.merchant_id,
         texts=[
-            *_people(checkout.buyer, checkout.shipping_address),
-            *(_people(paid_by, None) if paid_by != checkout.buyer else []),
+            *_contact_terms(checkout.buyer, checkout.shipping_address),
+            *(_contact_terms(paid_by, None) if paid_by != checkout.buyer else []),
             checkout.merchant_order_id,
-            *_goods(checkout.line_items),
+            *_item_terms(checkout.line_items),
             *_card_words(charge),
         ],
         ids=[
             checkout.id,
             checkout.merchant_order_id,
-            *_tries(charge),
+            *_attempt_ids(charge),
             *_phones(paid_by or checkout.buyer, checkout.shipping_address),
         ],
         marks=[total_mark(checkout.amount_total), *_last_digits(charge)],
@@ -91,7 +91,7 @@ def buyer_names(rows: Iterable[Order | CheckoutSession | Operation]) -> set[str]
 
 
 def shipping_search(order: Order) -> str | None:
-    """Return an order's words with those of its parcels; None while it has none at all."""
+    """Return an order's terms with those of its parcels, or None if it is not indexed yet."""
     if order.search is None:
         return None
     parcels = parcels_of(order)
@@ -115,24 +115,24 @@ def order_number_search(order: Order) -> str | None:
 
 
 def total_mark(amount: int) -> str:
-    """Return the word by which checkouts of an amount are found, whatever their currency."""
+    """Return the search term for a checkout's total, regardless of currency."""
     return f"${amount}"
 
 
-def _tries(charge: Operation | None) -> list[str | None]:
+def _attempt_ids(charge: Operation | None) -> list[str | None]:
     """Return the ids of a charge that made no order, or has not made it yet."""
     if charge is None:
         return []
     return [charge.reference, charge.idempotency_key, charge.planned_order_id]
 
 
-def _people(buyer: dict[str, Any], address: dict[str, Any] | None) -> list[str | None]:
-    to = address or {}
-    place = [to.get(name) for name in ("name", "line1", "postal_code", "city")]
-    return [buyer.get("name"), buyer.get("email"), *place]
+def _contact_terms(buyer: dict[str, Any], address: dict[str, Any] | None) -> list[str | None]:
+    recipient = address or {}
+    address_terms = [recipient.get(name) for name in ("name", "line1", "postal_code", "city")]
+    return [buyer.get("name"), buyer.get("email"), *address_terms]
 
 
-def _goods(line_items: list[dict[str, Any]]) -> list[str | None]:
+def _item_terms(line_items: list[dict[str, Any]]) -> list[str | None]:
     return [item.get(name) for item in line_items for name in ("name", "sku")]
 
 

@@ -1,4 +1,4 @@
-"""Names that are spelt nearly like a misspelt one.
+"""Spelling suggestions for buyers' names.
 
 The words of all buyers' names are in a small table, which `index_orders` fills.
 """
@@ -16,7 +16,7 @@ from orders.search_words import is_one_letter_off, names_in, neighbours
 
 log = structlog.get_logger(__name__)
 
-MOST = 30  # names that are as near as that
+MOST = 30  # the maximum number of suggestions for one word
 
 
 def _write(words: Sequence[str]) -> None:
@@ -48,7 +48,7 @@ def _note_word(word: str) -> None:
 
 
 def write_names() -> None:
-    """Write the names that were noted up to now."""
+    """Flush the queued names to the database."""
     _writer.write_out()
 
 

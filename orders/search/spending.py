@@ -29,9 +29,9 @@ SHORTEST_NAME = 3
 
 
 def spending_matches(text: str, named: Named, *, merchants: Merchants) -> list[Spending]:
-    """Return these merchants' objects that a text names, by type and then newest first.
+    """Return these merchants' matching objects, by type and then newest first.
 
-    `named` is what has the text as its id or key; the subjects of those rows match too.
+    `named` holds the rows that match the text as an id or key. Their subjects match too.
     """
     ids = {text, *_subjects(named)}
     if not SPENDING_ID.fullmatch(text):

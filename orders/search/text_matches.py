@@ -1,8 +1,7 @@
-"""Which purchases a text finds: conditions on orders, and on checkouts that have no order.
+"""Turn a search query into conditions on orders and on checkouts without an order.
 
-PostgreSQL guesses badly how many rows have a word that it has not seen, and would rather walk
-through all of them by their time. So the index is asked first, and only what very many rows have is
-left to such a walk.
+PostgreSQL misestimates terms that are missing from its statistics, and prefers to scan all rows by
+time. So the index is queried first, and only very common terms are left to such a scan.
 """
 
 from __future__ import annotations
@@ -33,7 +32,7 @@ from orders.search_words import query
 
 Row = TypeVar("Row", Order, CheckoutSession)
 
-# So many of a million have a word that a walk from the newest on comes upon a page of them soon.
+# With this many matches in a million rows, a scan from the newest row fills a page quickly.
 VERY_MANY = 5_000
 WITHOUT_ORDER = ~Q(status=CheckoutSession.Status.COMPLETED)
 
@@ -53,7 +52,7 @@ class Selection:
 
     @property
     def condition(self) -> Q:
-        """The condition that a row is one of them."""
+        """The condition that a row is selected."""
         return reduce(or_, self.conditions, is_among("pk", self.ids))
 
 
@@ -62,10 +61,10 @@ NOTHING = Selection()
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Matches:
-    """The orders, and the checkouts without an order, that a text finds.
+    """The matching orders, and the matching checkouts without an order.
 
-    `are_similar` says that nothing has the text itself: these have a name that is spelt nearly so,
-    or a longer address.
+    `are_similar` means that there was no exact match: these have a similarly spelt name or a longer
+    email address.
     """
 
     orders: Selection = NOTHING
@@ -92,7 +91,7 @@ class HasWords(Func):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Scope:
-    """Whose purchases are looked for, and in which time zone days begin.
+    """The merchants to search, and the time zone for dates.
 
     With `everywhere`, all merchants are searched and `merchants` is ignored.
     """
@@ -103,7 +102,7 @@ class Scope:
 
     @classmethod
     def of(cls, merchants: Sequence[str] | None, time_zone: str) -> Scope:
-        """Return the scope of these merchants or, with None, of all there are."""
+        """Return the scope of these merchants, or of all merchants for None."""
         ids = list(merchants or ())
         return cls(merchants=ids, everywhere=merchants is None, time_zone=time_zone)
 
@@ -116,10 +115,10 @@ class Scope:
 def matching(
     rows: QuerySet[Row], text: str, *, merchants: Sequence[str] | None, time_zone: str = "UTC"
 ) -> QuerySet[Row]:
-    """Return the orders or checkouts among `rows` that a text finds; their order is the caller's.
+    """Filter orders or checkouts by a search query. The caller sorts them.
 
-    A checkout is found by its order, too. `merchants` says whose the rows are, None that they may
-    be anybody's; it never widens what `rows` may hold.
+    A checkout also matches through its order. `merchants` names the owners of `rows`, or is None
+    for all. It never widens `rows`.
     """
     _, matches = purchase_matches(text, Scope.of(merchants, time_zone))
     orders = matches.orders.condition
@@ -130,7 +129,7 @@ def matching(
 
 
 def purchase_matches(text: str, scope: Scope) -> tuple[Named, Matches]:
-    """Return what has the text as an id, and all purchases that the text finds, those included."""
+    """Return the id matches, and all matching purchases including those matched by id."""
     text = unquoted(text.replace("\0", ""))
     if not text or len(text) > LONGEST:
         return Named(), NO_MATCHES
@@ -145,23 +144,27 @@ def purchase_matches(text: str, scope: Scope) -> tuple[Named, Matches]:
 
 
 def text_matches(text: str, scope: Scope, *, now: datetime) -> Matches:
-    """Return what a text finds by words, amounts and days, in every way in which it can be read."""
-    is_address = ADDRESS.fullmatch(text) is not None
-    if is_address and (matches := _of_address(text, scope)):
+    """Match purchases by words, amounts and dates, under every interpretation of the query."""
+    is_email = ADDRESS.fullmatch(text) is not None
+    if is_email and (matches := _match_email(text, scope)):
         return matches
-    meant = list(readings(text, today=now.astimezone(ZoneInfo(scope.time_zone)).date()))
+    interpretations = list(readings(text, today=now.astimezone(ZoneInfo(scope.time_zone)).date()))
     unindexed = Unindexed(ORDERS, scope.limit), Unindexed(CHECKOUTS, scope.limit)
-    if matches := _of_readings(meant, scope, unindexed, similar={}, are_similar=is_address):
+    if matches := _match_readings(
+        interpretations, scope, unindexed, similar={}, are_similar=is_email
+    ):
         return matches
     new_names = {name for table in unindexed for row in table.terms for name in row.names}
     if similar := similar_names(text, also=new_names):
-        meant = [reading for reading in meant if reading.words]
-        matches = _of_readings(meant, scope, unindexed, similar=similar, are_similar=True)
+        interpretations = [reading for reading in interpretations if reading.words]
+        matches = _match_readings(
+            interpretations, scope, unindexed, similar=similar, are_similar=True
+        )
     return matches or NO_MATCHES
 
 
-def _of_address(email: str, scope: Scope) -> Matches:
-    """Return the purchases whose buyer has exactly this address."""
+def _match_email(email: str, scope: Scope) -> Matches:
+    """Return the purchases whose buyer has exactly this email."""
     checkouts = checkouts_of_buyer(email, merchants=scope.limit)
     completed = CheckoutSession.Status.COMPLETED
     return Matches(
@@ -170,8 +173,8 @@ def _of_address(email: str, scope: Scope) -> Matches:
     )
 
 
-def _of_readings(
-    meant: list[Reading],
+def _match_readings(
+    interpretations: list[Reading],
     scope: Scope,
     unindexed: tuple[Unindexed, Unindexed],
     *,
@@ -180,7 +183,7 @@ def _of_readings(
 ) -> Matches:
     orders = checkouts = NOTHING
     new_orders, new_checkouts = unindexed
-    for reading in meant:
+    for reading in interpretations:
         words = query(
             reading.words,
             merchants=scope.limit,
@@ -202,7 +205,7 @@ def _of_readings(
             in_error = Q(pk__in=_charged_in_error(reading, scope).values("checkout"))
             has_words = _has_words(words, new_checkouts)
             checkouts |= _selected(CheckoutSession, in_error & WITHOUT_ORDER & has_words)
-        # No index has the totals of checkouts, but their words do.
+        # Checkout totals are indexed only as search terms.
         totals = " | ".join([f"'{total_mark(amount)}'" for amount in reading.amounts])
         both = " & ".join([f"({part})" for part in (words, totals) if part])
         has_words = _has_words(both, new_checkouts)
@@ -238,10 +241,10 @@ def _moved_amount(reading: Reading, scope: Scope) -> QuerySet[Any, Any]:
     condition = owned_by(scope.limit) & _has_amount(reading, "amount", "currency")
     condition &= _on_days(reading, scope, "order__created_at")
     types = [Inline(Operation.Type.CAPTURE), Inline(Operation.Type.REFUND)]
-    ours = Operation.objects.filter(condition, type__in=types).values_list("order")
+    internal = Operation.objects.filter(condition, type__in=types).values_list("order")
     external = ExternalMovement.objects.filter(condition).values_list("order")
     in_error = _charged_in_error(reading, scope).values_list("checkout__orders")
-    return ours.union(external, in_error, all=True)
+    return internal.union(external, in_error, all=True)
 
 
 def _orders_among(ids: QuerySet[Any, Any], condition: Q) -> Selection:

@@ -1,4 +1,4 @@
-"""Values as the back office's templates show them."""
+"""Template filters for the back office."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What the templates of both web faces need."""
+"""Template tags and filters shared by the merchant UI and the back office."""
 
 from __future__ import annotations
 
@@ -53,9 +53,9 @@ def message(viewer: Viewer, text: str) -> str:
 
 
 @register.simple_tag
-def address(viewer: Viewer, name: str, **named: str) -> str:
-    """Return where a shared page is in the viewer's face."""
-    return viewer.address(name, **named)
+def address(viewer: Viewer, name: str, **kwargs: str) -> str:
+    """Return the URL of a shared page in the viewer's UI."""
+    return viewer.address(name, **kwargs)
 
 
 @register.filter
@@ -77,5 +77,5 @@ def percent(value: Decimal) -> str:
 
 @register.filter
 def provider(handler: str) -> str:
-    """Return a handler's name for people."""
+    """Return a handler's display name."""
     return label_of(handler)

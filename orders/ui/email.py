@@ -1,4 +1,4 @@
-"""Change one's own email address. It controls password resets, so this needs the password."""
+"""Change the user's email address. It controls password resets, so it needs the password."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""Exports: a list as a file for a spreadsheet, from either web face.
+"""CSV exports for the merchant UI and the back office.
 
-Who takes what away stands in the audit log before the first row is sent.
+Each export is recorded in the audit log before its first row is sent.
 """
 
 from __future__ import annotations
@@ -45,12 +45,12 @@ from orders.reports.totals import start_of_day
 from orders.ui.merchant_choice import MerchantField, suggested_merchants
 from orders.ui.viewer import NO_COPY, Viewer
 
-MONTHS = 24  # that are offered by name
-# Days that a file may begin and end with.
+MONTHS = 24  # in the period menu
+# The bounds of an export's date range.
 EARLIEST, LATEST = date(2000, 1, 1), date(2999, 12, 31)
 COMMA = "comma"
 NUMBER_FORMATS = [("point", "1234.56"), (COMMA, "1234,56")]
-# For how long a file waits for the provider's newest movements; then it says what is missing.
+# How long an export waits for the provider's latest transactions before it is marked incomplete.
 ASK_FOR = timedelta(seconds=10)
 # The last row of a file of search results, while the index is behind.
 INCOMPLETE_SEARCH = (
@@ -61,7 +61,7 @@ INCOMPLETE_SEARCH = (
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Wanted:
-    """What a file is to hold: rows of these merchants from `begin` to before `end`."""
+    """An export's merchants, time range and format. `end` is exclusive."""
 
     merchant: Merchant | None
     merchant_ids: list[str]
@@ -79,45 +79,47 @@ class Wanted:
 
 
 class File(NamedTuple):
-    """A file that can be exported; `permission` is what staff need to see its rows."""
+    """An export type. Staff need `permission` to download it."""
 
     words: str
     permission: str
     rows: Callable[[Wanted], Iterator[list[str]]]
 
 
-def _movements(wanted: Wanted) -> Iterator[list[str]]:
-    until = min(wanted.end, timezone.now())
-    if wanted.merchant is not None and not _is_known(wanted, until):
-        read_balance(wanted.merchant, at_most=ASK_FOR)
-    known = known_until(wanted.merchant_ids) or wanted.begin
+def _movements(scope: Wanted) -> Iterator[list[str]]:
+    until = min(scope.end, timezone.now())
+    if scope.merchant is not None and not _is_synced(scope, until):
+        read_balance(scope.merchant, at_most=ASK_FOR)
+    synced_until = known_until(scope.merchant_ids) or scope.begin
     return movement_rows(
-        movements(wanted.merchant_ids, begin=wanted.begin, end=wanted.end),
-        spelling=wanted.spelling,
-        complete_until=known if known < until and is_reported(wanted.merchant_ids) else None,
-        unreported=unreported_providers(wanted.merchant_ids),
+        movements(scope.merchant_ids, begin=scope.begin, end=scope.end),
+        spelling=scope.spelling,
+        complete_until=synced_until
+        if synced_until < until and is_reported(scope.merchant_ids)
+        else None,
+        unreported=unreported_providers(scope.merchant_ids),
     )
 
 
-def _is_known(wanted: Wanted, until: datetime) -> bool:
-    known = known_until(wanted.merchant_ids)
-    return known is not None and known >= until
+def _is_synced(scope: Wanted, until: datetime) -> bool:
+    synced_until = known_until(scope.merchant_ids)
+    return synced_until is not None and synced_until >= until
 
 
-def _orders(wanted: Wanted) -> Iterator[list[str]]:
-    rows = Order.objects.filter(IS_COUNTED, **wanted.within("created_at"))
-    return order_rows(rows, spelling=wanted.spelling)
+def _orders(scope: Wanted) -> Iterator[list[str]]:
+    rows = Order.objects.filter(IS_COUNTED, **scope.within("created_at"))
+    return order_rows(rows, spelling=scope.spelling)
 
 
-def _operations(wanted: Wanted) -> Iterator[list[str]]:
-    rows = Operation.objects.filter(IS_COUNTED, **wanted.within("created_at"))
-    external = provider_operations(IS_COUNTED, **wanted.within("at"))
-    return operation_rows(rows, spelling=wanted.spelling, external=external)
+def _operations(scope: Wanted) -> Iterator[list[str]]:
+    rows = Operation.objects.filter(IS_COUNTED, **scope.within("created_at"))
+    external = provider_operations(IS_COUNTED, **scope.within("at"))
+    return operation_rows(rows, spelling=scope.spelling, external=external)
 
 
-def _audit_log(wanted: Wanted) -> Iterator[list[str]]:
-    rows = attempts_between(wanted.merchant_ids, begin=wanted.begin, end=wanted.end)
-    return mutation_rows(rows, spelling=wanted.spelling)
+def _audit_log(scope: Wanted) -> Iterator[list[str]]:
+    rows = attempts_between(scope.merchant_ids, begin=scope.begin, end=scope.end)
+    return mutation_rows(rows, spelling=scope.spelling)
 
 
 FILES = {
@@ -139,7 +141,7 @@ def date_field(label: str) -> forms.DateField:
 
 
 class ExportForm(forms.Form):
-    """Which file, of which days, and how its numbers are written."""
+    """The export type, date range and number format."""
 
     file = forms.ChoiceField(label="File")
     period = forms.ChoiceField(label="Period", required=False)
@@ -161,7 +163,7 @@ class ExportForm(forms.Form):
             fields["merchant"] = MerchantField(required=False, help_text=help_text)
 
     def clean(self) -> dict[str, Any]:
-        """Refuse days of which one is missing, or that are the wrong way round."""
+        """Reject an incomplete or reversed date range."""
         data = self.cleaned_data
         since, until = data.get("since"), data.get("until")
         if since and until and until < since:
@@ -183,30 +185,32 @@ class ExportForm(forms.Form):
 
 
 def files_for(viewer: Viewer) -> list[str]:
-    """Return the names of the files that somebody may take; a merchant's people may all its own."""
+    """Return the exports that the viewer may download. Members may download all of them."""
     return [name for name, file in FILES.items() if viewer.merchant or viewer.may(file.permission)]
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
 def exports(request: HttpRequest, viewer: Viewer) -> HttpResponseBase:
-    """Show what can be exported, and send what is asked for."""
+    """Show the export form, or send the requested file."""
     if not viewer.may("orders.export_lists"):
         raise PermissionDenied("orders.export_lists")
-    is_sent = request.method == "POST"
+    is_post = request.method == "POST"
     today = timezone.now().astimezone(viewer.clock.zone).date()
-    form = ExportForm(request.POST if is_sent else None, viewer=viewer, today=today)
-    if is_sent and form.is_valid():
+    form = ExportForm(request.POST if is_post else None, viewer=viewer, today=today)
+    if is_post and form.is_valid():
         return _send(request, viewer, form)
     merchant_ids = None if viewer.is_staff else viewer.merchant_ids
     context = {
         "form": form,
         "merchants": suggested_merchants(viewer),
-        "known_until": viewer.clock.brief(known) if (known := known_until(merchant_ids)) else None,
+        "known_until": viewer.clock.brief(synced_until)
+        if (synced_until := known_until(merchant_ids))
+        else None,
         "reading_errors": reading_errors(merchant_ids),
         "is_reported": is_reported(merchant_ids),
         "unreported": unreported_providers(merchant_ids),
     }
-    status = 400 if is_sent else 200
+    status = 400 if is_post else 200
     return viewer.page(request, "people/exports.html", context, section="exports", status=status)
 
 
@@ -216,7 +220,7 @@ def _send(request: HttpRequest, viewer: Viewer, form: ExportForm) -> HttpRespons
     zone = ZoneInfo(merchant.time_zone) if merchant else viewer.clock.zone
     first, last = form.days()
     spelling = Spelling(zone=zone, has_decimal_comma=data["numbers"] == COMMA)
-    wanted = Wanted(
+    scope = Wanted(
         merchant=merchant,
         merchant_ids=[merchant.id] if merchant else viewer.merchant_ids,
         begin=start_of_day(first, zone),
@@ -227,7 +231,7 @@ def _send(request: HttpRequest, viewer: Viewer, form: ExportForm) -> HttpRespons
     filters = {"merchant": merchant_id, "since": f"{first}", "until": f"{last}"}
     return send_file(
         request,
-        FILES[data["file"]].rows(wanted),
+        FILES[data["file"]].rows(scope),
         actor=viewer.actor,
         name=data["file"],
         label="-".join(filter(None, [data["file"], merchant_id, f"{first}", f"{last}"])),
@@ -249,7 +253,7 @@ def send_file(
     spelling: Spelling,
     is_search_incomplete: bool = False,
 ) -> StreamingHttpResponse:
-    """Note who takes away which rows, and send them; `label` is the file's name before `.csv`."""
+    """Audit the export and stream its rows. `label` is the file name without `.csv`."""
     claim = Claim(
         merchant=merchant_id,
         key="",

@@ -1,4 +1,4 @@
-"""The menu in the header of every page, on both web faces."""
+"""The header menu of the merchant UI and the back office."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 
 @dataclass(frozen=True, slots=True)
 class MenuItem:
-    """A place in the menu. `section` is what the pages below it call it, if there are any."""
+    """A menu link. Its subpages, if any, refer to it by `section`."""
 
     words: str
     address: str
@@ -46,10 +46,10 @@ class Menu:
 
     @classmethod
     def grouped(cls, items: list[MenuItem], groups: Mapping[str, Sequence[str]]) -> Menu:
-        """Return a menu with these groups, each given by the words of its items."""
+        """Return a menu with these groups, each defined by its items' labels."""
         rest = {item.words: item for item in items}
         taken = [
-            MenuGroup(heading, [rest.pop(words) for words in members if words in rest])
+            MenuGroup(heading, [rest.pop(label) for label in members if label in rest])
             for heading, members in groups.items()
         ]
         return cls(list(rest.values()), [], taken)

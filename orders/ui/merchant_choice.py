@@ -1,4 +1,4 @@
-"""Whose numbers a page is about: a member's own merchant, or the one that staff choose."""
+"""Select a report's merchant. Staff choose one, and members always see their own."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from django.db.models import Q
 from orders.models import Merchant
 from orders.ui.viewer import Viewer
 
-SUGGESTED = 200  # merchants that the browser offers while one types
+SUGGESTED = 200  # the maximum number of autocomplete suggestions
 MAX_CANDIDATES = 10
 
 
@@ -22,7 +22,7 @@ class MerchantField(forms.CharField):
         super().__init__(label="Merchant", widget=forms.TextInput(attrs), **options)
 
     def clean(self, value: Any) -> Merchant | None:
-        """Return the merchant; None where none is named."""
+        """Return the merchant, or None if the field is empty."""
         text = super().clean(value)
         if not text:
             return None

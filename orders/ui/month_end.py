@@ -74,7 +74,7 @@ class StaffMonthForm(MonthForm):
 
 @require_http_methods(["GET", "HEAD", "POST"])
 def month_end(request: HttpRequest, viewer: Viewer) -> HttpResponseBase:
-    """Show a month, by default the last. A POST to the same address downloads it."""
+    """Show a month, by default the last. A POST to the same URL downloads it."""
     may_export, now = viewer.may("orders.export_lists"), timezone.now()
     if request.method == "POST" and not may_export:
         raise PermissionDenied("orders.export_lists")
@@ -111,8 +111,8 @@ def _send(
     request: HttpRequest, viewer: Viewer, merchant: Merchant, month: date, *, now: datetime
 ) -> HttpResponseBase:
     zone = ZoneInfo(merchant.time_zone)
-    known = known_until([merchant.id])
-    if known is None or known < start_of_day(next_month(month), zone):
+    synced_until = known_until([merchant.id])
+    if synced_until is None or synced_until < start_of_day(next_month(month), zone):
         read_balance(merchant, at_most=ASK_FOR)
     spelling = Spelling(zone=zone, has_decimal_comma=request.POST.get("numbers") == COMMA)
     return send_file(

@@ -21,11 +21,11 @@ def from_one_snapshot(view: View) -> View:
         return view
 
     @wraps(view)
-    def reading(request: HttpRequest, *args: Any, **named: Any) -> HttpResponseBase:
+    def reading(request: HttpRequest, *args: Any, **kwargs: Any) -> HttpResponseBase:
         if request.method not in ("GET", "HEAD"):
-            return view(request, *args, **named)
+            return view(request, *args, **kwargs)
         with one_moment():
-            response = view(request, *args, **named)
+            response = view(request, *args, **kwargs)
             # A template can run queries too.
             return response.render() if isinstance(response, SimpleTemplateResponse) else response
 

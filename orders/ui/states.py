@@ -1,4 +1,4 @@
-"""How a state is shown: `pages/state.html` draws it."""
+"""The status badge that `pages/state.html` renders."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class State:
-    """A word, and the tone and mark that say the same to the eye."""
+    """A badge's label, colour and icon."""
 
     word: str
     tone: str  # good, warn, bad, busy or idle

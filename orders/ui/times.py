@@ -1,4 +1,4 @@
-"""Times as the merchant's people read them: in their zone, with the absolute time behind it."""
+"""Format times in the viewer's time zone, with UTC in a tooltip."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ API_TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z")
 
 @dataclass(frozen=True, slots=True)
 class Clock:
-    """Tells times in one zone. Nothing else does, so a list and a page never disagree."""
+    """Formats times in one zone. All pages use it, so that they always agree."""
 
     zone: ZoneInfo
 
@@ -25,12 +25,12 @@ class Clock:
         return cls(ZoneInfo(time_zone))
 
     def brief(self, moment: datetime) -> SafeString:
-        """Return date and minutes; the zone's offset only in the hour that a clock runs twice."""
-        return self._told(moment, "%H:%M" + (" %Z" if self._runs_twice(moment) else ""))
+        """Format to the minute. Add the zone only in the hour that repeats when clocks go back."""
+        return self._time_element(moment, "%H:%M" + (" %Z" if self._is_ambiguous(moment) else ""))
 
     def exact(self, moment: datetime) -> SafeString:
         """Return date, seconds and zone."""
-        return self._told(moment, "%H:%M:%S %Z")
+        return self._time_element(moment, "%H:%M:%S %Z")
 
     def localize(self, text: str) -> SafeString:
         """Escape an API message, and show the RFC 3339 times in it in this zone."""
@@ -43,7 +43,7 @@ class Clock:
 
         return SafeString(API_TIME.sub(local, escape(text)))
 
-    def _told(self, moment: datetime, clock_format: str) -> SafeString:
+    def _time_element(self, moment: datetime, clock_format: str) -> SafeString:
         local, absolute = moment.astimezone(self.zone), moment.astimezone(UTC)
         iso = absolute.isoformat(timespec="milliseconds").removesuffix("+00:00")
         text = escape(local.strftime(f"{local.day} %b %Y, {clock_format}"))
@@ -51,6 +51,6 @@ class Clock:
             f'<time datetime="{iso}Z" title="{iso[:10]} {iso[11:19]} UTC">{text}</time>'
         )
 
-    def _runs_twice(self, moment: datetime) -> bool:
+    def _is_ambiguous(self, moment: datetime) -> bool:
         local = moment.astimezone(self.zone)
         return local.replace(fold=0).utcoffset() != local.replace(fold=1).utcoffset()

@@ -33,13 +33,13 @@ PENDING = {
 }
 COLUMNS = (*MEASURES.values(), "Fees", "Net", "Bank payouts")
 NOT_REPORTED = "Not reported"
-# A chart's drawing, in units of its own; the browser scales it to the page.
+# A chart's dimensions in SVG units. The browser scales it to the page.
 WIDTH, HEIGHT, GAP = 360, 96, 2
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Bar:
-    """One day's bar, and what it says when one points at it."""
+    """One day's bar and its tooltip."""
 
     x: float
     y: float
@@ -204,15 +204,15 @@ def _chart(
     total = format_amount(sum(amounts), sums.currency)
     step = WIDTH / len(days)
 
-    def bar(place: int) -> Bar:
-        # A day with any money is visible, however little beside the best one.
-        height = max(2.0, amounts[place] / highest * HEIGHT)
+    def bar(index: int) -> Bar:
+        # Every non-zero day gets a visible bar, however small its amount.
+        height = max(2.0, amounts[index] / highest * HEIGHT)
         return Bar(
-            x=round(place * step + GAP / 2, 1),
+            x=round(index * step + GAP / 2, 1),
             y=round(HEIGHT - height, 1),
             width=round(step - GAP, 1),
             height=round(height, 1),
-            words=f"{_date(days[place])}: {format_amount(amounts[place], sums.currency)}",
+            words=f"{_date(days[index])}: {format_amount(amounts[index], sums.currency)}",
         )
 
     return Chart(
@@ -220,7 +220,7 @@ def _chart(
         total=total,
         summary=f"{total} in total; highest on {_date(days[best])},"
         f" at {format_amount(amounts[best], sums.currency)}.",
-        bars=[bar(place) for place, amount in enumerate(amounts) if amount > 0],
+        bars=[bar(index) for index, amount in enumerate(amounts) if amount > 0],
     )
 
 

@@ -1,6 +1,6 @@
-"""The addresses of the pages that both web faces share.
+"""Routes shared by the merchant UI and the back office.
 
-A face mounts them with `shared_paths`, under its own namespace, in which they have the same names.
+Each UI mounts them with `shared_paths`, under its own namespace and with the same URL names.
 """
 
 from __future__ import annotations
@@ -81,7 +81,7 @@ OPERATION = "payments/<operation-id:operation_id>"
 PURCHASE = "<checkout-id:checkout_id>"
 PARCEL = "<order-id:order_id>/parcels/<int:position>"
 REQUEST = "<order-id:order_id>/requests/<request-id:request_id>"
-# Address, name and view of each page.
+# The path, URL name and view of each page.
 SHARED: list[tuple[str, str, SharedView[...]]] = [
     ("<purchase-id:purchase_id>", "purchase", purchase),
     ("<purchase-id:purchase_id>/customer", "customer", customer),
@@ -129,14 +129,14 @@ SHARED: list[tuple[str, str, SharedView[...]]] = [
 
 
 def shared_paths(guard: Guard, *, base: str = "", end: str = "") -> list[URLPattern]:
-    """Return the shared pages as one face has them: behind its `guard`, from `base` on.
+    """Return the shared routes under `base`, each wrapped in `guard`.
 
-    `end` stands after each address that is not empty: the back office's end with a slash.
-    The spending pages are under `spending/`, whatever the `base`.
+    `end` is appended to each non-empty path, because back office URLs end with a slash. The
+    spending pages are under `spending/`, regardless of `base`.
     """
     purchases = [
-        path(f"{base}{address}{end if address else ''}", guard(view), name=name)
-        for address, name, view in SHARED
+        path(f"{base}{pattern}{end if pattern else ''}", guard(view), name=name)
+        for pattern, name, view in SHARED
     ]
     return purchases + [
         path(f"spending/{route}{end}", guard(view), name=name) for route, name, view in SPENDING

@@ -1,7 +1,7 @@
-"""Who looks at a page that both web faces share, and what they may see and do there.
+"""The user of a shared page, with their permissions and visible data.
 
-The merchants' pages and the back office mount the same views (`orders.ui.urls`). Each face has
-a guard that lets its people in and gives the view a `Viewer`.
+The merchant UI and the back office mount the same views (`orders.ui.urls`). Each has a guard that
+authenticates its users and passes a `Viewer` to the view.
 """
 
 from __future__ import annotations
@@ -20,18 +20,18 @@ from orders.errors import NotFound
 from orders.models import CheckoutSession, Merchant, Order
 from orders.ui.times import Clock
 
-# What the pages show is somebody's business: no copy stays behind when they have signed out.
+# Pages show private data, which must not remain in a cache after sign-out.
 NO_COPY = "no-store, private"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Viewer:
-    """A person who is signed in, as the shared pages know them.
+    """A signed-in user of either UI.
 
-    `actor` names them in every record. `merchant` is the only one whose purchases they see; None
-    for staff, who see all. `permissions` are Django's names, such as `orders.refund_order`; a
-    merchant's manager has those of their own merchant's orders. `frame` is the template around
-    their pages, with what it needs in `frame_context`; `face` is the namespace of their addresses.
+    `actor` is their name in all records. `merchant` limits the purchases they see, and is None for
+    staff. `permissions` holds Django permission names, such as `orders.refund_order`; a member's
+    apply only to their own merchant. `frame` is the base template, `frame_context` is its context,
+    and `face` is the URL namespace.
     """
 
     actor: str
@@ -44,7 +44,7 @@ class Viewer:
 
     @property
     def is_staff(self) -> bool:
-        """Whether they belong to the back office, and not to a merchant."""
+        """Whether the viewer is a back office user."""
         return self.merchant is None
 
     @property
@@ -54,40 +54,40 @@ class Viewer:
 
     @property
     def clock(self) -> Clock:
-        """The clock that they read: their merchant's, or UTC."""
+        """The clock for the merchant's time zone, or UTC for staff."""
         return Clock(ZoneInfo(self.merchant.time_zone if self.merchant else "UTC"))
 
     @property
     def merchant_ids(self) -> list[str]:
-        """Whose purchases they see."""
+        """The ids of the merchants that the viewer may see."""
         if self.merchant is not None:
             return [self.merchant.id]
         return list(Merchant.objects.values_list("id", flat=True))
 
     def may(self, permission: str) -> bool:
-        """Whether they may do something, by Django's name of the permission."""
+        """Whether the viewer has a Django permission."""
         return permission in self.permissions
 
     def orders(self) -> QuerySet[Order]:
-        """Return the orders that they see."""
+        """Return the orders that the viewer may see."""
         rows = Order.objects.all()
         return rows if self.merchant is None else rows.filter(merchant=self.merchant)
 
     def checkouts(self) -> QuerySet[CheckoutSession]:
-        """Return the checkouts that they see."""
+        """Return the checkouts that the viewer may see."""
         rows = CheckoutSession.objects.all()
         return rows if self.merchant is None else rows.filter(merchant=self.merchant)
 
     def order(self, order_id: str) -> Order:
-        """Return one order that they see. Raises `NotFound`."""
+        """Return a visible order. Raises `NotFound`."""
         order = self.orders().select_related("merchant", "checkout").filter(id=order_id).first()
         if order is None:
             raise NotFound("No such order.")
         return order
 
-    def address(self, name: str, **named: str) -> str:
-        """Return where a shared page is in their face; `name` is from `orders.ui.urls`."""
-        return reverse(f"{self.face}:{name}", kwargs=named)
+    def address(self, name: str, **kwargs: str) -> str:
+        """Return a shared page's URL in the viewer's UI. `name` is from `orders.ui.urls`."""
+        return reverse(f"{self.face}:{name}", kwargs=kwargs)
 
     def page(
         self,
@@ -98,15 +98,20 @@ class Viewer:
         section: str = "",
         status: int = 200,
     ) -> HttpResponse:
-        """Return a page in their frame; `section` is the part of the menu that it belongs to."""
-        known = {**self.frame_context, "viewer": self, "frame": self.frame, "section": section}
-        response = render(request, template, {**known, **context}, status=status)
+        """Render a page in the viewer's layout. `section` selects the active menu item."""
+        base_context = {
+            **self.frame_context,
+            "viewer": self,
+            "frame": self.frame,
+            "section": section,
+        }
+        response = render(request, template, {**base_context, **context}, status=status)
         response.headers["Cache-Control"] = NO_COPY
         return response
 
 
 P = ParamSpec("P")
-# A view that both faces have.
+# A view that both UIs mount.
 SharedView = Callable[Concatenate[HttpRequest, Viewer, P], HttpResponseBase]
-# What a face puts around it: `(request, **named)` is let in, or sent to the sign-in.
+# A UI's view decorator, which admits the request or redirects to the sign-in page.
 Guard = Callable[[SharedView[...]], Callable[..., HttpResponseBase]]

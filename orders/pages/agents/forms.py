@@ -21,8 +21,8 @@ def text_field(label: str, help_text: str = "", *, required: bool = False) -> fo
 class SettingsForm(StepForm):
     """Has the fields that its step names."""
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         self.fields |= self.step.fields()
 
 
@@ -70,8 +70,8 @@ class PlatformForm(StepForm):
         " also revoke its API keys and disable its webhook endpoint.",
     )
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         if self.step.platform:
             del self.fields["name"]
 

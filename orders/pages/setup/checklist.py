@@ -91,8 +91,8 @@ def purchase(request: HttpRequest, member: Member) -> HttpResponse:
     except RequestInProgress:
         messages.info(request, "The test purchase is in progress. Reload this page to see it.")
         return redirect("pages:purchases")
-    except Refusal as refusal:
-        messages.error(request, f"The test purchase failed. {refusal.detail}")
+    except Refusal as error:
+        messages.error(request, f"The test purchase failed. {error.detail}")
         return redirect("pages:setup")
     if response.status == HTTPStatus.OK:
         messages.success(request, "The test purchase succeeded. No real money was moved.")

@@ -45,8 +45,8 @@ class StoreForm(StepForm):
 
     step: ConnectStore
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         for name in option_names(self.step.kind):
             if name == "url":
                 widget = forms.TextInput({"inputmode": "url", "spellcheck": "false"})

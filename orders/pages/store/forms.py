@@ -86,8 +86,8 @@ class OnByDefaultField(forms.BooleanField):
 class EntryForm(StepForm):
     """An edit form carries the values that it first showed, so only changed fields are saved."""
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         for name, field in self.fields.items():
             field.show_hidden_initial |= self.step.entry is not None and name != "intent"
             if isinstance(field, AmountField):
@@ -198,8 +198,8 @@ class ProductForm(EntryForm):
         label="GTIN", required=False, help_text="The barcode's number: an EAN, UPC or ISBN."
     )
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         if self.step.entry:
             del self.fields["sku"]
 
@@ -268,8 +268,8 @@ class DiscountCodeForm(EntryForm):
         label="Combines with other codes", help_text="Clear it to allow this code only on its own."
     )
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         self.fields["expires_at"].help_text = f"In {self.step.row.time_zone}."
         if code := self.step.entry:
             count = times_used([code])[code.id]

@@ -53,8 +53,8 @@ class AcceptForm(MessageForm):
     seen_pending = SeenAmount()
     seen_offline = SeenAmount()
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         step: AcceptRequest = self.step
         is_new = step.request.status == OrderRequest.Status.PENDING
         has_stock = step.row.checkout.pricing is not None and step.plan.items is not None
@@ -70,13 +70,13 @@ class AcceptForm(MessageForm):
             self.fields["refund_shipping"].label = f"Refund the shipping too: {shipping}"
         names = {f"{RECEIVED}{item['index']}": item["index"] for item in step.request.line_items}
         for name, index in names.items():
-            most = self.expected.get(index, 0)
+            maximum = self.expected.get(index, 0)
             self.fields[name] = forms.IntegerField(
                 label=line_name(step.row.line_items[index]),
-                help_text=f"Units to refund, up to {most}",
-                initial=most,
+                help_text=f"Units to refund, up to {maximum}",
+                initial=maximum,
                 min_value=0,
-                max_value=most if has_several else None,
+                max_value=maximum if has_several else None,
             )
             self.ask_only_if(name, is_asked=has_several)
         self._offer_deduction(step.plan)

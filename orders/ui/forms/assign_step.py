@@ -42,18 +42,18 @@ class AssignForm(ItemFields):
     seen_unassigned = SeenAmount()
     field_order = ("shipping", "restock", "goodwill")
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         order = self.step.row
         dates, unassigned = Dates.of(order), read_account(order).unassigned
         self.fields["refund"].initial = unassigned[-1].reference if unassigned else ""
         self.fields["refund"].widget.choices = [
             (
-                one.reference,
-                describe_unassigned(one, order.currency)
-                + (f" ({dates(one.at)})" if one.provider_id else ""),
+                entry.reference,
+                describe_unassigned(entry, order.currency)
+                + (f" ({dates(entry.at)})" if entry.provider_id else ""),
             )
-            for one in unassigned
+            for entry in unassigned
         ]
 
     def other_fields(self) -> list[forms.BoundField]:

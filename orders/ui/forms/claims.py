@@ -1,4 +1,4 @@
-"""From what a person sends to what it claims: the actor, the key and the meaning of a form."""
+"""Build a submitted form's idempotency claim: its actor, key and fingerprint."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ IS_INTENT = RegexValidator(rf"^{INTENT}\Z", "This form is invalid. Reload the pa
 
 
 def new_intent() -> str:
-    """Return a name for what a person is about to do; the form carries it, however often sent."""
+    """Return a random token that identifies a form across repeated submissions."""
     return secrets.token_hex(16)
 
 
@@ -33,7 +33,7 @@ def key_of(viewer: Viewer, intent: str) -> str:
 
 
 def earlier_request(viewer: Viewer, merchant_id: str, intent: str) -> ClaimedKey | None:
-    """Return what the intent's form has claimed; None where it was not sent, or may be again."""
+    """Return the intent's claimed key, or None if it is unused or was released."""
     key = read_key(merchant=merchant_id, key=key_of(viewer, intent))
     return None if key is None or key.state == State.RELEASED else key
 
@@ -48,7 +48,7 @@ def claim_of(
     intent: str = "",
     body: dict[str, Any] | None = None,
 ) -> Claim:
-    """Return the claim of a form that was sent for an intent, or one without a key."""
+    """Return the claim for a submitted form. Without an intent, it has no key."""
     return Claim(
         merchant=merchant_id,
         key=key_of(viewer, intent) if intent else "",

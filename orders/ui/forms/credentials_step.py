@@ -44,8 +44,8 @@ class CredentialsForm(StepForm):
     # The secrets of a rejected form. Left empty now, they would silently keep their old values.
     entered = forms.CharField(required=False, widget=forms.HiddenInput)
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         secrets = {field.name for field in self.step.fields if field.secret}
         entered = secrets & set(self.data.get("entered", "").split())
         to_retype = entered | {name for name in secrets if self.data.get(name)}

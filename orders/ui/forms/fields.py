@@ -16,13 +16,13 @@ from orders.currencies import AmountUnreadable, decimal_text, format_amount, rea
 class AmountField(forms.CharField):
     """An amount in a currency's main unit, typed as a decimal text; its value is in minor units."""
 
-    def __init__(self, **named: Any) -> None:
+    def __init__(self, **kwargs: Any) -> None:
         attributes = {"inputmode": "decimal", "autocomplete": "off"}
-        super().__init__(max_length=30, widget=forms.TextInput(attrs=attributes), **named)
+        super().__init__(max_length=30, widget=forms.TextInput(attrs=attributes), **kwargs)
         self.currency = ""
 
     def in_currency(self, currency: str) -> None:
-        """Say which currency the text is in."""
+        """Set the currency in which the text is parsed."""
         self.currency = currency
         self.label = f"{self.label} in {currency.upper()}"
 
@@ -45,7 +45,7 @@ def amount_on_button(typed: str, currency: str) -> str:
 
 
 def _is_plain(typed: str, amount: str) -> bool:
-    """Whether a text is the amount for everybody: digits, and at most one point or comma."""
+    """Whether a text is an unambiguous amount: digits, and at most one point or comma."""
     try:
         return Decimal(typed.replace(",", ".")) == Decimal(amount)
     except InvalidOperation:
@@ -53,14 +53,14 @@ def _is_plain(typed: str, amount: str) -> bool:
 
 
 class SeenAmount(forms.IntegerField):
-    """Minor units that a form carries back as they were shown; no larger than JSON can tell."""
+    """The amount that the form displayed, in minor units, limited to JSON's safe integers."""
 
     def __init__(self) -> None:
         super().__init__(widget=forms.HiddenInput, min_value=0, max_value=MOST_EXACT)
 
 
 def reason_field(label: str, help_text: str) -> forms.CharField:
-    """Return a field for a reason, which must be given."""
+    """Return a required field for a reason."""
     return forms.CharField(
         label=label,
         help_text=help_text,

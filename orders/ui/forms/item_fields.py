@@ -27,8 +27,8 @@ class LineFields(NamedTuple):
 class RestockForm(StepForm):
     restock = forms.BooleanField(label="Restock the items", required=False)
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         self.ask_only_if("restock", is_asked=has_stock(self.step.row))
 
 
@@ -41,8 +41,8 @@ class ItemFields(RestockForm):
     shipping = AmountField(label="Shipping", required=False)
     unshipped_label = ""
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         order: Order = self.step.row
         for field in self.fields.values():
             if isinstance(field, AmountField):
@@ -67,7 +67,7 @@ class ItemFields(RestockForm):
     def _add_quantities(self, units: Units) -> list[forms.BoundField]:
         added = []
         is_download = units.index in digital_lines(self.step.row)
-        for kind, label, most in (
+        for kind, label, maximum in (
             (
                 "unshipped",
                 self.unshipped_label or f"Not {shipped_word(self.step.row)}",
@@ -76,15 +76,15 @@ class ItemFields(RestockForm):
             ("returned", "Returned", units.refundable - units.to_ship),
         ):
             name = f"{kind}_{units.index}"
-            if most > 0 or self.data.get(name):
-                is_plain = is_download and most == units.refundable
+            if maximum > 0 or self.data.get(name):
+                is_plain = is_download and maximum == units.refundable
                 field = self.fields[name] = forms.IntegerField(
-                    label=f"{'Quantity' if is_plain else label} (up to {max(most, 0)})",
+                    label=f"{'Quantity' if is_plain else label} (up to {max(maximum, 0)})",
                     required=False,
                     min_value=0,
                     max_value=units.ordered,
                 )
-                field.widget.attrs["max"] = max(most, 0)
+                field.widget.attrs["max"] = max(maximum, 0)
                 added.append(self[name])
         return added
 

@@ -46,8 +46,8 @@ class ItemsForm(ItemFields, RefundReasonForm):
     despite_unassigned = forms.BooleanField(required=False)
     field_order = ("shipping", "restock", "amount")
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         unassigned = self.account.amount_unassigned
         money = format_amount(unassigned, self.step.row.currency)
         self.fields["despite_unassigned"].label = f"The unassigned {money} was not for these items"

@@ -25,8 +25,8 @@ class OfflineRefundForm(StepForm):
     note = reason_field("Note", "How and when the buyer was paid, such as a transfer's reference.")
     seen_owed = SeenAmount()
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         amount = self.fields["amount"]
         assert isinstance(amount, AmountField)
         amount.in_currency(self.step.row.currency)

@@ -37,7 +37,7 @@ class OperationForm(Step[Operation]):
         return [f"This is not possible now. Its status is “{status_label(self.row.status)}”."]
 
     def facts(self) -> list[tuple[str, Any]]:
-        """Return what finds the operation in the provider's dashboard, and the checks so far."""
+        """Return the details to search for in the provider's dashboard, and the checks so far."""
         operation = self.row
         checkout, sent_at = operation.checkout, operation.submitted_at
         buyer = operation.handler_request.get("buyer") or (checkout.buyer if checkout else {})

@@ -1,4 +1,4 @@
-"""What the page of a purchase offers to do, and who may do what its viewer may not."""
+"""The action buttons on a purchase page, and hints for actions that need another role."""
 
 from __future__ import annotations
 
@@ -31,16 +31,16 @@ OFFERED: list[type[OrderStep]] = [
 # Editing shipping is a plain link after the buttons, and a form by item is a tab of its form.
 ORDER_STEPS: list[type[OrderStep]] = [*OFFERED, CaptureItems, RefundItems, EditShipping]
 
-# What brings an order to its buyer.
+# The actions that advance fulfilment.
 LEADS_ON = {"capture", "confirm", "ship"}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Offer:
-    """Something that can be done to an order now.
+    """An action that is currently possible on an order.
 
-    Without an `address` the viewer may not do it, and `words` are a sentence that says who can.
-    `is_main` is what comes next for the order; `is_grave` gives money back.
+    If the viewer lacks permission, `address` is empty and `words` names the roles that have it.
+    `is_main` marks the primary action, and `is_grave` marks one that returns money.
     """
 
     words: str
@@ -50,7 +50,7 @@ class Offer:
 
 
 def steps_for(viewer: Viewer, order: Order) -> list[Offer]:
-    """Return what can be done to the order now, the likeliest first, as the viewer may do it."""
+    """Return the order's available actions for this viewer, the likeliest first."""
     kinds = [*OFFERED, RefundItems] if order.is_free else OFFERED  # it has no Refund form
     possible = [step for kind in kinds if not (step := kind(viewer, order)).obstacles()]
     allowed = [step for step in possible if step.may()]
@@ -70,8 +70,8 @@ def steps_for(viewer: Viewer, order: Order) -> list[Offer]:
         if not step.may():
             others.setdefault(step.who, []).append(step.phrase or step.verb)
     return offers + [
-        Offer(words=f"{who} can {get_text_list([*dict.fromkeys(verbs)], 'or')} this.")
-        for who, verbs in others.items()
+        Offer(words=f"{role} can {get_text_list([*dict.fromkeys(verbs)], 'or')} this.")
+        for role, verbs in others.items()
     ]
 
 

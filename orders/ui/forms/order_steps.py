@@ -1,4 +1,4 @@
-"""What may be done to an order: the same verbs as the API's, asked for by a person."""
+"""Action forms that capture, void and confirm an order, using the same functions as the API."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from orders.ui.forms.fields import amount_on_button
 from orders.ui.forms.step_forms import AmountForm, StepForm
 from orders.ui.forms.steps import Button, Step
 
-# Who of the back office may do what others may not.
+# The staff groups that have each restricted permission.
 WHO_OF_STAFF = {
     "orders.refund_order": "Support and finance",
     "orders.confirm_order": "Support and finance",
@@ -38,16 +38,15 @@ CHECKING = "A capture or void of this payment is in progress. Wait for its resul
 
 
 class OrderStep(Step[Order]):
-    """A step of an order, offered when the order's own rules allow it."""
+    """An action on an order, offered when the order's preconditions allow it."""
 
     section = "orders"
     verb: str
-    # What one does to "this", in a sentence about who may; the verb, unless it is no such word.
+    # Replaces `verb` in "A manager can … this" where the verb does not fit.
     phrase: str = ""
 
     @property
     def back(self) -> str:
-        """The purchase's page in the viewer's face."""
         return self.viewer.address("purchase", purchase_id=self.row.id)
 
     @property
@@ -56,11 +55,11 @@ class OrderStep(Step[Order]):
 
     @property
     def who(self) -> str:
-        """Who may do it, as a sentence begins."""
+        """The roles that have permission, capitalised to start a sentence."""
         return WHO_OF_STAFF[self.permission] if self.viewer.is_staff else "A manager"
 
     def warning(self) -> str:
-        """Return what speaks against it although it is possible."""
+        """Return a warning that does not block the action."""
         return ""
 
     def notice(self) -> str:
@@ -71,7 +70,7 @@ class OrderStep(Step[Order]):
         )
 
     def obstacles(self) -> list[str]:
-        """Return what the order's rules have against it."""
+        """Return the preconditions that the order fails."""
         if self.verb in ("capture", "void") and is_settling(self.row):
             return [CHECKING]
         return obstacles(self.row, self.verb)
@@ -86,15 +85,15 @@ class OrderStep(Step[Order]):
 
     def shipping_facts(self) -> list[tuple[str, Any]]:
         order = self.row
-        places = destinations(order.checkout.pricing, order.shipping_address)
+        addresses = destinations(order.checkout.pricing, order.shipping_address)
         facts = [
-            *((heading, ", ".join(lines)) for heading, lines in places.items()),
+            *((heading, ", ".join(lines)) for heading, lines in addresses.items()),
             ("Shipped with", " ".join(filter(None, [order.carrier, order.tracking_number]))),
         ]
         return [(label, value) for label, value in facts if value]
 
     def facts(self) -> list[tuple[str, Any]]:
-        """Return which order it is, and where its money is."""
+        """Return the order's identifying details and amounts."""
         order, money = self.row, money_position(self.row)
         amounts = [
             ("Being checked" if money.is_settling else "Authorised", money.authorised),
@@ -111,8 +110,8 @@ class OrderStep(Step[Order]):
             *([("Mode", "Test")] if order.livemode is False and self.viewer.marks_tests else []),
             ("Total", format_amount(order.amount_total, order.currency)),
             *(
-                (words, format_amount(amount, order.currency))
-                for words, amount in amounts
+                (label, format_amount(amount, order.currency))
+                for label, amount in amounts
                 if amount
             ),
         ]
@@ -121,8 +120,8 @@ class OrderStep(Step[Order]):
 class CaptureForm(AmountForm):
     """Forms from before 0.3.0 have no `amount` and capture everything. A blank one is an error."""
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         if self.is_bound and "amount" not in self.data:
             del self.fields["amount"]
 
@@ -147,7 +146,7 @@ class Capture(OrderStep):
 
     @property
     def money(self) -> str:
-        """All that is reserved."""
+        """The full authorised amount."""
         return format_amount(self.row.amount_total, self.row.currency)
 
     def initial(self) -> dict[str, Any]:
@@ -160,14 +159,15 @@ class Capture(OrderStep):
         if "amount" not in form.fields:
             return Button(words=f"Capture {self.money}")
         typed, currency = str(form["amount"].value() or "").strip(), self.row.currency
-        words = f"Capture {amount_on_button(typed, currency)}"
-        return Button(words=words, field="amount", pattern=f"Capture {{}} {currency.upper()}")
+        label = f"Capture {amount_on_button(typed, currency)}"
+        return Button(words=label, field="amount", pattern=f"Capture {{}} {currency.upper()}")
 
     def sentences(self) -> list[str]:
-        """Say what follows."""
-        then = "is confirmed" if self.row.stock_available else "waits until its items are in stock"
+        effect = (
+            "is confirmed" if self.row.stock_available else "waits until its items are in stock"
+        )
         return [
-            f"The buyer pays this amount, and the order {then}.",
+            f"The buyer pays this amount, and the order {effect}.",
             f"If you capture less than {self.money}, the rest is released permanently."
             if self.may_release
             else "Only a manager can capture a smaller amount.",
@@ -177,27 +177,25 @@ class Capture(OrderStep):
         return capture_order(claim=claim, amount=form_data.get("amount"), now=timezone.now())
 
     def done(self, form_data: dict[str, Any]) -> str:
-        """Say what was captured and what was released."""
         amount = self.amount(form_data)
         rest = self.row.amount_total - amount
         released = f", {format_amount(rest, self.row.currency)} released" if rest else ""
         return f"{format_amount(amount, self.row.currency)} captured{released}."
 
     def unknown(self, form_data: dict[str, Any]) -> str:
-        """Say that it may have been taken."""
         money = format_amount(self.amount(form_data), self.row.currency)
         return f"{money} may have been captured; it is being checked. Do not ship yet."
 
 
 class Void(OrderStep):
-    """Release the reserved money."""
+    """Release the authorisation."""
 
     verb, route, permission = "void", "void_order", "orders.void_order"
     title, is_grave = "Void", True
 
     @property
     def money(self) -> str:
-        """All that is reserved."""
+        """The full authorised amount."""
         return format_amount(self.row.amount_total, self.row.currency)
 
     @property
@@ -205,43 +203,38 @@ class Void(OrderStep):
         return f"Release {self.money} and cancel the order"
 
     def sentences(self) -> list[str]:
-        """Say what follows."""
         return ["The buyer is not charged. A cancelled order cannot be reopened."]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         return void_order(claim=claim, now=timezone.now())
 
     def done(self, form_data: dict[str, Any]) -> str:
-        """Say what was released."""
         return f"{self.money} released, and the order is cancelled."
 
     def unknown(self, form_data: dict[str, Any]) -> str:
-        """Say that it may have been released."""
         return f"{self.money} may have been released; it is being checked. Do not ship."
 
 
 class ConfirmForm(StepForm):
-    """Whether goods that were missing are there."""
-
     in_stock = forms.BooleanField(
         label="The items are in stock",
         error_messages={"required": "Confirm the order only when its items are in stock."},
     )
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         self.ask_only_if("in_stock", is_asked=not self.step.row.stock_available)
 
 
 class Confirm(OrderStep):
-    """Stand by the order."""
+    """Confirm the order so that it can ship."""
 
     verb, route, permission = "confirm", "confirm_order", "orders.confirm_order"
     title, button_words = "Confirm", "Confirm order"
     form_class = ConfirmForm
 
     def obstacles(self) -> list[str]:
-        """Return what is in the way besides missing goods, of which the form asks."""
+        """Return the failed preconditions, except for stock, which the form asks about."""
         in_stock = self.row.stock_available
         self.row.stock_available = True
         try:
@@ -250,11 +243,10 @@ class Confirm(OrderStep):
             self.row.stock_available = in_stock
 
     def sentences(self) -> list[str]:
-        """Say what follows."""
         return ["You can ship the order once it is confirmed. The buyer is not charged again."]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
-        """Confirm it; what the merchant's server says of the goods stands unless corrected."""
+        """Keep the stock availability that the merchant reported, unless the user corrects it."""
         in_stock = True if form_data["in_stock"] else None
         return confirm_order(claim=claim, stock_available=in_stock, now=timezone.now())
 

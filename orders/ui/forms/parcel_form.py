@@ -13,9 +13,9 @@ from orders.fulfilment.tracking_numbers import tracking_error, tracking_warning
 from orders.ui.forms.step_forms import StepForm
 
 
-def _text_field(label: str, most: int) -> forms.CharField:
+def _text_field(label: str, max_length: int) -> forms.CharField:
     """Without `maxlength`, with which a browser silently cuts what is pasted."""
-    field = forms.CharField(label=label, required=False, max_length=most)
+    field = forms.CharField(label=label, required=False, max_length=max_length)
     del field.widget.attrs["maxlength"]
     return field
 
@@ -42,8 +42,8 @@ class ParcelForm(StepForm):
     tracking_number = _text_field("Tracking number", 200)
     tracking_is_correct = forms.BooleanField(label="The tracking number is correct")
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         typed = self.data.get("tracking_number", "").strip()
         warning = tracking_warning(typed) if typed != self.stored_number() else ""
         self.fields["tracking_is_correct"].error_messages = {"required": warning}
@@ -61,6 +61,6 @@ class ParcelForm(StepForm):
         return number
 
     def clean(self) -> dict[str, Any]:
-        """The confirmation is no part of the request's fingerprint."""
+        """The confirmation is not part of the request's fingerprint."""
         self.cleaned_data.pop("tracking_is_correct", None)
         return self.cleaned_data

@@ -47,8 +47,8 @@ class TrackingForm(DeliveryForm, ParcelForm):
     tracking_url = link_field()
     field_order = ["carrier", "tracking_number", "tracking_is_correct", "tracking_url"]
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         self.fields["delivered_on"].required = False
 
     def stored_number(self) -> str | None:

@@ -17,13 +17,11 @@ NO_SUPPORT_EMAIL = "Replies do not reach the shop until a support email is set i
 
 
 class ReceiptForm(StepForm):
-    """Where the receipt goes."""
-
     recipient = EmailField(label="Send to")
 
 
 class SendReceipt(OrderStep):
-    """Mail what was bought and paid."""
+    """Email a receipt for the order."""
 
     verb, route, permission = "receipt", "send_receipt", "orders.send_receipt"
     phrase = "send a receipt for"
@@ -31,16 +29,15 @@ class SendReceipt(OrderStep):
     form_class = ReceiptForm
 
     def obstacles(self) -> list[str]:
-        """Say that there is no mail server, or that nothing was paid."""
-        why = why_no_receipt(self.row)
-        return [why] if why else []
+        """A receipt needs a mail server and a payment."""
+        reason = why_no_receipt(self.row)
+        return [reason] if reason else []
 
     def initial(self) -> dict[str, Any]:
-        """Begin with the buyer's own address."""
+        """Default to the buyer's email."""
         return {"recipient": self.row.buyer.get("email", "")}
 
     def sentences(self) -> list[str]:
-        """Say what it has, and what was sent before."""
         before = [f"{title(mail)}." for mail in receipts_of(self.row.checkout_id)]
         email = self.row.merchant.support_email
         replies = f"Replies go to {email}." if email else NO_SUPPORT_EMAIL
@@ -50,6 +47,5 @@ class SendReceipt(OrderStep):
         return send_receipt(recipient=form_data["recipient"], claim=claim, now=timezone.now())
 
     def done(self, form_data: dict[str, Any]) -> str:
-        """Say where it will be seen whether it was sent."""
         recipient = form_data["recipient"]
         return f"The receipt is on its way to {recipient}. The history shows when it is sent."

@@ -1,4 +1,4 @@
-"""Refunding an order: at once, or by asking finance where a person may not do it alone."""
+"""The form that refunds an order, or requests approval if the amount exceeds the user's limit."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def has_stock(order: Order) -> bool:
 
 
 class RefundReasonForm(StepForm):
-    """Why the money is refunded, and what had been refunded when the form was shown."""
+    """The refund's reason, and the refunded amounts at the time the form was shown."""
 
     reason = forms.CharField(
         max_length=500,
@@ -55,8 +55,8 @@ class RefundReasonForm(StepForm):
     seen_pending = SeenAmount()
     seen_offline = SeenAmount()
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         if self.is_bound and "seen_offline" not in self.data:  # a form of an earlier release
             del self.fields["seen_offline"]
         if not self.step.viewer.is_staff:
@@ -67,15 +67,15 @@ class RefundReasonForm(StepForm):
 class RefundForm(RefundReasonForm, AmountForm):
     field_order = ("amount",)
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         if has_stock(self.step.row):
             amount = self.fields["amount"]
             amount.help_text = f"{amount.help_text} {NO_RESTOCK}".strip()
 
 
 class Refund(OrderStep):
-    """Send captured money back, all that is left or a part of it."""
+    """Refund all or part of the remaining captured amount."""
 
     verb, route, permission = "refund", "refund_order", "orders.refund_order"
     form_class: ClassVar[type[StepForm]] = RefundForm
@@ -88,17 +88,17 @@ class Refund(OrderStep):
 
     @property
     def title(self) -> str:
-        """What the viewer can do: refund, or ask for it."""
+        """The title depends on whether the viewer can refund without approval."""
         return REFUND if self.alone else ASK
 
     @property
     def is_grave(self) -> bool:
-        """Whether money can go back at once."""
+        """Whether the form can send a refund immediately."""
         return self.alone > 0
 
     @property
     def alone(self) -> int:
-        """How much the viewer can refund without a second person, in minor units."""
+        """The amount that the viewer can refund without approval, in minor units."""
         refundable = self.row.amount_refundable
         if self.viewer.may(WITHOUT_LIMIT):
             return refundable
@@ -108,7 +108,10 @@ class Refund(OrderStep):
         return obstacles(self.row, Refund.verb)
 
     def initial(self) -> dict[str, Any]:
-        """Fill in what failed refunds owe, or else all that is left, and keep what was seen."""
+        """Default to the amount owed after failed refunds, or else the refundable amount.
+
+        Also store the displayed amounts, to detect concurrent refunds.
+        """
         refundable = self.row.amount_refundable
         amount = min(amounts_owed([self.row.id])[self.row.id], refundable) or refundable
         return {
@@ -132,12 +135,12 @@ class Refund(OrderStep):
         ).strip()
 
     def facts(self) -> list[tuple[str, Any]]:
-        """Return also what can be refunded."""
+        """Add the refundable amount."""
         left = format_amount(self.row.amount_refundable, self.row.currency)
         return [*super().facts(), ("Refundable", left)]
 
     def sentences(self) -> list[str]:
-        """Say what follows, and what the viewer may do alone."""
+        """Explain the refund's effects and the viewer's limit."""
         return [self._authority(), *(self._about_owed() if self.verb == Refund.verb else ())]
 
     def _authority(self) -> str:
@@ -145,9 +148,10 @@ class Refund(OrderStep):
             return "The refund goes to the original payment method. It cannot be undone."
         if not self.alone:
             return "Finance must approve this refund before it is sent."
-        alone = format_amount(self.alone, self.row.currency)
+        allowance = format_amount(self.alone, self.row.currency)
         return (
-            f"You can refund up to {alone} yourself. A larger refund needs approval from finance."
+            f"You can refund up to {allowance} yourself."
+            " A larger refund needs approval from finance."
         )
 
     def _about_owed(self) -> Iterator[str]:
@@ -165,9 +169,9 @@ class Refund(OrderStep):
             )
 
     def button(self, form: StepForm) -> Button:
-        """Return words with the amount as it stands in the form.
+        """Return a button whose label includes the entered amount.
 
-        What can be read in two ways, such as 12.345, is spelt out: the person is asked once more.
+        An ambiguous amount, such as 12.345, is reformatted and must be confirmed.
         """
         typed, currency = str(form["amount"].value() or "").strip(), self.row.currency
         shown, pattern = amount_on_button(typed, currency), f"{{}} {currency.upper()}"
@@ -189,7 +193,7 @@ class Refund(OrderStep):
         )
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer | str:
-        """Refund it, or ask for it where a second person is needed."""
+        """Send the refund, or create a refund request if it needs approval."""
         seen = Seen(
             refunded=form_data["seen_refunded"],
             pending=form_data["seen_pending"],
@@ -220,26 +224,24 @@ class Refund(OrderStep):
         )
 
     def items(self, form_data: dict[str, Any]) -> ItemChoice | None:
-        """Return what the refund is for; None for a refund by amount."""
+        """Return the items to refund, or None for a refund by amount."""
         return None
 
     def money(self, form_data: dict[str, Any]) -> str:
-        """Return how much is refunded."""
+        """Return the formatted refund amount."""
         return format_amount(form_data["amount"], self.row.currency)
 
     def done(self, form_data: dict[str, Any]) -> str:
-        """Say what went back, and when the buyer sees it."""
         return f"{self.money(form_data)} refunded. Banks take 5 to 10 days to show it."
 
     def on_its_way(self, form_data: dict[str, Any]) -> str:
-        """Say that the refund waits for the bank, or for the merchant's balance."""
+        """Report a refund that awaits the bank or the merchant's balance."""
         if unfunded := amounts_unfunded([self.row.id])[self.row.id]:
             money = format_amount(unfunded, self.row.currency)
             return top_up(provider_name(self.row.payment_handler), money)
         return f"The refund of {self.money(form_data)} is on its way; banks take 5 to 10 days."
 
     def unknown(self, form_data: dict[str, Any]) -> str:
-        """Say that the money may have gone back."""
         return (
             f"{self.money(form_data)} may have been refunded; it is being checked. Do not refund it"
             " again."

@@ -26,7 +26,7 @@ class EndAccessForm(StepForm):
 
 
 def removal_message(member: Member, ended: EndedAccess) -> str:
-    """Say who was removed and what happened to their API keys."""
+    """Return the confirmation message, including the effect on the member's API keys."""
     message = f"{member.user.username} was removed and signed out."
     if ended.revoked:
         message += f" Revoked API keys: {', '.join(ended.revoked)}."

@@ -73,7 +73,7 @@ class RequestStep(OrderStep):
         return self.title
 
     def may(self) -> bool:
-        """Whoever can correct an address decides on a request for one."""
+        """An address change needs the same permission as editing the address."""
         return self.viewer.may("orders.ship_order") if self.result.address else super().may()
 
     def facts(self) -> list[tuple[str, Any]]:

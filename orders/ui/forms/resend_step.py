@@ -33,18 +33,18 @@ class ResendForm(ParcelForm):
     tracking_url = link_field()
     version = forms.CharField(widget=forms.HiddenInput, max_length=32)
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         allowed, names = self.step.units, []
         for item in self.step.parcel["line_items"]:
-            name, most = QUANTITY.format(item["index"]), allowed.get(item["index"], 0)
+            name, maximum = QUANTITY.format(item["index"]), allowed.get(item["index"], 0)
             self.fields[name] = forms.IntegerField(
                 label=line_name(self.step.row.line_items[item["index"]]),
-                help_text=f"{most} of {item['quantity']} can be sent again.",
+                help_text=f"{maximum} of {item['quantity']} can be sent again.",
                 min_value=0,
                 max_value=MAX_QUANTITY,
             )
-            self.fields[name].widget.attrs |= {"max": most, "inputmode": "numeric"}
+            self.fields[name].widget.attrs |= {"max": maximum, "inputmode": "numeric"}
             names.append(name)
         self.order_fields(names)
         for hold in self.step.holds():
@@ -82,8 +82,8 @@ class Resend(ParcelStep):
         return " ".join(notices)
 
     def facts(self) -> list[tuple[str, Any]]:
-        places = destinations(self.row.checkout.pricing, self.row.shipping_address)
-        return [*super().facts(), *((name, ", ".join(lines)) for name, lines in places.items())]
+        addresses = destinations(self.row.checkout.pricing, self.row.shipping_address)
+        return [*super().facts(), *((name, ", ".join(lines)) for name, lines in addresses.items())]
 
     def sentences(self) -> list[str]:
         checkout = self.row.checkout

@@ -54,14 +54,13 @@ CONSEQUENCES = {
 
 
 class CheckStatus(OperationForm):
-    """Ask the provider now, and settle what it says. Never sends."""
+    """Fetch and record the operation's status from the provider. Never resends it."""
 
     route, permission = "look_up_operation", "orders.look_up_operation"
     title, button_words = "Check status", "Check status"
     begins = (Operation.Status.INDETERMINATE, Operation.Status.SUBMITTING)
 
     def sentences(self) -> list[str]:
-        """Say what follows."""
         return [
             ("Sarvex fetches the status from the provider and records it. Nothing is sent again.")
         ]
@@ -77,7 +76,7 @@ class CheckStatus(OperationForm):
 
 
 class SettleForm(StepForm):
-    """What a person found out, where, and the provider's id for it."""
+    """The outcome that the user found, their evidence and the provider's reference."""
 
     verdict = forms.ChoiceField(label="Outcome", choices=[("", "–"), *VERDICTS.items()])
     reference = forms.CharField(
@@ -92,8 +91,8 @@ class SettleForm(StepForm):
         help_text="Required for “Failed”. It is recorded in the audit log.",
     )
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         self.ask_only_if(
             "accept_late_completion",
             is_asked=may_still_complete(self.step.row) or is_owed_to_buyer(self.step.row),
@@ -121,7 +120,7 @@ class SettleForm(StepForm):
 
 
 class Resolve(OperationForm):
-    """Settle what the provider cannot tell us, on a person's word."""
+    """Manually record an outcome that the provider cannot confirm."""
 
     route, permission = "resolve_operation", "orders.resolve_operation"
     title, button_words, is_grave = "Resolve manually", "Resolve", True
@@ -130,7 +129,7 @@ class Resolve(OperationForm):
 
     @cached_property
     def outcome(self) -> Outcome:
-        """What the provider says now."""
+        """The outcome that the provider currently reports."""
         return look_up.ask(self.row)
 
     @cached_property
@@ -140,15 +139,15 @@ class Resolve(OperationForm):
 
     @cached_property
     def impossible(self) -> dict[str, str]:
-        """The verdicts that cannot be taken now, and why."""
+        """The verdicts that are currently unavailable, with reasons."""
         return impossible_verdicts(self.row, self.outcome)
 
     def is_offered(self) -> bool:
-        """Whether its status allows it; the provider is asked on the step's own page."""
+        """Check only the stored status. The provider is called when the form is opened."""
         return self.may() and can_be_settled(self.row)
 
     def obstacles(self) -> list[str]:
-        """Return also what to do first where no verdict can be taken."""
+        """If no verdict is available, also explain the next step."""
         if reasons := super().obstacles():
             return reasons
         if not can_be_settled(self.row):
@@ -160,14 +159,14 @@ class Resolve(OperationForm):
         return [self.provider_says(), *dict.fromkeys(self.impossible.values())]
 
     def sentences(self) -> list[str]:
-        """Say what the provider says at this moment, and what follows from a verdict."""
+        """Describe the provider's current status and the effects of a verdict."""
         if not can_be_settled(self.row) or self.staff_only:
             return []
         return [
             self.provider_says(),
             *(
-                f"“{VERDICTS[name]}” is not possible: {why}"
-                for name, why in self.impossible.items()
+                f"“{VERDICTS[name]}” is not possible: {reason}"
+                for name, reason in self.impossible.items()
             ),
             (
                 "Your choice is recorded as the outcome:"
@@ -204,10 +203,10 @@ class Resolve(OperationForm):
         )
 
     def provider_says(self) -> str:
-        """Return what the provider says now, in words."""
+        """Describe the provider's current status."""
         outcome = self.outcome
-        words = WORDS if self.row.amount else WRITE_WORDS
-        status = "pending." if outcome.waiting_for else words[outcome.result.value]
+        labels = WORDS if self.row.amount else WRITE_WORDS
+        status = "pending." if outcome.waiting_for else labels[outcome.result.value]
         sentences = [f"Current status at {label_of(self.row.handler)}: {status}"]
         if outcome.message:
             sentences.append(outcome.message)

@@ -84,8 +84,8 @@ class ShipForm(ParcelForm):
     seen_disputed = SeenAmount()
     seen_units = forms.CharField(widget=forms.HiddenInput, required=False, max_length=32)
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         order = self.step.row
         lines, held = units_of(order), {hold.code for hold in self.step.holds}
         # These concern some units only, and the others ship without an override.
@@ -122,7 +122,7 @@ class ShipForm(ParcelForm):
 
 
 class Ship(OrderStep):
-    """Say that the goods are on their way."""
+    """Mark items as shipped."""
 
     verb, route, permission = "ship", "ship_order", "orders.ship_order"
     form_class = ShipForm
@@ -141,7 +141,7 @@ class Ship(OrderStep):
 
     @property
     def duplicate_notice(self) -> str:
-        """A released name."""
+        """Kept for backwards compatibility."""
         return "".join(hold.detail for hold in self.holds if hold.code == Code.LIKELY_DUPLICATE)
 
     def facts(self) -> list[tuple[str, Any]]:
@@ -157,7 +157,7 @@ class Ship(OrderStep):
         return [NOTHING_LEFT]
 
     def initial(self) -> dict[str, Any]:
-        """Offer all that is left, and keep what was seen."""
+        """Default to all remaining units, and store the displayed state."""
         order = self.row
         left = left_to_ship(
             order, despite_refund=order.is_being_refunded, with_owed=is_only_owed(order)
@@ -174,7 +174,7 @@ class Ship(OrderStep):
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         seen = form_data["seen_units"]
-        del self.holds  # a refusal shows the form again, with the holds as they are then
+        del self.holds  # an error shows the form again, with fresh holds
         return ship_order(
             claim=claim,
             carrier=form_data["carrier"] or None,

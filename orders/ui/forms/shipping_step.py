@@ -42,8 +42,8 @@ class ShippingForm(ParcelForm):
     phone = forms.CharField(label="Phone", required=False, max_length=40)
     version = forms.CharField(widget=forms.HiddenInput, required=False, max_length=32)
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         for name in PARCEL_FIELDS:
             self.ask_only_if(name, is_asked=len(parcels_of(self.step.row)) == 1)
 

@@ -1,4 +1,4 @@
-"""The form of a step: it is sent for one intent, however often it is sent."""
+"""Base classes for action forms. Repeated submissions of a form share one intent."""
 
 from __future__ import annotations
 
@@ -14,43 +14,43 @@ from orders.ui.forms.fields import AmountField
 
 
 class StepForm(forms.Form):
-    """What a step asks. `step` knows the row that it is about, and who fills it in."""
+    """An action's input. `step` provides the target row and the viewer."""
 
     intent = forms.CharField(widget=forms.HiddenInput, validators=[IS_INTENT])
 
-    def __init__(self, *args: Any, step: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, step: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         self.step = step
 
     def ask_only_if(self, name: str, *, is_asked: bool) -> None:
-        """Show a field only where it matters.
+        """Hide a field unless `is_asked` is true.
 
-        It stays in the form: what was sent with it means the same when it is sent again.
+        The field stays in the form, so that a resubmission has the same fingerprint.
         """
         if not is_asked:
             self.fields[name].required = False
             self.fields[name].widget = forms.HiddenInput()
 
     def to_fill_in(self) -> str:
-        """Return the first field that must be filled in and is empty, if there is one."""
+        """Return the name of the first empty required field, or ""."""
         for field in self.visible_fields():
             if field.field.required and not field.value():
                 return field.name
         return ""
 
     def body(self) -> dict[str, Any]:
-        """Return what the form means; another meaning under the same intent is refused."""
+        """Return the values to fingerprint. Reusing an intent with other values is rejected."""
         return {name: value for name, value in self.cleaned_data.items() if name != "intent"}
 
     def typed(self) -> dict[str, Any]:
-        """Return what the person has written, as it was written."""
-        shown = [name for name, field in self.fields.items() if not field.widget.is_hidden]
-        return {name: self[name].data for name in shown if name in self.data}
+        """Return the raw input of the visible fields."""
+        visible = [name for name, field in self.fields.items() if not field.widget.is_hidden]
+        return {name: self[name].data for name in visible if name in self.data}
 
     def marked(self, refusal: Invalid) -> StepForm:
-        """Return the form with what was found wrong beside each field."""
-        wrong = refusal.members.get("errors") or {None: refusal.detail}
-        for name, problems in wrong.items():
+        """Add the validation errors to their fields, and return the form."""
+        errors = refusal.members.get("errors") or {None: refusal.detail}
+        for name, problems in errors.items():
             self.add_error(name if name in self.fields else None, problems)
         return self
 
@@ -60,8 +60,8 @@ class AmountForm(StepForm):
 
     amount = AmountField(label="Amount")
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         amount = self.fields["amount"]
         assert isinstance(amount, AmountField)
         amount.in_currency(self.step.row.currency)

@@ -1,4 +1,4 @@
-"""What a person is told of a step that was done, was not done, or whose outcome is not known."""
+"""User messages for an action that succeeded, failed or has an unknown outcome."""
 
 from __future__ import annotations
 
@@ -18,27 +18,27 @@ UNDER_WAY = "This form is still being processed. You can safely submit it again 
 
 
 class Result(NamedTuple):
-    """A sentence with its weight, one of Django's levels of messages."""
+    """A message and its Django message level."""
 
     level: int
     sentence: str
 
 
 def result_of(answer: Answer, *, done: str, on_its_way: str, unknown: str) -> Result:
-    """Return the sentence that an answer calls for. What is unknown is said to be unknown."""
+    """Return the message for a response. An unknown outcome is never reported as a failure."""
     if answer.status in (OK, CREATED):
         if answer.replayed:
             return Result(levels.INFO, f"{done} {TWICE}")
         return Result(levels.SUCCESS, done)
-    members = orjson.loads(answer.body)
+    body = orjson.loads(answer.body)
     if answer.status == ACCEPTED:
-        is_taken_on = (
-            members.get("waiting_for") or (members.get("error") or {}).get("code") == REFUND_PENDING
+        is_pending = (
+            body.get("waiting_for") or (body.get("error") or {}).get("code") == REFUND_PENDING
         )
-        if is_taken_on:
+        if is_pending:
             return Result(levels.SUCCESS, on_its_way)
         return Result(levels.WARNING, unknown)
-    sentence = f"The payment provider declined it: {members.get('detail') or 'it gave no reason.'}"
+    sentence = f"The payment provider declined it: {body.get('detail') or 'it gave no reason.'}"
     return Result(levels.ERROR, f"{sentence} {TWICE}" if answer.replayed else sentence)
 
 

@@ -1,7 +1,7 @@
-"""Steps: what a person may do to something. GET asks, POST does it, once however often it is sent.
+"""Idempotent action forms. GET shows the form, and POST performs the action once.
 
-The page's address carries an intent, which becomes the idempotency key of what is done. So a double
-click, the way back, a page loaded again and a second window are one request.
+The page's URL carries an intent, which becomes the action's idempotency key. A double click, the
+Back button, a reload and a second window therefore count as one request.
 """
 
 from __future__ import annotations
@@ -41,14 +41,14 @@ Row = TypeVar("Row", bound=Model)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Button:
-    """What the button says, which is what it does.
+    """A submit button whose label states the action's effect.
 
-    Where that depends on a field, `field` names it, and `pattern` has `{}` in the place of what is
-    typed there: a script keeps the words true. Without it the server asks once more, and then
-    shows the `explanation` too.
+    If the label depends on an input, `field` names it and `pattern` has `{}` for its value. A
+    script keeps the label current. Without the script, the server asks for confirmation and also
+    shows `explanation`.
 
-    Where a larger amount leads to another action, `pattern_above` applies above `limit`, a decimal
-    text. `any_amount` is then true of both, and is shown until the amount is known.
+    If a larger amount leads to another action, `pattern_above` applies above `limit`, a decimal
+    string. `any_amount` describes both actions, and is shown until the amount is known.
     """
 
     words: str
@@ -61,21 +61,21 @@ class Button:
     is_ambiguous: bool = False  # the typed amount can be read in two ways
 
     def is_described_by(self, label: str) -> bool:
-        """Whether the label of the pressed button was true of what the form will do."""
+        """Whether the label that the user clicked matches the form's effect."""
         return label in ("", self.words) or (label == self.any_amount and not self.is_ambiguous)
 
 
 class Step(Generic[Row]):
-    """One thing that somebody may do to a row.
+    """An action that a user can perform on a row.
 
-    `route` names it in the fingerprint and in the requests that are shown. A subclass says in `do`
-    how it is done, and in `done` what is said afterwards.
+    `route` identifies it in fingerprints and the request log. Subclasses implement the action in
+    `do` and its success message in `done`.
     """
 
     route: ClassVar[str]
     permission: ClassVar[str]
     form_class: ClassVar[type[StepForm]] = StepForm
-    section: ClassVar[str] = ""  # the part of the menu that it belongs to
+    section: ClassVar[str] = ""  # the active menu item
     template: ClassVar[str] = "people/step.html"
     # Set it if the step redirects money or grants access. Its action must call `notify_managers`.
     needs_password: ClassVar[bool] = False
@@ -87,32 +87,30 @@ class Step(Generic[Row]):
 
     @property
     def title(self) -> str:
-        """What the step is called."""
         raise NotImplementedError
 
     @property
     def button_words(self) -> str:
-        """What the button says, where that depends on no field."""
+        """The button's label, if it does not depend on a field."""
         raise NotImplementedError
 
     @property
     def is_grave(self) -> bool:
-        """Whether money goes back, or it cannot be undone."""
+        """Whether the action returns money or is irreversible."""
         return False
 
     @property
     def merchant_id(self) -> str:
-        """Whose row it is."""
         return str(self.row.merchant_id)  # type: ignore[attr-defined]  # all but merchants have it
 
     @property
     def back(self) -> str:
-        """The address where the person comes from, and goes afterwards."""
+        """The URL of the page to return to."""
         raise NotImplementedError
 
     @property
     def about(self) -> str:
-        """What the row is called on the way back."""
+        """The row's name in the back link."""
         return str(self.row)
 
     def may(self) -> bool:
@@ -124,15 +122,15 @@ class Step(Generic[Row]):
         return False
 
     def obstacles(self) -> list[str]:
-        """Return what stands in the way now, in words; then nothing is offered."""
+        """Return the reasons that currently block the action."""
         return []
 
     def is_offered(self) -> bool:
-        """Whether the row's page offers it; a page asks this of every step."""
+        """Whether to show the action's button. The row's page calls this for every action."""
         return self.may() and not self.obstacles()
 
     def sentences(self) -> list[str]:
-        """Return what will happen."""
+        """Describe the action's effects."""
         return []
 
     def notice(self) -> str:
@@ -140,19 +138,18 @@ class Step(Generic[Row]):
         return ""
 
     def facts(self) -> list[tuple[str, Any]]:
-        """Return what the person should look at before deciding, as (words, value)."""
+        """Return the details to review before confirming, as (label, value)."""
         return []
 
     def initial(self) -> dict[str, Any]:
-        """Return what the form begins with."""
         return {}
 
     def button(self, form: StepForm) -> Button:
-        """Return what the button says for a form as it is filled in."""
+        """Return the button for the form's current values."""
         return Button(words=self.button_words)
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer | str:
-        """Do it; return the answer, or in a sentence what was done. Raises `Refusal`."""
+        """Perform the action, and return its response or a success message. Raises `Refusal`."""
         raise NotImplementedError
 
     def next_url(self, response: Answer | str, claim: Claim) -> str:
@@ -160,45 +157,44 @@ class Step(Generic[Row]):
         return self.back
 
     def done(self, form_data: dict[str, Any]) -> str:
-        """Return the sentence that says what was done."""
+        """Return the success message."""
         raise NotImplementedError
 
     def unknown(self, form_data: dict[str, Any]) -> str:
-        """Return the sentence for an outcome that nobody knows yet."""
+        """Return the message for an unknown outcome."""
         return "It may have been done. It is being checked; do not do it again."
 
     def on_its_way(self, form_data: dict[str, Any]) -> str:
-        """Return the sentence for what the provider has taken on, and a bank has yet to end."""
+        """Return the message for an operation that the provider accepted but is still pending."""
         return "The payment provider is processing it. Do not do it again."
 
 
 @dataclass(frozen=True)
 class StepView(Generic[Row]):
-    """The page of a step, as both faces mount it; `find` returns the row for what is named."""
+    """An action's view in both UIs. `find` loads the row from the URL parameters."""
 
     step: type[Step[Row]]
     find: Callable[..., Row]
     writes_on_get: bool = False  # see `orders.ui.snapshots`
 
-    def __call__(self, request: HttpRequest, viewer: Viewer, **named: str) -> HttpResponse:
-        """Ask, or do it."""
-        return serve(request, self.step(viewer, self.find(viewer, **named)))
+    def __call__(self, request: HttpRequest, viewer: Viewer, **kwargs: str) -> HttpResponse:
+        return serve(request, self.step(viewer, self.find(viewer, **kwargs)))
 
 
 def serve(request: HttpRequest, step: Step[Any]) -> HttpResponse:
-    """Answer GET with the page that asks, and POST by doing it.
+    """Show the form on GET, and perform the action on POST.
 
-    The intent stands in the address: whoever comes back by the browser's way comes back to the same
-    one, and what was sent is not sent again.
+    The intent is in the URL, so the Back button returns to the same intent and cannot repeat the
+    action.
     """
     if request.method not in {"GET", "HEAD", "POST"}:
         return HttpResponseNotAllowed(["GET", "HEAD", "POST"])
     if not step.may():
-        is_for_others = not step.viewer.may(step.permission)
-        raise PermissionDenied(step.permission if is_for_others else "")
+        lacks_permission = not step.viewer.may(step.permission)
+        raise PermissionDenied(step.permission if lacks_permission else "")
     is_post = request.method == "POST"
     if is_post and "intent" in request.POST:
-        return _do(request, step)
+        return _submit(request, step)
     intent = request.GET.get("intent", "")
     if not is_intent(intent):
         return HttpResponseRedirect(
@@ -207,22 +203,22 @@ def serve(request: HttpRequest, step: Step[Any]) -> HttpResponse:
     earlier = earlier_request(step.viewer, step.merchant_id, intent)
     # As in version 0.1.0, a post without an intent only fills in the form.
     typed = step.form_class(request.POST, step=step).typed() if is_post else {}
-    return _ask(request, step, initial={**typed, "intent": intent}, earlier=earlier)
+    return _render_form(request, step, initial={**typed, "intent": intent}, earlier=earlier)
 
 
-def _do(request: HttpRequest, step: Step[Any]) -> HttpResponse:
-    """Do it, and say what came of it."""
+def _submit(request: HttpRequest, step: Step[Any]) -> HttpResponse:
+    """Validate the form, perform the action and report its result."""
     form = step.form_class(request.POST, step=step)
     if not form.is_valid():
-        return _ask(request, step, form=form, status=UNPROCESSABLE)
+        return _render_form(request, step, form=form, status=UNPROCESSABLE)
     intent = form.cleaned_data["intent"]
     button = step.button(form)
-    says_otherwise = not button.is_described_by(request.POST.get("says", ""))
-    if says_otherwise and earlier_request(step.viewer, step.merchant_id, intent) is None:
-        return _ask(request, step, form=form, is_changed=True)
+    is_label_stale = not button.is_described_by(request.POST.get("says", ""))
+    if is_label_stale and earlier_request(step.viewer, step.merchant_id, intent) is None:
+        return _render_form(request, step, form=form, is_changed=True)
     needs_password = step.needs_password and not step.only_restricts(form.cleaned_data)
     if needs_password and not is_confirmed(request, form):
-        return _ask(request, step, form=form, button=button, status=UNPROCESSABLE)
+        return _render_form(request, step, form=form, button=button, status=UNPROCESSABLE)
     claim = claim_of(
         request,
         step.viewer,
@@ -233,47 +229,49 @@ def _do(request: HttpRequest, step: Step[Any]) -> HttpResponse:
         body=form.body(),
     )
     try:
-        answer = step.do(form.cleaned_data, claim)
-    except Invalid as refusal:
-        # What was written stands, to be put right.
-        return _ask(request, step, form=form.marked(refusal), status=UNPROCESSABLE)
-    except Refusal as refusal:
-        return _refused(request, step, form, refusal)
-    if isinstance(answer, str):
-        result = Result(messages.SUCCESS, answer)
-    elif was_not_sent(answer):
-        # The same form can be sent again: nothing was begun that it could do twice.
-        status = answer.status if answer.status == CONFLICT else UNAVAILABLE
-        return _ask(request, step, form=form, problem=why_not_sent(answer), status=status)
+        response = step.do(form.cleaned_data, claim)
+    except Invalid as error:
+        # Keep the input so that the user can correct it.
+        return _render_form(request, step, form=form.marked(error), status=UNPROCESSABLE)
+    except Refusal as error:
+        return _render_error(request, step, form, error)
+    if isinstance(response, str):
+        result = Result(messages.SUCCESS, response)
+    elif was_not_sent(response):
+        # Nothing was started, so the same form can safely be resubmitted.
+        status = response.status if response.status == CONFLICT else UNAVAILABLE
+        return _render_form(request, step, form=form, problem=why_not_sent(response), status=status)
     else:
         result = result_of(
-            answer,
+            response,
             done=step.done(form.cleaned_data),
             on_its_way=step.on_its_way(form.cleaned_data),
             unknown=step.unknown(form.cleaned_data),
         )
     messages.add_message(request, result.level, result.sentence)
-    return HttpResponseRedirect(step.next_url(answer, claim), status=SEE_OTHER)
+    return HttpResponseRedirect(step.next_url(response, claim), status=SEE_OTHER)
 
 
-def _refused(
-    request: HttpRequest, step: Step[Any], form: StepForm, refusal: Refusal
+def _render_error(
+    request: HttpRequest, step: Step[Any], form: StepForm, error: Refusal
 ) -> HttpResponse:
-    """Show the row as it is now, with what stood in the way.
+    """Show the error with the row's current state.
 
-    A new decision is a new form, with what was typed. What may be asked again keeps the one that
-    was sent, so that whatever had begun under it is found and not begun a second time.
+    A final error gets a new intent and keeps the input. A retryable error keeps the intent, so that
+    a retry finds any operation already started instead of creating another.
     """
     step.row.refresh_from_db()
-    status = refusal.kind.status
-    if isinstance(refusal, RequestInProgress):
-        return _ask(request, step, form=form, problem=UNDER_WAY, is_open=True, status=status)
-    if refusal.kind.retryable:
-        return _ask(request, step, form=form, problem=refusal.detail, status=status)
-    return _ask(request, step, initial=form.typed(), problem=refusal.detail, status=status)
+    status = error.kind.status
+    if isinstance(error, RequestInProgress):
+        return _render_form(
+            request, step, form=form, problem=UNDER_WAY, is_open=True, status=status
+        )
+    if error.kind.retryable:
+        return _render_form(request, step, form=form, problem=error.detail, status=status)
+    return _render_form(request, step, initial=form.typed(), problem=error.detail, status=status)
 
 
-def _ask(
+def _render_form(
     request: HttpRequest,
     step: Step[Any],
     *,
@@ -286,15 +284,15 @@ def _ask(
     earlier: ClaimedKey | None = None,
     status: int = 200,
 ) -> HttpResponse:
-    """Return the page that asks, or that says that it was sent before: `earlier` is that request.
+    """Render the form, or a notice that it was already submitted as the request `earlier`.
 
-    Without a `form` it has a new one, which begins with `initial`.
+    Without a `form`, build a new one from `initial`.
     """
     if form is None:
-        begins = {"intent": new_intent(), **step.initial(), **(initial or {})}
-        form = step.form_class(step=step, initial=begins)
-    if to_fill_in := form.to_fill_in():
-        form.fields[to_fill_in].widget.attrs["autofocus"] = True
+        defaults = {"intent": new_intent(), **step.initial(), **(initial or {})}
+        form = step.form_class(step=step, initial=defaults)
+    if first_empty := form.to_fill_in():
+        form.fields[first_empty].widget.attrs["autofocus"] = True
     context = {
         "step": step,
         "title": step.title,

@@ -1,4 +1,4 @@
-"""What the codes of webhooks mean, in words for a merchant's people."""
+"""Display labels for webhook event types, statuses and errors."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ HELD = State("Pending", "idle", "ring")
 
 
 def of_endpoint(endpoint: WebhookEndpoint) -> State:
-    """Return whether an endpoint gets its events."""
+    """Return an endpoint's status badge."""
     if endpoint.deleted_at is not None:
         return DELETED
     if endpoint.disabled_at is not None:
@@ -76,12 +76,12 @@ def of_endpoint(endpoint: WebhookEndpoint) -> State:
 
 
 def audience_of(endpoint: WebhookEndpoint) -> str:
-    """Return whose platform an endpoint is; nothing for the merchant's own."""
+    """Describe the platform that owns an endpoint. Empty for the merchant's own."""
     return f"{endpoint.actor} via {endpoint.platform}" if endpoint.platform else ""
 
 
 def of_delivery(delivery: WebhookDelivery) -> State:
-    """Return how far a delivery has come."""
+    """Return a delivery's status badge."""
     if delivery.was_skipped:
         return SKIPPED
     if delivery.status != Status.PENDING:
@@ -95,9 +95,9 @@ def of_delivery(delivery: WebhookDelivery) -> State:
 
 
 def is_being_sent(delivery: WebhookDelivery) -> bool:
-    """Whether an answer is to be expected within seconds.
+    """Whether a response is expected within seconds.
 
-    An endpoint that fails is sent one event at a time, and a disabled one nothing.
+    A failing endpoint receives one event at a time, and a disabled one receives none.
     """
     endpoint = delivery.endpoint
     is_next = not delivery.attempts and endpoint.failing_since is None
@@ -106,15 +106,15 @@ def is_being_sent(delivery: WebhookDelivery) -> bool:
 
 
 def response_of(attempt: WebhookAttempt) -> str:
-    """Return what an endpoint answered, or why there was no answer."""
+    """Return the endpoint's response, or the reason that there was none."""
     return str(attempt.response_status) if attempt.response_status else attempt.error
 
 
 def next_try(delivery: WebhookDelivery, clock: Clock) -> SafeString | str:
-    """Return when a delivery is tried next, or what that depends on; nothing when it is over."""
+    """Return the time of the next attempt or its precondition. Empty for a finished delivery."""
     endpoint = delivery.endpoint
-    is_over = delivery.status != Status.PENDING or endpoint.deleted_at is not None
-    if is_over or is_being_sent(delivery):
+    is_finished = delivery.status != Status.PENDING or endpoint.deleted_at is not None
+    if is_finished or is_being_sent(delivery):
         return ""
     if endpoint.disabled_at is not None:
         return "when the endpoint is enabled"
@@ -124,5 +124,5 @@ def next_try(delivery: WebhookDelivery, clock: Clock) -> SafeString | str:
 
 
 def time_taken(attempt: WebhookAttempt) -> SafeString:
-    """Return how long an answer took."""
+    """Return an attempt's response time."""
     return format_html('<span class="number">{} ms</span>', f"{attempt.duration_ms:,}")

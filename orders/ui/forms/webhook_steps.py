@@ -1,4 +1,4 @@
-"""What may be done to a merchant's webhooks, by its managers and by staff."""
+"""Action forms for webhook endpoints and deliveries, shared by managers and staff."""
 
 from __future__ import annotations
 
@@ -22,13 +22,12 @@ DELETED = "The merchant has deleted this endpoint."
 
 
 class EndpointStep(Step[WebhookEndpoint]):
-    """A step on an endpoint."""
+    """An action on a webhook endpoint."""
 
     section = "webhooks"
 
     @property
     def back(self) -> str:
-        """The endpoint's page in the viewer's face."""
         if self.viewer.is_staff:
             return reverse("admin:orders_webhookendpoint_change", args=[self.row.id])
         return reverse("pages:webhook", kwargs={"endpoint_id": self.row.id})
@@ -38,7 +37,6 @@ class EndpointStep(Step[WebhookEndpoint]):
         return "Webhook endpoint"
 
     def facts(self) -> list[tuple[str, Any]]:
-        """Return whose it is, and where it leads."""
         merchant = [("Merchant", self.row.merchant_id)] if self.viewer.is_staff else []
         return [("URL", self.row.url), *merchant]
 
@@ -47,7 +45,7 @@ class EndpointStep(Step[WebhookEndpoint]):
 
 
 class Disable(EndpointStep):
-    """Send an endpoint nothing, until somebody enables it."""
+    """Pause deliveries until the endpoint is enabled."""
 
     route, permission = "disable_webhook_endpoint", "orders.disable_webhookendpoint"
     title, button_words = "Disable", "Disable the endpoint"
@@ -56,7 +54,6 @@ class Disable(EndpointStep):
         return super().obstacles() or (["It is disabled."] if self.row.disabled_at else [])
 
     def sentences(self) -> list[str]:
-        """Say what follows."""
         return [
             (
                 "Deliveries stop until it is enabled again. Its events are kept for 30 days. The"
@@ -76,7 +73,7 @@ class Disable(EndpointStep):
 
 
 class Enable(EndpointStep):
-    """Send to an endpoint again."""
+    """Resume deliveries to an endpoint."""
 
     route, permission = "enable_webhook_endpoint", "orders.disable_webhookendpoint"
     title, button_words = "Enable", "Enable the endpoint"
@@ -86,7 +83,6 @@ class Enable(EndpointStep):
         return super().obstacles() or ([] if self.row.disabled_at else ["It is enabled."])
 
     def sentences(self) -> list[str]:
-        """Say what follows."""
         return ["Deliveries resume, starting with the events missed in the last 30 days."]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> str:
@@ -100,18 +96,17 @@ class Enable(EndpointStep):
 
 
 class Delete(EndpointStep):
-    """End an endpoint for good."""
+    """Permanently delete an endpoint."""
 
     route, permission = "delete_webhook_endpoint", "orders.delete_webhookendpoint"
     title, button_words, is_grave = "Delete", "Delete the endpoint", True
 
     @property
     def back(self) -> str:
-        """The endpoint's page; the list once it is gone."""
+        """The endpoint's page, or the list after it is deleted."""
         return reverse("pages:webhooks") if self.row.deleted_at else super().back
 
     def sentences(self) -> list[str]:
-        """Say what follows."""
         if self.row.platform:
             return [
                 (
@@ -126,7 +121,6 @@ class Delete(EndpointStep):
         ]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> str:
-        """Delete it, and lead to the others."""
         try:
             delete_endpoint(
                 merchant_id=self.row.merchant_id,
@@ -141,7 +135,7 @@ class Delete(EndpointStep):
 
 
 class SinceForm(StepForm):
-    """A time, as the viewer's clocks show it."""
+    """A time in the viewer's time zone."""
 
     since = forms.DateTimeField(
         input_formats=["%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S"],
@@ -152,8 +146,8 @@ class SinceForm(StepForm):
         },
     )
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         self.fields["since"].label = f"Since ({self.step.viewer.clock.zone.key})"
 
     def full_clean(self) -> None:
@@ -167,14 +161,13 @@ class SinceForm(StepForm):
 
 
 class RedeliverSince(EndpointStep):
-    """Send an endpoint all events again since a time, having said how many they are."""
+    """Resend all events since a given time, after showing their count."""
 
     route, permission = "redeliver_webhooks", "orders.redeliver_events"
     title, button_words = "Resend events…", "Count the events"
     form_class = SinceForm
 
     def sentences(self) -> list[str]:
-        """Say what follows."""
         if self.row.platform:
             return ["Resends the platform's orders that changed since then, in their latest state."]
         return [
@@ -185,7 +178,7 @@ class RedeliverSince(EndpointStep):
         ]
 
     def button(self, form: StepForm) -> Button:
-        """Count first; then say what is sent."""
+        """Offer to count the events first, and then to resend them."""
         if not form.is_bound or not form.is_valid():
             return Button(words=self.button_words)
         since: datetime = form.cleaned_data["since"]
@@ -197,7 +190,6 @@ class RedeliverSince(EndpointStep):
         )
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> str:
-        """Make them due."""
         redelivered = redeliver_since(
             merchant_id=self.row.merchant_id,
             endpoint_id=self.row.id,
@@ -216,11 +208,10 @@ class RedeliverWebhook(Step[WebhookDelivery]):
 
     @property
     def back(self) -> str:
-        """The delivery's page in the back office; a merchant's manager sends without a question."""
+        """The delivery's back office page. Managers resend without this form."""
         return reverse("admin:orders_webhookdelivery_change", args=[self.row.id])
 
     def facts(self) -> list[tuple[str, Any]]:
-        """Return what is sent where, and how far that has come."""
         return [
             ("Event", self.row.event.type),
             ("Endpoint", self.row.endpoint.url),
@@ -238,8 +229,8 @@ class RedeliverWebhook(Step[WebhookDelivery]):
             actor=claim.actor,
             now=timezone.now(),
         )
-        waits = self.row.endpoint.disabled_at is not None
-        return f"The event is sent {'when its endpoint is enabled' if waits else 'now'}."
+        is_disabled = self.row.endpoint.disabled_at is not None
+        return f"The event is sent {'when its endpoint is enabled' if is_disabled else 'now'}."
 
 
 def _events(number: int) -> str:

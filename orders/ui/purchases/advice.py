@@ -21,7 +21,7 @@ class Action(NamedTuple):
 REFUND, VOID = Action("orders.refund_order", "support"), Action("orders.void_order")
 SHIP = Action("orders.ship_order", "support")
 UNDO_DUPLICATE = "refund or void one order"
-# The words with which advice names an action in Sarvex. Case matters: "Do not ship" is no action.
+# The phrases that name an action in advice. Case matters: "Do not ship" is not an action.
 ACTIONS = {
     "Capture the payment": Action("orders.capture_order"),
     "void the order": VOID,

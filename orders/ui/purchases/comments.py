@@ -1,4 +1,4 @@
-"""Comments on a purchase: a part of its page, and a page of their own."""
+"""List and add comments, on the purchase page and on a separate page."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ IS_COMMENT_ID = RegexValidator(
 
 
 class CommentForm(forms.Form):
-    """A comment, and the day on which somebody is to look again."""
+    """A comment with an optional follow-up date."""
 
     comment_id = forms.CharField(widget=forms.HiddenInput, validators=[IS_COMMENT_ID])
     text = forms.CharField(
@@ -41,12 +41,12 @@ class CommentForm(forms.Form):
         help_text="Optional. The date on which to review this again.",
     )
 
-    def __init__(self, *args: Any, viewer: Viewer, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, viewer: Viewer, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         self._zone = viewer.clock.zone
 
     def clean_follow_up(self) -> datetime | None:
-        """Return when the day begins where the person is."""
+        """Return the start of the day in the viewer's time zone."""
         day = self.cleaned_data["follow_up"]
         if day is None:
             return None
@@ -58,7 +58,7 @@ class CommentForm(forms.Form):
 def comments_context(
     viewer: Viewer, checkout: CheckoutSession, *, form: CommentForm | None = None
 ) -> dict[str, Any]:
-    """Return what `people/comments.html` shows, for a page that includes it."""
+    """Return the context of `people/comments.html`."""
     if form is None and viewer.may(COMMENT):
         initial = {"comment_id": f"com_{secrets.token_hex(16)}"}
         form = CommentForm(viewer=viewer, initial=initial)
@@ -68,24 +68,24 @@ def comments_context(
         "comments_address": viewer.address("comments", checkout_id=checkout.id),
         "comments": [
             {
-                "text": one.text,
-                "author": person_of(one.author),
-                "at": viewer.clock.brief(one.created_at),
-                "follow_up_on": one.follow_up_at and one.follow_up_at.astimezone(zone).date(),
-                "followed_up_by": person_of(one.followed_up_by),
+                "text": row.text,
+                "author": person_of(row.author),
+                "at": viewer.clock.brief(row.created_at),
+                "follow_up_on": row.follow_up_at and row.follow_up_at.astimezone(zone).date(),
+                "followed_up_by": person_of(row.followed_up_by),
                 "done_address": viewer.address(
-                    "follow-up", checkout_id=checkout.id, comment_id=one.id
+                    "follow-up", checkout_id=checkout.id, comment_id=row.id
                 )
-                if one.is_to_follow_up and viewer.may(COMMENT)
+                if row.is_to_follow_up and viewer.may(COMMENT)
                 else "",
             }
-            for one in comments_on(checkout.id, is_by_staff=viewer.is_staff)
+            for row in comments_on(checkout.id, is_by_staff=viewer.is_staff)
         ],
     }
 
 
 def person_of(actor: str) -> str:
-    """Return the name by which people know somebody: `merchant:anna@pages` is anna."""
+    """Return an actor's username, such as anna for `merchant:anna@pages`."""
     return actor.partition(":")[2].removesuffix(PEOPLE)
 
 
@@ -95,7 +95,7 @@ def comments(request: HttpRequest, viewer: Viewer, checkout_id: str) -> HttpResp
     checkout = _checkout(viewer, checkout_id)
     if request.method != "POST":
         return _page(request, viewer, checkout)
-    _refuse_viewers(viewer)
+    _require_comment_permission(viewer)
     form = CommentForm(request.POST, viewer=viewer)
     if not form.is_valid():
         return _page(request, viewer, checkout, form=form)
@@ -115,9 +115,9 @@ def comments(request: HttpRequest, viewer: Viewer, checkout_id: str) -> HttpResp
 def followed_up(
     request: HttpRequest, viewer: Viewer, checkout_id: str, comment_id: str
 ) -> HttpResponse:
-    """Say that a comment was followed up."""
+    """Mark a comment as followed up."""
     checkout = _checkout(viewer, checkout_id)
-    _refuse_viewers(viewer)
+    _require_comment_permission(viewer)
     follow_up(
         comment_id=comment_id,
         checkout=checkout,
@@ -135,7 +135,7 @@ def _checkout(viewer: Viewer, checkout_id: str) -> CheckoutSession:
     return checkout
 
 
-def _refuse_viewers(viewer: Viewer) -> None:
+def _require_comment_permission(viewer: Viewer) -> None:
     if not viewer.may(COMMENT):
         raise PermissionDenied(COMMENT)
 

@@ -1,4 +1,4 @@
-"""Who consented to what, for the pages of a purchase and of a mandate."""
+"""Buyers' consents, as shown on purchase and mandate pages."""
 
 from __future__ import annotations
 

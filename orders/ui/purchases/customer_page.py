@@ -1,6 +1,6 @@
 """All purchases of one customer at a merchant.
 
-A purchase leads here, so that no e-mail address stands in a URL.
+The page is addressed by a purchase id, which keeps the email address out of the URL.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ SUMS = {
 
 @require_safe
 def customer(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResponse:
-    """Show what the buyer of a purchase has bought, was refused and got back at its merchant."""
+    """Show the buyer's orders, declined payments and refunds at this merchant."""
     purchase = purchase_named(viewer, purchase_id)
     purchases = [purchase, *of_customer(viewer, purchase)]
     purchases.sort(key=lambda each: (each.checkout.created_at, each.checkout.id), reverse=True)
@@ -65,9 +65,9 @@ def customer(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
 def of_customer(
     viewer: Viewer, purchase: Purchase, *, first: Collection[str] = (), at_most: int = MOST
 ) -> list[Purchase]:
-    """Return the other purchases of a purchase's buyer at its merchant, newest first.
+    """Return the buyer's other purchases at the same merchant, newest first.
 
-    Those of the checkouts that are named as `first` come before them.
+    Purchases whose checkout ids are in `first` are listed before the rest.
     """
     email = purchase.buyer.get("email")
     if not email:
@@ -83,7 +83,7 @@ def of_customer(
 
 
 def rows_of(purchases: Iterable[Purchase], viewer: Viewer) -> list[dict[str, Any]]:
-    """Return purchases as lines of a list."""
+    """Return purchases as table rows."""
     return [
         {
             "purchase": purchase,
@@ -97,20 +97,20 @@ def rows_of(purchases: Iterable[Purchase], viewer: Viewer) -> list[dict[str, Any
 
 
 def _sums(purchases: Iterable[Purchase]) -> list[tuple[str, list[tuple[str, str]]]]:
-    """Return what was captured and what went back, for each currency by itself."""
+    """Return the captured and returned totals for each currency."""
     sums: dict[str, Counter[str]] = defaultdict(Counter)
     for purchase in purchases:
         if purchase.order is not None:
             money = money_position(purchase.order)
-            sums[money.currency].update({words: getattr(money, SUMS[words]) for words in SUMS})
+            sums[money.currency].update({label: getattr(money, SUMS[label]) for label in SUMS})
             sums[money.currency]["Refund pending"] -= money.unfunded
     return [
         (
             currency.upper(),
             [
-                (words, format_amount(amounts[words], currency))
-                for words in SUMS
-                if amounts[words] or words == "Captured"
+                (label, format_amount(amounts[label], currency))
+                for label in SUMS
+                if amounts[label] or label == "Captured"
             ],
         )
         for currency, amounts in sorted(sums.items())

@@ -28,20 +28,20 @@ def resolve_offers(viewer: Viewer, checkout: CheckoutSession) -> list[Offer]:
     for operation in operations:
         if operation.is_waiting:
             if EndAuthentication(viewer, operation).is_offered():
-                address = viewer.address("cancel-payment", operation_id=operation.id)
-                offers.append(Offer(words="Cancel payment", address=address))
+                url = viewer.address("cancel-payment", operation_id=operation.id)
+                offers.append(Offer(words="Cancel payment", address=url))
             continue
         check, resolve = CheckStatus(viewer, operation), Resolve(viewer, operation)
-        needs_person = operation.error_code in NEEDS_PERSON
+        needs_review = operation.error_code in NEEDS_PERSON
         money = format_amount(operation.amount, operation.currency)
         name = f"{resolve.noun} of {money}" if len(operations) > 1 else resolve.noun
         if resolve.is_offered():
-            address = viewer.address("resolve-payment", operation_id=operation.id)
-            offers.append(Offer(words=f"Resolve {name}", address=address, is_main=needs_person))
-        elif needs_person:
-            who = "Finance" if viewer.is_staff else "A manager"
-            offers.append(Offer(words=f"{who} can resolve this {name}."))
+            url = viewer.address("resolve-payment", operation_id=operation.id)
+            offers.append(Offer(words=f"Resolve {name}", address=url, is_main=needs_review))
+        elif needs_review:
+            role = "Finance" if viewer.is_staff else "A manager"
+            offers.append(Offer(words=f"{role} can resolve this {name}."))
         if check.is_offered():
-            address = viewer.address("check-payment", operation_id=operation.id)
-            offers.append(Offer(words=f"Check {name}", address=address))
+            url = viewer.address("check-payment", operation_id=operation.id)
+            offers.append(Offer(words=f"Check {name}", address=url))
     return offers

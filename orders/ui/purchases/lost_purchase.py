@@ -1,4 +1,4 @@
-"""A purchase of which only the provider's payment is left, after the database was restored."""
+"""The page for a purchase that was lost in a restore but has a payment at the provider."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from orders.ui.viewer import Viewer
 
 
 def lost_payments(viewer: Viewer, purchase_id: str) -> list[OrphanCharge]:
-    """Return the payments, newest first, of a purchase whose checkout is not here any more."""
+    """Return the payments of a purchase whose checkout was lost, newest first."""
     is_named = Q(checkout_session_id=purchase_id) | Q(planned_order_id=purchase_id)
     payments = OrphanCharge.without_order().filter(is_named).select_related("merchant")
     if viewer.merchant is not None:
@@ -24,7 +24,7 @@ def lost_payments(viewer: Viewer, purchase_id: str) -> list[OrphanCharge]:
 def lost_purchase(
     request: HttpRequest, viewer: Viewer, payments: list[OrphanCharge]
 ) -> HttpResponse:
-    """Show what the provider has of it, and where staff can settle it."""
+    """Show the provider's payments, with links for staff to resolve them."""
     newest = payments[0]
     _, sentence = with_lost_charge(NO_MONEY, "", newest)
     context = {

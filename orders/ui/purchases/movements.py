@@ -1,4 +1,4 @@
-"""Each movement of a purchase's money, as a row of its page: payments, refunds and disputes."""
+"""The table of payments, refunds and disputes on a purchase page."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ BEING_CHECKED = "The outcome is unknown. Sarvex does not send it again."
 
 
 class MovementState(NamedTuple):
-    """A word, and the tone and mark that say the same to the eye."""
+    """A status badge: its label, colour and icon."""
 
     word: str
     tone: str  # good, warn, bad, busy or idle
@@ -94,11 +94,11 @@ ELSEWHERE = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Movement:
-    """Money that moved, was to move, or is disputed.
+    """A completed or attempted transaction, or a dispute.
 
-    `card` is what it was paid with, `reference` the provider's id of it, and `trace_reference` by
-    what the buyer's bank finds a refund. `payment` is the provider's id of the payment that it
-    belongs to. `id` is the operation's, where it was made here.
+    `card` is the payment method, and `reference` is the provider's id. The buyer's bank can trace a
+    refund by `trace_reference`. `payment` is the provider's id of the related payment. `id` is the
+    operation's id, if Sarvex made the transaction.
     """
 
     at: datetime
@@ -116,16 +116,16 @@ class Movement:
 
 
 def movements_of(checkout: CheckoutSession) -> list[Movement]:
-    """Return all movements of a purchase's money, the newest first."""
+    """Return a purchase's transactions, newest first."""
     operations = checkout.operations.select_related("order").order_by("id")
-    elsewhere = ExternalMovement.objects.filter(order__checkout=checkout).select_related("order")
+    external = ExternalMovement.objects.filter(order__checkout=checkout).select_related("order")
     lost = OrphanCharge.without_order().filter(
         merchant=checkout.merchant_id, checkout_session_id=checkout.id
     )
     rows = [
         *(_with_items(operation, checkout) for operation in operations),
         *(_second_payment(operation) for operation in operations if _was_paid_twice(operation)),
-        *(_made_elsewhere(movement) for movement in elsewhere if movement.operation_id is None),
+        *(_external_movement(movement) for movement in external if movement.operation_id is None),
         *(lost_payment(charge) for charge in lost),
     ]
     return sorted(rows, key=lambda row: row.at, reverse=True)
@@ -134,7 +134,7 @@ def movements_of(checkout: CheckoutSession) -> list[Movement]:
 def movement_rows(
     movements: Iterable[Movement], viewer: Viewer, merchant: Merchant
 ) -> list[dict[str, Any]]:
-    """Return movements as the page shows them, each with its page at the provider."""
+    """Return the table rows, each with a link to the provider's dashboard."""
     movements = list(movements)
     used = {movement.handler for movement in movements}.intersection(known_handlers())
     handlers = {name: handler_for(name, merchant) for name in used}
@@ -148,7 +148,7 @@ def movement_rows(
             "provider": provider_name(movement.handler),
             "dashboard": dashboard_name(movement.handler),
             "answer_due": movement.answer_due_at and viewer.clock.brief(movement.answer_due_at),
-            # Where staff look it up, or settle it by hand.
+            # The page where staff check or manually resolve the operation.
             "operation_address": reverse("admin:orders_operation_change", args=[movement.id])
             if viewer.is_staff and movement.id
             else "",
@@ -157,7 +157,7 @@ def movement_rows(
     ]
 
 
-def _of_operation(operation: Operation) -> Movement:
+def _operation_movement(operation: Operation) -> Movement:
     state, order = _state_of(operation), operation.order
     in_error = operation.status != Status.SUCCEEDED and error_charge_of(operation)
     return Movement(
@@ -178,7 +178,7 @@ def _of_operation(operation: Operation) -> Movement:
 
 
 def _with_items(operation: Operation, checkout: CheckoutSession) -> Movement:
-    movement = _of_operation(operation)
+    movement = _operation_movement(operation)
     items = refunded_items(operation, checkout, is_done=operation.status == Status.SUCCEEDED)
     return replace(movement, detail=f"{items} {movement.detail}".strip())
 
@@ -190,7 +190,7 @@ def _was_paid_twice(operation: Operation) -> bool:
 
 def _second_payment(charge: Operation) -> Movement:
     return replace(
-        _of_operation(charge),
+        _operation_movement(charge),
         state=DONE[Type.REFUND] if charge.contradiction_ended_at else WITHOUT_ORDER,
         detail=f"{provider_name(charge.handler)} made a second payment for the same request.",
         reference=charge.contradicted_by,
@@ -274,7 +274,7 @@ def _refund_timing(refund: Operation | ExternalMovement) -> str:
     return top_up(provider_name(refund.handler), format_amount(refund.amount, refund.currency))
 
 
-def _made_elsewhere(movement: ExternalMovement) -> Movement:
+def _external_movement(movement: ExternalMovement) -> Movement:
     state = ELSEWHERE[Kind(movement.kind), Elsewhere(movement.status)]
     reason = movement.reason.replace("_", " ")
     if movement.kind == Kind.REFUND:
@@ -302,7 +302,7 @@ def _made_elsewhere(movement: ExternalMovement) -> Movement:
 
 
 def lost_payment(charge: OrphanCharge) -> Movement:
-    """Return a payment that the provider has, and of which the database has lost the records."""
+    """Return the row for an orphan charge."""
     return Movement(
         at=charge.made_at,
         noun="Payment",
@@ -317,5 +317,5 @@ def lost_payment(charge: OrphanCharge) -> Movement:
 
 
 def card_of(payment_method: dict[str, Any]) -> str:
-    """Return what was paid with, as it stands on the buyer's card: "Visa •••• 4242, Apple Pay"."""
+    """Describe a payment method, such as "Visa •••• 4242, Apple Pay"."""
     return payment_method_name(payment_method)

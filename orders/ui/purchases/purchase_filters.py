@@ -1,6 +1,6 @@
-"""What the list of purchases is narrowed to, as a form and as an address.
+"""The purchase list's filter form and its query string.
 
-To add a filter: a field, and what it means in `purchase_filters`.
+To add a filter, add a field and map it in `purchase_filters`.
 """
 
 from __future__ import annotations
@@ -41,8 +41,8 @@ from orders.ui.viewer import Viewer
 FIRST_DAY, LAST_DAY = (
     dt.date(1, 1, 3),
     dt.date(9998, 12, 31),
-)  # there are days before and after them
-# Baskets that nobody has tried to pay for are not in the list.
+)  # avoids date overflow
+# Checkouts without a payment attempt are not listed.
 NOT_LISTED = {Sign.CANCELED, Sign.EXPIRED, Sign.UNPAID}
 QUEUES_BY_NAME = {queue.name: queue for queue in QUEUES}
 DATES_BY_NAME = {each.name: each for each in DATE_FILTERS}
@@ -71,7 +71,7 @@ CHIPS = {
 
 
 def word_of(sign: Sign) -> str:
-    """Return what a state is called."""
+    """Return a state's label."""
     if sign == Sign.NOT_CHARGED:  # "Not paid" is also the label of another state
         return "Not paid, resolved manually"
     facts = PurchaseFacts(
@@ -101,7 +101,7 @@ def _upgraded(given: Any) -> dict[str, str]:
 
 
 class Chip(NamedTuple):
-    """A filter that is set, in words, and the address without it."""
+    """An active filter's label, and the query string that removes it."""
 
     words: str
     query: str
@@ -110,8 +110,8 @@ class Chip(NamedTuple):
 class PurchaseFilterForm(forms.Form):
     """The filters of a list of purchases. Days are in the viewer's time zone.
 
-    `status` and `payment` are in addresses of before; no field is shown for them. Links for staff
-    can set `zone=merchant` to use the chosen merchant's days.
+    `status` and `payment` support legacy URLs and have no visible field. Links for staff can set
+    `zone=merchant` to use the chosen merchant's days.
     """
 
     queue = forms.ChoiceField(
@@ -177,11 +177,11 @@ class PurchaseFilterForm(forms.Form):
         return code
 
     def clean_since(self) -> dt.date | None:
-        """Leave room for the calendar's ends."""
+        """Reject dates that could overflow."""
         return self._day("since")
 
     def clean_until(self) -> dt.date | None:
-        """Leave room for the calendar's ends."""
+        """Reject dates that could overflow."""
         return self._day("until")
 
     def clean_least(self) -> int | None:
@@ -193,14 +193,14 @@ class PurchaseFilterForm(forms.Form):
         return self._amount("most")
 
     def clean(self) -> dict[str, Any]:
-        """Refuse ranges in which nothing can lie."""
-        for first, last, words in (
+        """Reject reversed ranges."""
+        for first, last, message in (
             ("since", "until", "The end date is before the start date."),
             ("least", "most", "The maximum is less than the minimum."),
         ):
             low, high = self.cleaned_data.get(first), self.cleaned_data.get(last)
             if low is not None and high is not None and low > high:
-                self.add_error(last, words)
+                self.add_error(last, message)
         return self.cleaned_data
 
     @property
@@ -210,7 +210,7 @@ class PurchaseFilterForm(forms.Form):
 
     @property
     def given(self) -> dict[str, str]:
-        """The filters that are set, as they stand in an address."""
+        """The active filters as URL parameters."""
         return {name: self.data[name] for name in self.fields if self.data.get(name)}
 
     @property
@@ -232,7 +232,7 @@ class PurchaseFilterForm(forms.Form):
         ]
 
     def purchase_filters(self) -> PurchaseFilters:
-        """Return what was filled in. The form is valid."""
+        """Return the filters of a valid form."""
         values, zone = self.cleaned_data, self.time_zone
         since, until = values["since"], values["until"]
         has_amount = values["least"] is not None or values["most"] is not None
@@ -252,12 +252,12 @@ class PurchaseFilterForm(forms.Form):
             text=values["q"].strip(),
             time_zone=str(zone),
             mode=values["mode"] or ("all" if is_search else ""),
-            orders=self._of_before() & self.status_condition(),
+            orders=self._legacy_condition() & self.status_condition(),
             without_order=PAYMENT_STATUSES[values["payment_status"]].without_order,
         )
 
     def status_condition(self) -> Q:
-        """Return what the payment and fulfilment filters demand of an order."""
+        """Return the order condition for the payment and fulfilment filters."""
         payment = PAYMENT_STATUSES[self.cleaned_data["payment_status"]]
         return payment.orders & FULFILMENT_STATUSES[self.cleaned_data["fulfilment"]].orders
 
@@ -278,8 +278,8 @@ class PurchaseFilterForm(forms.Form):
     def _amount_currency(self) -> str:
         return self.cleaned_data.get("currency") or (self.shop.currency if self.shop else "")
 
-    def _of_before(self) -> Q:
-        """Return what `status` and `payment` demand, which only orders have."""
+    def _legacy_condition(self) -> Q:
+        """Return the condition for `status` and `payment`, which apply only to orders."""
         status, payment = self.cleaned_data["status"], self.cleaned_data["payment"]
         return shown_with_status(status) & shown_with_payment(payment)
 

@@ -1,4 +1,4 @@
-"""What happened to a purchase, newest first; messages between systems are folded away."""
+"""A purchase's history, newest first, with technical messages collapsed."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ LABELS = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Entry:
-    """One thing that happened, as the page shows it. `details` are for staff."""
+    """A history entry formatted for display. `details` are for staff."""
 
     at: SafeString
     title: str
@@ -94,22 +94,22 @@ def _entry(entry: HistoryEntry, viewer: Viewer) -> Entry:
 
 
 def _details(entry: HistoryEntry) -> list[tuple[str, str]]:
-    """Return what staff may want to know of an entry, each fact in a line of its own."""
+    """Return an entry's technical details for staff, one per line."""
     return list(_lines({"request": entry.request_id, "about": entry.reference, **entry.data}))
 
 
 def _lines(data: dict[str, Any], within: str = "") -> Iterator[tuple[str, str]]:
     for name, value in data.items():
-        words = f"{within} {LABELS.get(name, name)}".strip().replace("_", " ")
+        label = f"{within} {LABELS.get(name, name)}".strip().replace("_", " ")
         if isinstance(value, dict):
-            yield from _lines(value, words)
+            yield from _lines(value, label)
         elif name == "preconditions":
             yield (
-                words,
+                label,
                 ", ".join(
                     f"{each['name'].replace('_', ' ')}: {'yes' if each['passed'] else 'no'}"
                     for each in value
                 ),
             )
         elif value not in ("", None, []):
-            yield words, ", ".join(map(str, value)) if isinstance(value, list) else str(value)
+            yield label, ", ".join(map(str, value)) if isinstance(value, list) else str(value)

@@ -1,4 +1,4 @@
-"""The list of purchases: work queues as tabs, filters in the address, fifty a page."""
+"""The paginated purchase list, with work queues as tabs and filters in the URL."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def purchases(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     filters = form.purchase_filters()
     context["is_index_behind"] = bool(filters.text) and is_index_behind(filters.merchants)
     with planned_for_a_page():
-        shown, links, count = _page_beside(filters, request)
+        shown, links, count = _paginate(filters, request)
         rows = purchase_rows(shown, viewer)
         tabs = tabs_of(filters, merchant=form.given.get("merchant", ""))
         hides_tests = _hides_tests(form, filters)
@@ -68,32 +68,36 @@ def _hides_tests(form: PurchaseFilterForm, filters: PurchaseFilters) -> bool:
     return form.shop.orders.filter(IS_TEST).exists()
 
 
-def _page_beside(
+def _paginate(
     filters: PurchaseFilters, request: HttpRequest
 ) -> tuple[list[ListedPurchase], dict[str, str], Count]:
-    """Return the requested page, the cursors of the pages beside it, and the list's count.
+    """Return the requested page, the cursors of the adjacent pages, and the list's count.
 
     Raises:
-        BadRequest: the cursor is not one of ours.
+        BadRequest: the cursor is invalid.
     """
     after, before = request.GET.get("after", ""), request.GET.get("before", "")
-    # What waits is worked through from its oldest on.
+    # Work queues are listed oldest first.
     order, reverse = NEWEST_FIRST, OLDEST_FIRST
     if filters.queue:
         order, reverse = reverse, order
     try:
         with own_cursors_only():
             cursor = before or after
-            place = decoded(cursor).decode().split(" ") if cursor else []
+            position = decoded(cursor).decode().split(" ") if cursor else []
         page = purchases_page(
-            filters, order=reverse if before else order, size=AT_ONCE, after=place
+            filters, order=reverse if before else order, size=AT_ONCE, after=position
         )
     except Invalid as error:
         raise BadRequest("not a cursor of this list") from error
-    places = {"before": page.begin, "after": page.end}
+    positions = {"before": page.begin, "after": page.end}
     if before:
-        places = {"before": page.end, "after": page.begin}
+        positions = {"before": page.end, "after": page.begin}
     if not cursor:
-        places["before"] = []
-    links = {name: encoded(" ".join(place).encode()) for name, place in places.items() if place}
+        positions["before"] = []
+    links = {
+        name: encoded(" ".join(position).encode())
+        for name, position in positions.items()
+        if position
+    }
     return page.purchases[::-1] if before else page.purchases, links, page.count

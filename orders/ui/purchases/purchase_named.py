@@ -1,4 +1,4 @@
-"""Find the purchase that a page is about, and what people call it."""
+"""Load a page's purchase and build its title."""
 
 from __future__ import annotations
 
@@ -18,5 +18,5 @@ def purchase_named(viewer: Viewer, purchase_id: str) -> Purchase:
 
 
 def title_of(purchase: Purchase) -> str:
-    """Return what people call a purchase: its order number, and the buyer."""
+    """Return a purchase's title: its order number and buyer."""
     return " · ".join(filter(None, [purchase.name, purchase.buyer_name])) or "Purchase"

@@ -1,4 +1,4 @@
-"""One purchase, one page: its state, its money, its buyer and all that happened, on both faces."""
+"""The purchase page in both UIs: status, amounts, buyer and history."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ from orders.ui.purchases.request_cards import request_cards
 from orders.ui.stores.sync_card import sync_context
 from orders.ui.viewer import Viewer
 
-# The states in which the next step brings the order to its buyer.
+# The states whose next action advances fulfilment.
 LEADS_ON = {Sign.AUTHORISED, Sign.OUT_OF_STOCK, Sign.TO_CONFIRM, Sign.TO_SHIP}
 MAX_ALIKE = 10
 MOST_OTHERS = 4  # purchases of the same buyer; the customer's page has them all
@@ -54,13 +54,13 @@ def purchase(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
         raise
     if found.order is not None:
         found = replace(found, state=full_state_of(found.order, zone=viewer.clock.zone))
-    answer = was_charged_twice(found)
+    charge_check = was_charged_twice(found)
     history = history_of(found.checkout, viewer)
     request_entry = _platform_request(found, history["messages_between"])
     offers = (
         _offers(viewer, found.order, found.state)
         if found.order
-        else _settling(viewer, found.checkout)
+        else _orphan_actions(viewer, found.checkout)
     )
     context: dict[str, Any] = {
         "purchase": found,
@@ -73,18 +73,18 @@ def purchase(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
         if found.order and not found.order.is_free
         else [],
         "movements": movement_rows(movements_of(found.checkout), viewer, found.checkout.merchant),
-        "answer": answer,
+        "answer": charge_check,
         # Provider IDs stay beside their payments if there is a problem to investigate.
         "folds_references": not (
-            viewer.is_staff or answer.has_finding or found.state.tone == "bad"
+            viewer.is_staff or charge_check.has_finding or found.state.tone == "bad"
         ),
-        "others": _others(found, answer, viewer),
+        "others": _other_purchases(found, charge_check, viewer),
         **goods_context(found),
         "destinations": destinations(
             found.checkout.pricing, (found.order or found.checkout).shipping_address
         ),
         "metadata": _metadata(found.order or found.checkout),
-        "names": _names(found, request_entry),
+        "names": _identifiers(found, request_entry),
         "platform": request_entry.platform if request_entry else "",
         "mandates": _mandates(found.checkout),
         "consents": consent_of_purchase(found.checkout, viewer),
@@ -102,9 +102,9 @@ def purchase(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
 
 
 def _offers(viewer: Viewer, order: Order, state: PurchaseState) -> list[Offer]:
-    """Return what can be done now; staff first decide a refund that waits for a second person.
+    """Return the available actions. For staff, a pending refund request comes first.
 
-    None of it stands out where the order's state asks for something else first.
+    No action is highlighted if the order has a problem that must be resolved first.
     """
     offers = steps_for(viewer, order)
     if state.code not in LEADS_ON or state.is_likely_duplicate or state.holds:
@@ -112,22 +112,22 @@ def _offers(viewer: Viewer, order: Order, state: PurchaseState) -> list[Offer]:
         main = viewer.address("assign", order_id=order.id) if is_unassigned else None
         offers = [replace(offer, is_main=offer.address == main) for offer in offers]
     if state.code == Sign.REFUND_FAILED and (closing := PaidAnotherWay(viewer, order)).is_offered():
-        address = viewer.address(closing.verb, order_id=order.id)
-        offers.insert(0, Offer(words=closing.title, address=address))
+        url = viewer.address(closing.verb, order_id=order.id)
+        offers.insert(0, Offer(words=closing.title, address=url))
     waiting = order.refund_requests.filter(status=RefundRequest.Status.WAITING).first()
     if waiting is None or not viewer.is_staff:
         return offers
     may_approve = viewer.may("orders.decide_refundrequest") and waiting.asked_by != viewer.actor
-    words, step = (
+    label, step = (
         ("Approve refund", "approve") if may_approve else ("View refund request", "change")
     )
-    address = reverse(f"admin:orders_refundrequest_{step}", args=[waiting.id])
-    decide = Offer(words=words, address=address, is_main=True)
+    url = reverse(f"admin:orders_refundrequest_{step}", args=[waiting.id])
+    decide = Offer(words=label, address=url, is_main=True)
     return [decide, *(replace(offer, is_main=False) for offer in offers)]
 
 
-def _settling(viewer: Viewer, checkout: CheckoutSession) -> list[Offer]:
-    """Return where staff settle a payment whose records here were lost."""
+def _orphan_actions(viewer: Viewer, checkout: CheckoutSession) -> list[Offer]:
+    """Return the link with which staff resolve the checkout's orphan charge."""
     if not viewer.is_staff:
         return []
     may_settle = viewer.may("orders.resolve_operation")
@@ -141,36 +141,46 @@ def _settling(viewer: Viewer, checkout: CheckoutSession) -> list[Offer]:
     ]
 
 
-def _money(at: MoneyPosition, offline: int) -> list[tuple[str, str, str]]:
-    """Return where the money is, as (words, amount, what to know of it)."""
+def _money(position: MoneyPosition, offline: int) -> list[tuple[str, str, str]]:
+    """Return the payment breakdown as (label, amount, note)."""
     settling = "Sarvex is checking whether it was captured or voided."
-    elsewhere = at.refunded_externally and format_amount(at.refunded_externally, at.currency)
+    external = position.refunded_externally and format_amount(
+        position.refunded_externally, position.currency
+    )
     lines = [
-        ("Authorised", at.authorised, settling if at.is_settling else "Not captured yet"),
-        ("Captured", at.captured, ""),
-        ("Released", at.released, "Authorised, not captured"),
+        (
+            "Authorised",
+            position.authorised,
+            settling if position.is_settling else "Not captured yet",
+        ),
+        ("Captured", position.captured, ""),
+        ("Released", position.released, "Authorised, not captured"),
         (
             "Refunded",
-            at.refunded,
-            f"{elsewhere} of it at the payment provider" if elsewhere else "",
+            position.refunded,
+            f"{external} of it at the payment provider" if external else "",
         ),
         ("Paid another way", offline, "Outside Sarvex, for a failed refund"),
-        ("Refund pending", at.held_by_open_refunds - at.unfunded, "Usually 5 to 10 days"),
-        ("Refund delayed", at.unfunded, "Until your balance covers it"),
-        ("Refund being checked", at.held_by_unknown_refunds, ""),
-        ("Disputed", at.disputed, "Withdrawn by the buyer's bank"),
+        (
+            "Refund pending",
+            position.held_by_open_refunds - position.unfunded,
+            "Usually 5 to 10 days",
+        ),
+        ("Refund delayed", position.unfunded, "Until your balance covers it"),
+        ("Refund being checked", position.held_by_unknown_refunds, ""),
+        ("Disputed", position.disputed, "Withdrawn by the buyer's bank"),
     ]
     shown = [
-        (words, format_amount(amount, at.currency), note)
-        for words, amount, note in lines
-        if amount or (words == "Captured" and not at.authorised)
+        (label, format_amount(amount, position.currency), note)
+        for label, amount, note in lines
+        if amount or (label == "Captured" and not position.authorised)
     ]
-    return [*shown, ("Refundable", format_amount(at.refundable, at.currency), "")]
+    return [*shown, ("Refundable", format_amount(position.refundable, position.currency), "")]
 
 
-def _metadata(bought: Order | CheckoutSession) -> list[tuple[str, Any]]:
-    """Return what the merchant's shop has added, without what the title says."""
-    return [(name, value) for name, value in bought.metadata.items() if name != "merchant_order_id"]
+def _metadata(source: Order | CheckoutSession) -> list[tuple[str, Any]]:
+    """Return the merchant's metadata, except the order number, which is in the title."""
+    return [(name, value) for name, value in source.metadata.items() if name != "merchant_order_id"]
 
 
 def _platform_request(purchase: Purchase, newest_first: list[Entry]) -> Entry | None:
@@ -181,8 +191,8 @@ def _platform_request(purchase: Purchase, newest_first: list[Entry]) -> Entry | 
     return next((entry for entry in reversed(newest_first) if entry.reference == key), None)
 
 
-def _names(purchase: Purchase, request: Entry | None) -> list[tuple[str, str]]:
-    """Return the ids by which programs know a purchase."""
+def _identifiers(purchase: Purchase, request: Entry | None) -> list[tuple[str, str]]:
+    """Return the purchase's identifiers as (label, value)."""
     checkout, order = purchase.checkout, purchase.order
     earlier = checkout.orders.exclude(id=order.id).order_by("created_at") if order else []
     sent_key = request.sent_key if request else ""
@@ -202,29 +212,31 @@ def _mandates(checkout: CheckoutSession) -> list[Mandate]:
     return list(Mandate.objects.filter(id__in=attempts.values("mandate")).order_by("id"))
 
 
-def _others(purchase: Purchase, answer: Answer, viewer: Viewer) -> list[dict[str, Any]]:
+def _other_purchases(
+    purchase: Purchase, charge_check: Answer, viewer: Viewer
+) -> list[dict[str, Any]]:
     """Return the customer's other purchases, those that look like this one first."""
-    alike = {order.checkout_id for order in answer.similar}
-    nearest = [order.checkout for order in answer.similar[:MAX_ALIKE]]
+    similar_ids = {order.checkout_id for order in charge_check.similar}
+    nearest = [order.checkout for order in charge_check.similar[:MAX_ALIKE]]
     others = purchases_of(nearest, zone=viewer.clock.zone) if nearest else []
     if len(others) < MOST_OTHERS:
-        of_email = of_customer(viewer, purchase, first=alike, at_most=MOST_OTHERS)
-        others += [other for other in of_email if other.checkout.id not in alike]
+        of_email = of_customer(viewer, purchase, first=similar_ids, at_most=MOST_OTHERS)
+        others += [other for other in of_email if other.checkout.id not in similar_ids]
     rows = rows_of(others[: max(MOST_OTHERS, len(nearest))], viewer)
-    intended = intended_repeats_of(purchase.checkout.id) if alike else {}
+    intended = intended_repeats_of(purchase.checkout.id) if similar_ids else {}
     for row in rows:
         other_id = row["purchase"].checkout.id
-        if other_id in alike:
+        if other_id in similar_ids:
             row["repeat"] = repeat_of(viewer, purchase.checkout.id, other_id, intended)
     return rows
 
 
 def _evidence(purchase: Purchase, viewer: Viewer) -> dict[str, str]:
-    """Return where the evidence for a dispute is taken away, by who may do that."""
+    """Return the URL and method of the evidence download, if the viewer may export it."""
     if purchase.order is None or not viewer.may("orders.export_lists"):
         return {}
     if viewer.is_staff:
-        address = reverse("admin:orders_order_evidence", args=[purchase.order.id])
-        return {"evidence_address": address, "evidence_method": "post"}
-    address = reverse("pages:evidence", kwargs={"order_id": purchase.order.id})
-    return {"evidence_address": address, "evidence_method": "get"}
+        url = reverse("admin:orders_order_evidence", args=[purchase.order.id])
+        return {"evidence_address": url, "evidence_method": "post"}
+    url = reverse("pages:evidence", kwargs={"order_id": purchase.order.id})
+    return {"evidence_address": url, "evidence_method": "get"}

@@ -1,4 +1,4 @@
-"""A purchase as one line of a list."""
+"""Table rows for the purchase list."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from orders.ui.viewer import Viewer
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PurchaseRow:
-    """What a list shows of a purchase. `order_id` is empty where there is nothing to ship."""
+    """A purchase's row. `order_id` is empty if there is nothing to ship."""
 
     name: str
     address: str
@@ -40,7 +40,7 @@ class PurchaseRow:
 
 
 def purchase_rows(purchases: Sequence[ListedPurchase], viewer: Viewer) -> list[PurchaseRow]:
-    """Return the lines of a list, in its order."""
+    """Return a row for each purchase, in the same order."""
     orders = [purchase.order for purchase in purchases if purchase.order]
     facts = {
         **facts_with_holds(orders),
@@ -58,7 +58,7 @@ def name_of(order: Order | None, checkout: CheckoutSession) -> str:
 
 
 def goods_of(line_items: list[dict[str, object]]) -> str:
-    """Return what was bought, in a few words."""
+    """Return a short summary of the items."""
     first, *others = line_items or [{}]
     goods = line_name(first) if first else ""
     return f"{goods} + {len(others)}" if others else goods
@@ -91,7 +91,7 @@ def _row(purchase: ListedPurchase, facts: PurchaseFacts, viewer: Viewer) -> Purc
 
 
 def address_of(purchase: ListedPurchase, viewer: Viewer) -> str:
-    """Return where the purchase's page is."""
+    """Return the URL of the purchase page."""
     purchase_id = purchase.order.id if purchase.order else purchase.checkout.id
     return viewer.address("purchase", purchase_id=purchase_id)
 
@@ -132,7 +132,7 @@ def _hidden_status(facts: PurchaseFacts, state: PurchaseState) -> str:
 
 
 def _deadline(facts: PurchaseFacts, state: PurchaseState, viewer: Viewer) -> str:
-    """Return until when something must be done about it, if there is such a day."""
+    """Return the deadline for the next action, if there is one."""
     if state.code == Sign.WAITING_FOR_BUYER and facts.action_expires_at:
         return f"until {facts.action_expires_at.astimezone(viewer.clock.zone):%H:%M}"
     days: dict[str, tuple[str, datetime | None]] = {
@@ -141,8 +141,8 @@ def _deadline(facts: PurchaseFacts, state: PurchaseState, viewer: Viewer) -> str
         Sign.DISPUTED: ("respond by", facts.answer_due_at),
         Sign.INQUIRY: ("respond by", facts.answer_due_at),
     }
-    words, due_at = days.get(state.code, ("", None))
+    label, due_at = days.get(state.code, ("", None))
     if due_at is None:
         return ""
     day = due_at.astimezone(viewer.clock.zone)
-    return f"{words} {day.day} {day:%b}"
+    return f"{label} {day.day} {day:%b}"

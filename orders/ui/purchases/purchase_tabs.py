@@ -1,4 +1,4 @@
-"""The work queues as tabs, with how many purchases wait in each."""
+"""Tabs for the work queues, with their counts."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ COUNTED = 500
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Tab:
-    """A work queue, with how many purchases wait in it."""
+    """A work queue's tab and count."""
 
     words: str
     query: str
@@ -24,9 +24,9 @@ class Tab:
 
 
 def tabs_of(filters: PurchaseFilters, *, merchant: str = "", has_list: bool = True) -> list[Tab]:
-    """Return the work queues of the merchant, or of all, whatever else a list is narrowed to.
+    """Return the work queue tabs of one merchant or all, ignoring the list's other filters.
 
-    `has_list` is whether the tabs stand above a list, of which one is then shown as the current.
+    With `has_list`, the tabs appear above a list, and one is marked as current.
     """
     kept = {"merchant": merchant} if merchant else {}
     tabs = []

@@ -1,4 +1,4 @@
-"""Purchases that look like one made twice: show them, and let a person say that both were meant."""
+"""Show likely duplicate purchases, and let a user mark them as intended."""
 
 from __future__ import annotations
 
@@ -35,24 +35,24 @@ class ReasonForm(forms.Form):
 def repeat_of(
     viewer: Viewer, checkout_id: str, other_id: str, intended: Mapping[str, IntendedRepeat]
 ) -> dict[str, str]:
-    """Return who has said that another purchase was meant, too, or where that can be said.
+    """Return the pair's confirmation, or the URL of the form that confirms it.
 
-    `intended` are the repeats of the first checkout that people have confirmed.
+    `intended` holds the confirmed repeats of the first checkout.
     """
     if repeat := intended.get(other_id):
         return {"confirmed_by": person_of(repeat.confirmed_by), "reason": repeat.reason}
-    may = viewer.may(CONFIRM)
-    return {"confirm_address": confirm_address(viewer, checkout_id, other_id) if may else ""}
+    is_allowed = viewer.may(CONFIRM)
+    return {"confirm_address": confirm_address(viewer, checkout_id, other_id) if is_allowed else ""}
 
 
 def confirm_address(viewer: Viewer, checkout_id: str, other_id: str) -> str:
-    """Return where somebody says that two purchases were both meant."""
+    """Return the URL of the form that marks two purchases as not duplicates."""
     return viewer.address("confirm-repeat", checkout_id=checkout_id, other_id=other_id)
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
 def confirm(request: HttpRequest, viewer: Viewer, checkout_id: str, other_id: str) -> HttpResponse:
-    """Ask how somebody knows that both purchases were meant; POST writes it down."""
+    """Ask for a reason, and on POST mark the purchases as not duplicates."""
     if not viewer.may(CONFIRM):
         raise PermissionDenied(CONFIRM)
     purchases = [_purchase(viewer, purchase_id) for purchase_id in (checkout_id, other_id)]

@@ -75,8 +75,8 @@ def _pending(viewer: Viewer, result: RequestResult) -> RequestCard:
     decline = DeclineRequest(viewer, request.order, request.id)
     notes, offers = accept.obstacles(), []
     if accept.may() and not notes:
-        words = "Items arrived" if request.approved_at else "Accept"
-        offers.append(Offer(words=words, address=accept.url, is_main=True))
+        label = "Items arrived" if request.approved_at else "Accept"
+        offers.append(Offer(words=label, address=accept.url, is_main=True))
     elif not accept.may():
         notes.append(f"{'Finance' if viewer.is_staff else 'A manager'} can accept it.")
     if (approve := ApproveReturn(viewer, request.order, request.id)).is_offered():

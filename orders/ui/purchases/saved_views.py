@@ -1,4 +1,4 @@
-"""Views of the list of purchases that a person has named: saved, renamed, deleted."""
+"""Save, rename and delete a user's named views of the purchase list."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ MOST = 50
 
 
 class ViewForm(forms.Form):
-    """A view's name, and its filters as they stand in an address."""
+    """A view's name, and its filters as a query string."""
 
     name = forms.CharField(label="Name", max_length=60)
     query = forms.CharField(required=False, max_length=2_000, widget=forms.HiddenInput)
@@ -24,7 +24,7 @@ class ViewForm(forms.Form):
 
 @require_http_methods(["GET", "HEAD", "POST"])
 def views(request: HttpRequest, viewer: Viewer) -> HttpResponse:
-    """List the person's views; a POST saves one, in the place of one of the same name."""
+    """List the user's views. A POST saves one, replacing any with the same name."""
     own = SavedView.objects.filter(owner=viewer.actor).order_by("name")
     if request.method == "POST":
         form = ViewForm(request.POST)
@@ -45,7 +45,7 @@ def views(request: HttpRequest, viewer: Viewer) -> HttpResponse:
 
 @require_POST
 def change_view(request: HttpRequest, viewer: Viewer, view_id: int) -> HttpResponse:
-    """Rename one of the person's views, or delete it."""
+    """Rename or delete one of the user's views."""
     own = SavedView.objects.filter(owner=viewer.actor)
     view = own.filter(id=view_id).first()
     if view is None:

@@ -1,4 +1,4 @@
-"""The one search of both web faces: whatever the customer says leads to the purchase."""
+"""The search page of the merchant UI and the back office."""
 
 from __future__ import annotations
 
@@ -26,9 +26,9 @@ from orders.ui.spending.search_rows import spending_rows
 from orders.ui.viewer import Viewer
 
 AT_ONCE, MORE, MOST = 50, 200, 1_000
-# Of these nobody knows yet where the money is, so they come first.
+# Purchases with an unresolved payment are listed first.
 IN_DOUBT = {Sign.CHARGED_TWICE, Sign.CHARGED_WITHOUT_ORDER, Sign.BEING_CHECKED}
-# What staff call the rows that are no purchases.
+# Labels for staff results that are not purchases.
 WORDS = {
     "idempotency record": "Idempotency key",
     "external movement": "External refund or dispute",
@@ -46,7 +46,7 @@ class Row:
     at: SafeString
     merchant: str
     buyer: str
-    recipient: str  # only where it is somebody else
+    recipient: str  # only if different from the buyer
     goods: str
     total: str
     state: PurchaseState
@@ -54,11 +54,11 @@ class Row:
 
 @require_safe
 def search_page(request: HttpRequest, viewer: Viewer) -> HttpResponse:
-    """Show the purchases that a text finds; an id of one leads straight to it."""
+    """Show the matching purchases. An exact id redirects to its purchase."""
     text = request.GET.get("q", "").strip()[:LONGEST]
-    most = _most(request)
+    limit = _result_limit(request)
     merchants = None if viewer.is_staff else viewer.merchant_ids
-    result = search(text, merchants=merchants, time_zone=str(viewer.clock.zone), limit=most)
+    result = search(text, merchants=merchants, time_zone=str(viewer.clock.zone), limit=limit)
     rows = _rows(viewer, result.purchases)
     spending = spending_rows(viewer, result.spending)
     others = _others(result) if viewer.is_staff else {}
@@ -75,48 +75,48 @@ def search_page(request: HttpRequest, viewer: Viewer) -> HttpResponse:
         "spending": spending,
         "others": others,
         "is_cut": result.count.number > len(rows),
-        "more": urlencode({"q": text, "most": most + MORE}) if most < MOST else "",
+        "more": urlencode({"q": text, "most": limit + MORE}) if limit < MOST else "",
     }
     return viewer.page(request, "people/search.html", context, section="search")
 
 
-def _most(request: HttpRequest) -> int:
-    """Return how many purchases are to be shown."""
+def _result_limit(request: HttpRequest) -> int:
+    """Return the number of purchases to show."""
     text = request.GET.get("most", "")
     return min(max(int(text), AT_ONCE), MOST) if re.fullmatch("[0-9]{1,5}", text) else AT_ONCE
 
 
 def _rows(viewer: Viewer, checkouts: list[CheckoutSession]) -> list[Row]:
-    """Return what is shown of each purchase, those in doubt first."""
+    """Return the result rows, with unresolved payments first."""
     rows = [_row(viewer, purchase) for purchase in purchases_of(checkouts, zone=viewer.clock.zone)]
     return sorted(rows, key=lambda row: row.state.code not in IN_DOUBT)
 
 
 def _row(viewer: Viewer, purchase: Purchase) -> Row:
-    bought = purchase.order or purchase.checkout
-    first, *further = bought.line_items or [{}]
+    source = purchase.order or purchase.checkout
+    first, *further = source.line_items or [{}]
     goods = line_name(first) if first else ""
-    recipient = (bought.shipping_address or {}).get("name", "")
+    recipient = (source.shipping_address or {}).get("name", "")
     return Row(
         number=name_of(purchase.order, purchase.checkout),
         address=viewer.address("purchase", purchase_id=purchase.id),
-        at=viewer.clock.brief(bought.created_at),
-        merchant=bought.merchant_id,
+        at=viewer.clock.brief(source.created_at),
+        merchant=source.merchant_id,
         buyer=purchase.buyer_name,
         recipient="" if recipient == purchase.buyer_name else recipient,
         goods=f"{goods} and {len(further)} more" if further else goods,
-        total=format_amount(bought.amount_total, bought.currency),
+        total=format_amount(source.amount_total, source.currency),
         state=purchase.state,
     )
 
 
 def _others(result: SearchResult) -> dict[str, str]:
-    """Return the addresses of what else has the text as its id, by what it is."""
+    """Return the URLs of the other objects that match the id, by label."""
     named = result.named
     rows: list[Model] = [*result.merchants, *named.keys, *named.operations]
     rows += [*named.movements, *named.others]
-    addresses = {f"{_kind(row)} {_name(row)}": _office_address(row) for row in rows}
-    return {words: address for words, address in addresses.items() if address}
+    urls = {f"{_kind(row)} {_name(row)}": _admin_url(row) for row in rows}
+    return {label: address for label, address in urls.items() if address}
 
 
 def _name(row: Model) -> str:
@@ -130,8 +130,8 @@ def _kind(row: Model) -> str:
     return WORDS.get(name, name[:1].upper() + name[1:])
 
 
-def _office_address(row: Model) -> str:
-    """Return the address of a row's page in the back office, or "" where it has none."""
+def _admin_url(row: Model) -> str:
+    """Return the URL of a row's back office page, or "" if it has none."""
     try:
         return reverse(f"admin:{row._meta.app_label}_{row._meta.model_name}_change", args=[row.pk])
     except NoReverseMatch:

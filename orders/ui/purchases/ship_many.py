@@ -43,7 +43,7 @@ Status = ShipmentLine.Status
 @require_http_methods(["GET", "HEAD", "POST"])
 def ship_many(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     """Take rows, ask for their columns if those are unclear, and redirect to the preview."""
-    _demand_permission(viewer)
+    _require_permission(viewer)
     if request.method != "POST":
         form = LinesForm(initial={"lines": _initial_text(request, viewer)})
         return _form_page(request, viewer, form=form)
@@ -78,7 +78,7 @@ def ship_many(request: HttpRequest, viewer: Viewer) -> HttpResponse:
 @require_http_methods(["GET", "HEAD", "POST"])
 def shipment(request: HttpRequest, viewer: Viewer, intent: uuid.UUID) -> HttpResponse:
     """Show what each row will do, or has done; a POST ships those that are ready or ticked."""
-    _demand_permission(viewer)
+    _require_permission(viewer)
     batch = _batches(viewer).filter(id=intent).defer("source").first()
     if batch is None:
         raise NotFound("No such shipment.")
@@ -113,7 +113,7 @@ def shipment(request: HttpRequest, viewer: Viewer, intent: uuid.UUID) -> HttpRes
     return viewer.page(request, "people/shipment.html", context, section="orders")
 
 
-def _demand_permission(viewer: Viewer) -> None:
+def _require_permission(viewer: Viewer) -> None:
     if not viewer.may(PERMISSION):
         raise PermissionDenied(PERMISSION)
 
@@ -154,7 +154,7 @@ def _columns_page(
 
 
 def _claim_of(line: ShipmentLine, viewer: Viewer, request: HttpRequest) -> Claim:
-    """Return the claim of a line: its intent follows from the batch, so that it stays the same."""
+    """Return a row's claim. Its intent is derived from the batch, so retries share it."""
     order = line.order
     assert order is not None, "lines without an order are left out"
     return claim_of(

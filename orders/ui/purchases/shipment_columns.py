@@ -134,7 +134,7 @@ def may_be_tracking_number(cell: str) -> bool:
 
 
 def _candidates(field: str, headings: Sequence[str], values: Sequence[Sequence[str]]) -> list[int]:
-    """Return the columns named like the field. Empty columns and copies are no rivals."""
+    """Return the columns named like the field. Empty and duplicate columns are ignored."""
     named = [columns_named(pattern, headings) for pattern in HEADINGS[field]]
     if field == "quantity" and named[0]:  # if it is empty, the ordered units have not shipped
         del named[1:]

@@ -201,9 +201,9 @@ def _cell(cells: list[str], index: int | None) -> str:
     return (match[1] or match[2] or "") if match else cell
 
 
-def _cell_error(label: str, cell: str, most: int) -> str:
-    if len(cell) > most:
-        return f"The {label} is too long: {len(cell):,} characters, and the limit is {most}."
+def _cell_error(label: str, cell: str, max_length: int) -> str:
+    if len(cell) > max_length:
+        return f"The {label} is too long: {len(cell):,} characters, and the limit is {max_length}."
     if "\n" in cell:
         return f"The {label} has a line break. Check the row's quotation marks."
     if UNDECODABLE in cell:

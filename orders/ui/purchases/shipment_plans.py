@@ -101,10 +101,12 @@ def _take(order: Order, rows: Rows, left: Counter[int]) -> list[ItemQuantity]:
     taken: Counter[int] = Counter()
     for row in rows:
         indexes = _lines_of(order, row)
-        most = sum(left[index] for index in indexes)
-        wanted = row.quantity or most or 1
-        if wanted > most:
-            raise CannotShip(f"Row {row.number}: {most} of {row.sku} can be shipped, not {wanted}.")
+        available = sum(left[index] for index in indexes)
+        wanted = row.quantity or available or 1
+        if wanted > available:
+            raise CannotShip(
+                f"Row {row.number}: {available} of {row.sku} can be shipped, not {wanted}."
+            )
         for index in indexes:
             count = min(wanted, left[index])
             taken[index] += count

@@ -1,4 +1,4 @@
-"""Set up a second factor, renew its recovery codes, or give it up; only with the password."""
+"""Enable or disable two-factor authentication, or renew recovery codes. Each needs the password."""
 
 from __future__ import annotations
 
@@ -27,11 +27,11 @@ from orders.ui.sign_in.second_factor import WRONG, CodeForm, fitting_device, sec
 
 log = structlog.get_logger(__name__)
 
-RECOVERY_CODES = 10  # enough for a lost telephone and the journey to whoever can help
+RECOVERY_CODES = 10  # enough to sign in until a lost phone is replaced
 
 
 class PasswordForm(forms.Form):
-    """The password once more, so that an open desk is not enough."""
+    """Confirm the password, so that an unattended session cannot make the change."""
 
     password = forms.CharField(
         label="Current password",
@@ -45,40 +45,40 @@ class PasswordForm(forms.Form):
         self.request = request
 
     def clean_password(self) -> str:
-        """Demand the password of who is signed in; wrong ones are counted as at the sign-in."""
+        """Check the user's password. Failures count towards the sign-in lockout."""
         check_password(self.request, "password")
         return str(self.cleaned_data["password"])
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Secret:
-    """What an authenticator is to be given: as a picture, and to be typed."""
+    """An authenticator's secret, as a QR code and as text."""
 
     picture: SafeString
     text: str
 
 
 def secret_of(device: TOTPDevice) -> Secret:
-    """Return the device's secret as it is shown, once, while it is being set up."""
-    drawn = segno.make(device.config_url, error="m").svg_inline(
+    """Format the device's secret, which is shown only during setup."""
+    svg = segno.make(device.config_url, error="m").svg_inline(
         scale=5, border=4, dark="#000", light="#fff", title="QR code for your authenticator app"
     )
-    spelt = b32encode(device.bin_key).decode().rstrip("=")
-    groups = " ".join(spelt[at : at + 4] for at in range(0, len(spelt), 4))
-    # Drawn from the device's own random key; nothing in it was typed by anybody.
-    return Secret(picture=mark_safe(drawn), text=groups)  # noqa: S308
+    encoded = b32encode(device.bin_key).decode().rstrip("=")
+    groups = " ".join(encoded[at : at + 4] for at in range(0, len(encoded), 4))
+    # The SVG is generated from the device's random key, and contains no user input.
+    return Secret(picture=mark_safe(svg), text=groups)  # noqa: S308
 
 
 @transaction.atomic
 def begin(user: User) -> None:
-    """Make a secret that counts for nothing until a code of it has been shown."""
+    """Create a device, which stays inactive until the user confirms it with a code."""
     TOTPDevice.objects.filter(user=user, confirmed=False).delete()
     TOTPDevice.objects.create(user=user, confirmed=False, name="authenticator")
 
 
 @transaction.atomic
 def new_recovery_codes(user: User) -> list[str]:
-    """Replace the user's recovery codes, and return the new ones; each is good once."""
+    """Replace the user's single-use recovery codes, and return the new ones."""
     StaticDevice.objects.filter(user=user).delete()
     device = StaticDevice.objects.create(user=user, confirmed=True, name="recovery codes")
     codes = [StaticToken.random_token() + StaticToken.random_token() for _ in range(RECOVERY_CODES)]
@@ -88,35 +88,35 @@ def new_recovery_codes(user: User) -> list[str]:
 
 @transaction.atomic
 def give_up(user: User) -> None:
-    """Take away the second factor and its recovery codes."""
+    """Delete the user's authenticator and recovery codes."""
     TOTPDevice.objects.filter(user=user).delete()
     StaticDevice.objects.filter(user=user).delete()
 
 
 class Enrolment(View):
-    """One page for who is signed in: set up, confirm, renew, give up. GET changes nothing.
+    """The signed-in user's two-factor settings page. GET changes nothing.
 
-    A subclass names its template and itself, and gives the template what its frame needs.
+    Subclasses set `template_name` and their URL name in `itself`, and supply the layout's context.
     """
 
     template_name = ""
     itself = ""
-    actors = ""  # how the trail names who is signed in, with {} for the user's name
+    actors = ""  # the actor name in the audit log, with {} for the username
 
     def frame(self, request: HttpRequest) -> dict[str, Any]:
-        """Return what the page's frame needs to know."""
+        """Return the context of the base template."""
         return {}
 
     def actor(self, user: User) -> str:
-        """Return how the trail names the user."""
+        """Return the user's actor name for the audit log."""
         return self.actors.format(user.get_username())
 
     def get(self, request: HttpRequest) -> HttpResponse:
-        """Show how things stand, and what can be done."""
+        """Show the current status and the available actions."""
         return self.shown(request)
 
     def post(self, request: HttpRequest) -> HttpResponse:
-        """Do what the pressed button says."""
+        """Dispatch on the submitted button."""
         steps = {
             "begin": self.begin,
             "confirm": self.confirm,
@@ -127,7 +127,7 @@ class Enrolment(View):
         return self.shown(request) if step is None else step(request)
 
     def begin(self, request: HttpRequest) -> HttpResponse:
-        """Make a secret, for who has none."""
+        """Start setup, unless the user already has a second factor."""
         form = PasswordForm(request.POST, request=request)
         if not form.is_valid() or second_factor.is_set_up(_user(request)):
             return self.shown(request, password_form=form)
@@ -135,7 +135,7 @@ class Enrolment(View):
         return redirect(self.itself)
 
     def confirm(self, request: HttpRequest) -> HttpResponse:
-        """Let the secret count once a code of it was shown, and show the recovery codes."""
+        """Activate the device if the code is valid, and show the recovery codes."""
         user, form = _user(request), CodeForm(request.POST)
         device = TOTPDevice.objects.filter(user=user, confirmed=False).first()
         if device is None:
@@ -186,7 +186,7 @@ class Enrolment(View):
         password_form: PasswordForm | None = None,
         code_form: CodeForm | None = None,
     ) -> HttpResponse:
-        """Return the page; `codes` are shown this once."""
+        """Render the page. `codes` are shown only in this response."""
         user = _user(request)
         unconfirmed = TOTPDevice.objects.filter(user=user, confirmed=False).first()
         set_up = second_factor.is_set_up(user)
@@ -210,5 +210,5 @@ class Enrolment(View):
 
 def _user(request: HttpRequest) -> User:
     user = request.user
-    assert isinstance(user, User), "the page is for who is signed in"
+    assert isinstance(user, User), "the page requires a signed-in user"
     return user

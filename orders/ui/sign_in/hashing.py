@@ -1,4 +1,4 @@
-"""Hash passwords without holding up purchases: it takes long, and anybody may ask for it."""
+"""Hash passwords at low priority, so that anonymous sign-in attempts cannot slow purchases."""
 
 from __future__ import annotations
 
@@ -9,21 +9,21 @@ from concurrent.futures import ThreadPoolExecutor
 
 from django.contrib.auth.hashers import PBKDF2PasswordHasher
 
-# Such a thread gets a tenth of a busy core, and all of one that nobody else needs.
+# At this nice value, a thread gets a tenth of a busy core or all of an idle one.
 PRIORITY = 10
 
 
 class OneAtATime(PBKDF2PasswordHasher):
-    """Django's own hasher, in one thread of each process that gives way to all others."""
+    """Django's PBKDF2 hasher, run in one low-priority thread per process."""
 
     def encode(self, password: str, salt: str, iterations: int | None = None) -> str:
-        """Return the hash, when it is this password's turn."""
+        """Queue the password on the hashing thread, and wait for the result."""
         return _thread.submit(super().encode, password, salt, iterations).result()
 
 
-def _give_way() -> None:
-    if sys.platform == "linux":  # elsewhere a thread has no priority of its own
+def _lower_priority() -> None:
+    if sys.platform == "linux":  # other systems have no per-thread priority
         os.setpriority(os.PRIO_PROCESS, threading.get_native_id(), PRIORITY)
 
 
-_thread = ThreadPoolExecutor(1, thread_name_prefix="passwords", initializer=_give_way)
+_thread = ThreadPoolExecutor(1, thread_name_prefix="passwords", initializer=_lower_priority)

@@ -1,4 +1,4 @@
-"""Count wrong passwords, and keep nothing but the count."""
+"""Count failed sign-ins without storing request data."""
 
 from __future__ import annotations
 
@@ -9,11 +9,10 @@ from django.http import HttpRequest, QueryDict
 
 
 class CountingHandler(AxesDatabaseHandler):  # type: ignore[misc]
-    """The guard's own bookkeeping, without what was typed and what it was typed with.
+    """The django-axes database handler, without form data or user agents.
 
-    A row is kept for each name and address that failed, and none for each browser: its user agent
-    is part of the row's identity, so whoever changed it with every try could fill the table. What
-    has run out is deleted by the next failure.
+    It keeps one row per username and IP address. The user agent is part of a row's key, so an
+    attacker could otherwise fill the table by varying it. The next failure deletes expired rows.
     """
 
     def user_login_failed(
@@ -23,7 +22,7 @@ class CountingHandler(AxesDatabaseHandler):  # type: ignore[misc]
         request: HttpRequest | None = None,
         **kwargs: Any,
     ) -> None:
-        """Count the failure, on a request that has nothing else to tell."""
+        """Record the failure with the request's parameters and browser headers blanked."""
         if request is not None:
             request.axes_user_agent = request.axes_http_accept = ""  # type: ignore[attr-defined]
             query, form = request.GET, request.POST
@@ -35,5 +34,5 @@ class CountingHandler(AxesDatabaseHandler):  # type: ignore[misc]
 
 
 def is_locked_out(request: HttpRequest) -> bool:
-    """Whether the request was refused, or is the last that was not, for too many failures."""
+    """Whether this request was blocked by the lockout or triggered it."""
     return bool(getattr(request, "axes_locked_out", False))

@@ -27,15 +27,14 @@ SIGNED_OUT = "You are signed out."
 WRONG = "Incorrect email, username or password."
 BUSY = "Too many people are signing in right now. Try again in a minute."
 
-# Passwords are checked one after another; whoever waits for that holds a thread of the web server.
+# Passwords are checked one at a time, and each waiting request holds a web server thread.
 _waiting = BoundedSemaphore(16)
 
 
 class SignInForm(AuthenticationForm):
-    """Name and password, with one sentence for everything that does not fit.
+    """The sign-in form, with the same error for all invalid credentials.
 
-    After too many failures the sentence says how long to wait; it says so for names that nobody
-    has as well.
+    After too many failures, the error states how long to wait, even for unknown usernames.
     """
 
     error_messages = {"invalid_login": WRONG, "inactive": WRONG}
@@ -51,9 +50,9 @@ class SignInForm(AuthenticationForm):
         return username_for(self.cleaned_data["username"], is_staff=self.is_for_staff)
 
     def clean(self) -> dict[str, Any]:
-        """Check name and password, unless too many others are waiting for that.
+        """Check the credentials, unless too many sign-ins are queued.
 
-        A name that is longer than any fits nobody, and the count of failures has no room for it.
+        An overlong username matches no account, and would not fit in the lockout table.
         """
         if len(self.cleaned_data.get("username", "")) > LONGEST_NAME:
             raise self.get_invalid_login_error()
@@ -65,7 +64,7 @@ class SignInForm(AuthenticationForm):
             _waiting.release()
 
     def get_invalid_login_error(self) -> ValidationError:
-        """Return what is said of a name and password that do not fit."""
+        """Return the error for invalid credentials or a lockout."""
         if self.request is not None and is_locked_out(self.request):
             minutes = max(1, round(settings.AXES_COOLOFF_TIME.total_seconds() / 60))
             return ValidationError(
@@ -89,10 +88,10 @@ class ChangePasswordForm(PasswordChangeForm):
 
 
 class SignInView(LoginView):
-    """Let somebody in by name and password, or lead on to the second factor.
+    """Sign a user in with a password, or redirect to the second factor.
 
-    A subclass names its template, where it leads, and `second_step`, the address at
-    which the code is asked for. Until a second factor is shown, nobody is signed in.
+    Subclasses set the template, the next page and `second_step`, the URL name of the code form. A
+    user with a second factor is not signed in until it is verified.
     """
 
     form_class = SignInForm
@@ -100,15 +99,15 @@ class SignInView(LoginView):
     second_step = ""
 
     def form_valid(self, form: AuthenticationForm) -> HttpResponse:
-        """Sign in, unless a second factor is to be shown first."""
+        """Sign in, unless a second factor must be verified first."""
         user = form.get_user()
         if not second_factor.is_set_up(user):
             return super().form_valid(form)
         second_factor.hold(self.request, user, then=self.get_success_url(), now=timezone.now())
-        return _leading_to(self.second_step)
+        return _redirect_to(self.second_step)
 
     def form_invalid(self, form: AuthenticationForm) -> HttpResponse:
-        """Show the form again; 429 for who is locked out."""
+        """Show the form again, with status 429 during a lockout."""
         response = super().form_invalid(form)
         if is_locked_out(self.request):
             response.status_code = TOO_MANY_REQUESTS
@@ -116,11 +115,11 @@ class SignInView(LoginView):
         return response
 
     def render_to_response(self, context: dict[str, Any], **kwargs: Any) -> HttpResponse:
-        """Keep no copy: the page holds a token of its own."""
+        """Disable caching, because the page contains a CSRF token."""
         response = super().render_to_response(context, **kwargs)
         response.headers["Cache-Control"] = NO_COPY
         return response
 
 
-def _leading_to(name: str) -> HttpResponse:
+def _redirect_to(name: str) -> HttpResponse:
     return HttpResponse(status=302, headers={"Location": resolve_url(name)})

@@ -1,4 +1,4 @@
-"""The second step: a code from an authenticator, or one of the codes kept for its loss."""
+"""The second sign-in step: verify an authenticator code or a recovery code."""
 
 from __future__ import annotations
 
@@ -22,24 +22,24 @@ from django_otp.plugins.otp_totp.models import TOTPDevice
 log = structlog.get_logger(__name__)
 
 HELD = "held_for_second_factor"
-# Who has not shown the code by then begins again with the password.
+# After this timeout, the user must enter their password again.
 PATIENCE = timedelta(minutes=5)
 SIX_DIGITS = re.compile(r"\d{6}")
 WRONG = "Incorrect code. Each code works once and expires after 30 seconds."
 
 
 def is_set_up(user: User) -> bool:
-    """Whether the user has a second factor, so that a password alone lets nobody in."""
+    """Whether the user has a confirmed second factor."""
     return user_has_device(user)
 
 
 def is_shown(user: Any) -> bool:
-    """Whether a signed-in user has shown the second factor in this session, or has none."""
+    """Whether the user has verified a second factor in this session, or has none."""
     return bool(user.is_verified() or not is_set_up(user))
 
 
 def hold(request: HttpRequest, user: User, *, then: str, now: datetime) -> None:
-    """Remember who has shown a password, and where they want to go; they are not signed in."""
+    """Store the password-verified user and their next URL, without signing them in."""
     request.session.cycle_key()
     request.session[HELD] = {
         "user": user.pk,
@@ -50,7 +50,7 @@ def hold(request: HttpRequest, user: User, *, then: str, now: datetime) -> None:
 
 
 def pending_sign_in(request: HttpRequest, *, now: datetime) -> tuple[User, str] | None:
-    """Return who has shown a password a moment ago, and where they want to go."""
+    """Return the user and next URL of an unexpired pending sign-in."""
     pending = request.session.get(HELD)
     if pending is None or now - datetime.fromisoformat(pending["at"]) > PATIENCE:
         return None
@@ -62,11 +62,11 @@ def pending_sign_in(request: HttpRequest, *, now: datetime) -> tuple[User, str] 
 
 
 def fitting_device(user: User, code: str) -> Device | None:
-    """Return the device that the code belongs to, using it up; wrong ones slow the next down."""
+    """Consume a code and return its device. Wrong codes throttle later attempts."""
     token = code.replace(" ", "").replace("-", "").lower()
-    of_authenticator = bool(SIX_DIGITS.fullmatch(token))
+    is_totp = bool(SIX_DIGITS.fullmatch(token))
     for device in devices_for_user(user):
-        if isinstance(device, TOTPDevice) is of_authenticator:
+        if isinstance(device, TOTPDevice) is is_totp:
             verified_device = verify_token(user, device.persistent_id, token)
             if verified_device is not None:
                 return verified_device
@@ -74,7 +74,7 @@ def fitting_device(user: User, code: str) -> Device | None:
 
 
 def seconds_to_wait(user: User, *, now: datetime) -> int:
-    """Return for how long no code is looked at, after wrong ones."""
+    """Return the remaining throttle delay after wrong codes."""
     waits = [0]
     for device in devices_for_user(user):
         allowed, details = device.verify_is_allowed()
@@ -84,7 +84,7 @@ def seconds_to_wait(user: User, *, now: datetime) -> int:
 
 
 class CodeForm(forms.Form):
-    """One code, of either kind."""
+    """An authenticator code or a recovery code."""
 
     code = forms.CharField(
         label="Code",
@@ -97,16 +97,16 @@ class CodeForm(forms.Form):
 
 
 class SecondStep(FormView):  # type: ignore[type-arg]
-    """Ask who has shown a password for a code, and sign them in.
+    """Ask for a code after the password was verified, and sign the user in.
 
-    A subclass names its template and `first_step`, the address of its sign-in.
+    Subclasses set the template and `first_step`, the URL name of their sign-in page.
     """
 
     form_class = CodeForm
     first_step = ""
 
     def dispatch(self, request: HttpRequest, *args: Any, **kwargs: Any) -> Any:
-        """Send everybody else to the first step."""
+        """Redirect to the password form if no sign-in is pending."""
         pending = pending_sign_in(request, now=timezone.now())
         if pending is None:
             return redirect(self.first_step)
@@ -114,7 +114,7 @@ class SecondStep(FormView):  # type: ignore[type-arg]
         return super().dispatch(request, *args, **kwargs)
 
     def form_valid(self, form: CodeForm) -> HttpResponse:
-        """Sign in with the code, or say why not."""
+        """Sign in if the code is valid, or show an error."""
         wait = seconds_to_wait(self.user, now=timezone.now())
         device = None if wait else fitting_device(self.user, form.cleaned_data["code"])
         if device is None:
@@ -124,14 +124,14 @@ class SecondStep(FormView):  # type: ignore[type-arg]
                 f"Too many incorrect codes. Wait {wait} s, then try again." if wait else WRONG,
             )
             return self.form_invalid(form)
-        then = self.then
+        next_url = self.then
         del self.request.session[HELD]
         sign_in(self.request, self.user)
         show_factor(self.request, device)
-        return HttpResponseRedirect(resolve_url(then))
+        return HttpResponseRedirect(resolve_url(next_url))
 
     def render_to_response(self, context: dict[str, Any], **kwargs: Any) -> HttpResponse:
-        """Keep no copy."""
+        """Disable caching."""
         response = super().render_to_response(context, **kwargs)
         response.headers["Cache-Control"] = "no-store, private"
         return response

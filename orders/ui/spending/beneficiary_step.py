@@ -48,8 +48,8 @@ class BeneficiaryForm(StepForm):
         error_messages={"invalid": "Enter a two-letter country code, such as US."},
     )
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         field: Any = self.fields["handler"]
         field.choices = [(name, label_of(name)) for name in payout_handlers(self.step.merchant_id)]
 

@@ -47,8 +47,8 @@ class CardForm(StepForm):
         error_messages={"invalid": "Enter the cardholder's ID, not its name."},
     )
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         field: Any = self.fields["mandate"]
         field.choices = [("", "Choose")] + [
             (mandate.id, f"{mandate_name(mandate)} (…{mandate.id[-6:]})")
@@ -174,8 +174,8 @@ class CloseCard(CardStep):
 class HoldForm(StepForm):
     authorization = forms.ChoiceField(label="Hold")
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         card, zone = self.step.row, self.step.viewer.clock.zone
         kept = card.authorizations.exclude(hold_ends_at=None).order_by("id")
         field: Any = self.fields["authorization"]

@@ -77,7 +77,7 @@ def paginate(
 
 
 def list_page(request: HttpRequest, viewer: Viewer, rows: QuerySet[Row]) -> Page[Row]:
-    """Return a page of the visible rows, narrowed to the query's `merchant` if it has one."""
+    """Return a page of the visible rows, filtered by the optional `merchant` parameter."""
     rows = visible(viewer, rows)
     if merchant_id := request.GET.get("merchant", ""):
         if "\0" in merchant_id:

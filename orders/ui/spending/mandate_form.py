@@ -96,8 +96,8 @@ class LimitsForm(StepForm):
         help_text="A larger purchase or payout waits for a manager's approval. Empty never asks.",
     )
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         fields: dict[str, Any] = self.fields
         chosen = self.data.get("currency", "") if "currency" in fields else ""
         self.currency_code: str = chosen if chosen in TABLE else self.step.row.currency
@@ -159,8 +159,8 @@ class MandateForm(LimitsForm):
         help_text="Select none to allow no payouts.",
     )
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         fields: dict[str, Any] = self.fields
         merchant_id, row = self.step.merchant_id, self.step.row
         replaced = row if isinstance(row, Mandate) else None

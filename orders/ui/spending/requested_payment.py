@@ -57,7 +57,7 @@ def _cart(checkout: CheckoutSession) -> Facts:
     ):
         if amount:
             facts.append((label, format_amount(amount, checkout.currency)))
-    places = destinations(checkout.pricing, checkout.shipping_address) or {
+    addresses = destinations(checkout.pricing, checkout.shipping_address) or {
         "Ship to": ["No address"]
     }
-    return [*facts, *((heading, ", ".join(lines)) for heading, lines in places.items())]
+    return [*facts, *((heading, ", ".join(lines)) for heading, lines in addresses.items())]
