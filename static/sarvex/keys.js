@@ -1,11 +1,10 @@
-/* Keys for people who sit in front of these pages all day. Nothing needs them: without this file every
-   page works the same.
+/* Optional keyboard shortcuts. Every page works without this file.
 
-   data-search    the field that "/" goes to
-   data-open      a link of a list, which the arrow keys go through
-   data-main      the main thing to do on the page; without one, the page's first primary button
-   data-tick-all  a box that ticks all others of its table
-   data-continue  a form that goes on by itself, with what was confirmed before */
+   data-search    the field that "/" focuses
+   data-open      a list link that the arrow keys move between
+   data-main      the page's main action; defaults to its first primary button
+   data-tick-all  a checkbox that selects all others in its table
+   data-continue  a form that submits itself to continue a confirmed action */
 
 "use strict";
 
@@ -29,12 +28,12 @@
     }
   };
 
-  const mainThing = () => {
-    const thing =
+  const activateMainAction = () => {
+    const control =
       document.querySelector("main [data-main]") || document.querySelector("main .button.primary");
-    if (!thing) return;
-    thing.focus();
-    if (thing.matches("a")) thing.click(); // a link only looks; what a button does is asked for by Enter
+    if (!control) return;
+    control.focus();
+    if (control.matches("a")) control.click(); // links are safe; a button needs Enter
   };
 
   document.addEventListener("keydown", (event) => {
@@ -51,7 +50,7 @@
     } else if (event.key === "?" && help) {
       help.togglePopover();
     } else if (event.key === "m") {
-      mainThing();
+      activateMainAction();
     }
   });
 

@@ -1,7 +1,7 @@
-// A button says what its form will do, also while somebody types an amount.
+// Keep the submit button's label in sync with the amount as the user types.
 function patternFor({ pattern, limit, patternAbove, anyAmount }, typed) {
   if (!limit) return pattern;
-  // The limit has the currency's decimals. The server reads every other spelling.
+  // The limit has the currency's decimals. The server parses all other formats.
   const decimals = (limit.split(".")[1] ?? "").length;
   const plain = /^\d+(?:[.,](\d+))?$/.exec(typed);
   if (!plain || (plain[1] ?? "").length > decimals) return anyAmount;
@@ -17,6 +17,6 @@ for (const button of document.querySelectorAll("button[data-field]")) {
   field.addEventListener("input", say);
   if (button.value === button.dataset.anyAmount) say();
   window.addEventListener("pageshow", () => {
-    if (field.value !== field.defaultValue) say(); // the browser has put back what was typed before
+    if (field.value !== field.defaultValue) say(); // the browser may have restored earlier input
   });
 }
