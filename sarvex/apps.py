@@ -1,4 +1,4 @@
-"""The project itself, as an app: its system checks."""
+"""The project's app configuration and startup checks."""
 
 from __future__ import annotations
 
@@ -22,9 +22,9 @@ class SarvexConfig(AppConfig):
     name = "sarvex"
 
     def ready(self) -> None:
-        """Register the system checks, and the Celery app that nudges are sent through.
+        """Register the system checks, and the Celery app that sends wake-ups to the workers.
 
-        Each process that starts also clears away what ended ones have left.
+        Also merge the metrics files of processes that have exited.
         """
         _require_secret_key()
         import_module("sarvex.checks")

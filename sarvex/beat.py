@@ -1,4 +1,4 @@
-"""What sends the workers their periodic work."""
+"""The scheduler for periodic tasks."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ from sarvex import heartbeats
 
 
 class Scheduler(PersistentScheduler):
-    """Celery's own scheduler, which also goes on when its clock is set back.
+    """Celery's scheduler, adapted to keep running when the clock is set back.
 
-    Celery counts from each entry's last run, and keeps that in a file. One that was noted by a
-    clock that was ahead lies in the future, and nothing would be sent until that time has come.
+    Celery stores each entry's last run in a file. If the clock was ahead, that time is now in the
+    future, and Celery would not send the task until then.
     """
 
     schedule_filename: str
@@ -42,16 +42,16 @@ class Scheduler(PersistentScheduler):
             self._lock.close()
 
     def adjust(self, n: float, drift: float = 0.0) -> float:
-        """Return when to wake up: on time. Celery wakes 10 ms early, and spins until it is time."""
+        """Wake up on time. By default, Celery wakes 10 ms early and busy-waits."""
         return n
 
     def tick(self, *args: Any, **kwargs: Any) -> float:
-        """Send what is due, and note it; a last run that is yet to come counts as one of now."""
+        """Send due tasks and record a heartbeat. A last run in the future is reset to now."""
         now = self.app.now()
         for entry in self.schedule.values():
             if entry.last_run_at and entry.last_run_at > now:
                 entry.last_run_at = now
-                self._heap = None  # has the next times in it, and is made anew
+                self._heap = None  # makes Celery recompute the next run times
         pause = super().tick(*args, **kwargs)
         heartbeats.note(heartbeats.BEAT)
         return pause

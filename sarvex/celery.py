@@ -1,4 +1,4 @@
-"""The workers' way in."""
+"""The Celery application."""
 
 from __future__ import annotations
 
@@ -26,21 +26,21 @@ app.autodiscover_tasks()
 
 @setup_logging.connect
 def _keep_our_logging(**_: object) -> None:
-    """Leave logging as the settings configured it; a worker's or beat's start asks."""
+    """Stop Celery from replacing the logging configuration when a worker or beat starts."""
     mask_standard_error()
 
 
 @task_postrun.connect
-def _give_connections_back(task: Task[..., object], **_: object) -> None:
-    """Return a task's database connection to the pool, which Celery would close with it.
+def _release_connections(task: Task[..., object], **_: object) -> None:
+    """Return the task's database connection to the pool. Celery would close the pool too.
 
-    A task that its caller runs itself shares the caller's connection.
+    An eager task shares its caller's connection, so that one stays open.
     """
     if not task.request.is_eager:
         close_old_connections()
 
 
 @task_success.connect
-def _note_success(sender: Task[..., object], **_: object) -> None:
-    """Have `/metrics` tell that somebody works on the task's queue."""
+def _record_success(sender: Task[..., object], **_: object) -> None:
+    """Record a heartbeat, so that `/metrics` shows that the task's queue has a worker."""
     heartbeats.note(sender.name)

@@ -1,4 +1,4 @@
-"""System checks: what would only be noticed when money is at stake is noticed at the start."""
+"""System checks that find configuration errors at startup, before they affect payments."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ MAX_NAMED_SECRETS = 10
 def dotted_paths_can_be_imported(
     app_configs: Sequence[AppConfig] | None, **_: Any
 ) -> list[CheckMessage]:
-    """Find handlers and subscribers that the settings name and nobody wrote."""
+    """Find handlers and subscribers in the settings that cannot be imported."""
     paths = [("PAYMENT_HANDLERS", path) for path in settings.PAYMENT_HANDLERS.values()]
     for subscribers in settings.OUTBOX_SUBSCRIBERS.values():
         paths += [("OUTBOX_SUBSCRIBERS", path) for path in subscribers]
@@ -62,7 +62,7 @@ def variables_are_spelt_correctly(
 def encryption_keys_are_keys(
     app_configs: Sequence[AppConfig] | None, **_: Any
 ) -> list[CheckMessage]:
-    """Find entries of SARVEX_ENCRYPTION_KEYS that are no Fernet keys."""
+    """Find entries of SARVEX_ENCRYPTION_KEYS that are not valid Fernet keys."""
     hint = "Copy the key again: it has 44 characters and ends with =."
     return [Error(problem, hint=hint, id="sarvex.E002") for problem in health.malformed_keys()]
 
@@ -71,7 +71,7 @@ def encryption_keys_are_keys(
 def providers_are_reached_by_http(
     app_configs: Sequence[AppConfig] | None, **_: Any
 ) -> list[CheckMessage]:
-    """Find a proxy that no request would get through."""
+    """Find a SOCKS proxy, which provider requests cannot use."""
     # NO_PROXY can exempt any host, so Stripe's stands for the providers without a simulator.
     addresses = {api_base(name) or "https://api.stripe.com" for name in settings.API_BASE_SETTINGS}
     if any(proxy_to(address).lower().startswith("socks") for address in addresses):
@@ -84,7 +84,7 @@ def providers_are_reached_by_http(
 def production_has_its_secrets(
     app_configs: Sequence[AppConfig] | None, **_: Any
 ) -> list[CheckMessage]:
-    """Find settings that are fine for development and not for money."""
+    """Find development settings that are unsafe in production."""
     errors: list[CheckMessage] = []
     if settings.SECRET_KEY_IS_OURS:
         hint = "Set it: see docs/operators/configuration.md#the-development-key."
@@ -191,7 +191,7 @@ def misread_keys_are_retired(
 def statements_end_in_time(
     app_configs: Sequence[AppConfig] | None, *, databases: Sequence[str] | None = None, **_: Any
 ) -> list[CheckMessage]:
-    """Find a database without time-outs: a pooler keeps back those that we connect with."""
+    """Find a database without timeouts. A pooler drops those in the connection options."""
     errors: list[CheckMessage] = []
     for alias in databases or ():
         with connections[alias].cursor() as cursor:

@@ -1,4 +1,4 @@
-"""Is the process alive, and may it be sent requests?"""
+"""Liveness and readiness checks."""
 
 from __future__ import annotations
 
@@ -23,14 +23,14 @@ _migrated = False  # once true it stays so for the life of the process
 
 
 def healthz(request: HttpRequest) -> HttpResponse:
-    """Say that the process answers; asks nobody else, so that a sick database restarts nothing."""
+    """Report liveness. It checks no dependency, so a database outage causes no restarts."""
     return JsonResponse({"status": "ok"})
 
 
 def readyz(request: HttpRequest) -> HttpResponse:
-    """Say whether requests can be served: the database takes them, is migrated and fits the keys.
+    """Report readiness: the database is writable, is migrated and matches the encryption keys.
 
-    Redis is reported and not required, since without it the service is slower and not wrong.
+    Redis is reported but not required, because Sarvex is only slower without it.
     """
     with Deadline(DEADLINE):
         redis = "ok" if replay_cache.is_up() else "down"
@@ -47,11 +47,11 @@ def readyz(request: HttpRequest) -> HttpResponse:
 
 
 def database_state() -> str:
-    """Return "ok" where requests can be served, or else why not."""
+    """Return "ok", or the reason why the database cannot serve requests."""
     try:
         if is_migrated():
             with connection.cursor() as cursor:
-                # Changes nothing, and is refused where nothing can be changed. A standby can read.
+                # A no-op write. A SELECT would also succeed on a read-only standby.
                 cursor.execute("UPDATE idempotency_outboxevent SET id = id WHERE false")
     except OperationalError as error:
         return READ_ONLY if isinstance(error.__cause__, ReadOnlySqlTransaction) else DOWN

@@ -1,4 +1,4 @@
-"""When beat and each task were last at work, wherever they run: noted in Redis, which all share."""
+"""Heartbeats of the scheduler and tasks, stored in Redis so that every host can read them."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ _NOTES = "sarvex:last_runs"
 
 
 def note(name: str) -> None:
-    """Note that a task, or beat, has done its work; a Redis that is away hinders nobody."""
+    """Record a heartbeat, ignoring Redis errors."""
     try:
         redis_client().hset(_NOTES, name, str(time.time()))
     except redis.RedisError:
-        return  # `/metrics` tells that it is away
+        return  # `/metrics` reports the outage
 
 
 def note_webhooks() -> None:
@@ -27,9 +27,9 @@ def note_webhooks() -> None:
 
 
 def last_runs() -> dict[str, float] | None:
-    """Return each one's last time, as seconds since 1970; None where Redis does not answer."""
+    """Return the Unix time of each last heartbeat, or None if Redis is unavailable."""
     try:
-        notes: dict[Any, Any] = redis_client().hgetall(_NOTES)
+        heartbeats: dict[Any, Any] = redis_client().hgetall(_NOTES)
     except redis.RedisError:
         return None
-    return {name.decode(): float(at) for name, at in notes.items()}
+    return {name.decode(): float(at) for name, at in heartbeats.items()}

@@ -1,4 +1,4 @@
-"""What SARVEX_HOME holds: settings that are not given, and the metrics of this host's processes."""
+"""The files in SARVEX_HOME: development defaults for settings, and this host's metrics."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from django.core.exceptions import ImproperlyConfigured
 
 
 def development_secret(home: Path) -> str:
-    """Return the secret key kept in `home`, made on first use; two starts at once agree on one.
+    """Return the key in `home`, creating it on first use. Concurrent callers get the same key.
 
     Raises:
         ImproperlyConfigured: the home cannot be written or read.
     """
     try:
-        return _kept_key(home)
+        return _read_or_create_key(home)
     except OSError as error:
         raise ImproperlyConfigured(
             f"SARVEX_HOME {home} cannot be used ({error.strerror}):"
@@ -34,7 +34,7 @@ def existing_development_secret(home: Path) -> str:
         return ""
 
 
-def _kept_key(home: Path) -> str:
+def _read_or_create_key(home: Path) -> str:
     path = home / "secret_key"
     if not path.exists():
         home.mkdir(parents=True, exist_ok=True)
@@ -44,17 +44,17 @@ def _kept_key(home: Path) -> str:
         try:
             os.link(draft, path)
         except FileExistsError:
-            pass  # another start was first, and its key is the one
+            pass  # another process created the key first
         finally:
             draft.unlink()
     return path.read_text(encoding="ascii").strip()
 
 
 def metrics_folder(home: Path) -> Path:
-    """Return where the processes of a home count what `/metrics` tells, made on first use.
+    """Return the folder for the metrics files, creating it on first use.
 
-    Each user has one, so that a command run by root keeps nobody else from counting. After a boot
-    there is a new one: of files that were being written when the power went, anything may be left.
+    Each user has a folder, so that root's files cannot block other users. Each boot also gets a new
+    one, because a power failure can corrupt the files.
 
     Raises:
         ImproperlyConfigured: the home cannot be written.
@@ -74,7 +74,7 @@ def metrics_folder(home: Path) -> Path:
 
 
 def _boot() -> str:
-    """Return what names the time since the machine was started; only Linux tells."""
+    """Return the boot id on Linux, and a constant elsewhere."""
     try:
         return Path("/proc/sys/kernel/random/boot_id").read_text("ascii").strip()
     except OSError:
@@ -82,7 +82,7 @@ def _boot() -> str:
 
 
 def read_env(path: Path) -> dict[str, str]:
-    """Read NAME=value lines that Sarvex wrote itself; nothing when there is no file."""
+    """Read a NAME=value file that Sarvex wrote. A missing file has no values."""
     try:
         lines = path.read_text("utf-8").splitlines()
     except OSError:
@@ -91,9 +91,9 @@ def read_env(path: Path) -> dict[str, str]:
 
 
 def sandbox_url(home: Path, *, database_url: str, setting: str = "STRIPE_API_BASE") -> str:
-    """Return an API base of the running `make run` on this database; empty without one.
+    """Return an API base of the `make run` that is using this database, or "".
 
-    Beside another database the sandbox would say of every payment that it never was.
+    Another database must not use that sandbox, which would report all its payments as not found.
     """
     sandbox = read_env(home / "sandbox.env")
     if sandbox.get("DATABASE_URL") != database_url or not _is_locked(home / "run.lock"):
@@ -102,7 +102,7 @@ def sandbox_url(home: Path, *, database_url: str, setting: str = "STRIPE_API_BAS
 
 
 def _is_locked(path: Path) -> bool:
-    """Say whether a living process holds this lock; one that we may not open counts as held."""
+    """Whether a process holds this lock. A file that cannot be opened counts as locked."""
     try:
         with path.open() as file:
             fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)

@@ -1,8 +1,8 @@
-"""Structured logs: one JSON object a line on standard output, without secrets or personal data.
+"""Structured logs: JSON lines on standard output, without secrets or personal data.
 
-Events carry ids and codes. Bodies, headers, tokens, buyers and provider replies are not logged, and
-as a second wall every line passes `audit.masking`, whoever writes it: the process has one handler,
-and no library keeps another.
+Events carry ids and codes, and never bodies, headers, tokens, buyer data or provider responses. As
+a second defence, every line passes through `audit.masking`. That includes libraries' lines, because
+the process has only one handler.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ _mask_recurring = lru_cache(maxsize=1024)(mask)
 
 
 def configure(options: dict[str, Any]) -> None:
-    """Set up logging for the process; `options["level"]` is the least level that is written."""
+    """Set up logging for the process. `options["level"]` is the minimum level."""
     context: list[Any] = [
         structlog.contextvars.merge_contextvars,
         structlog.stdlib.add_log_level,
@@ -58,31 +58,31 @@ def configure(options: dict[str, Any]) -> None:
             foreign_pre_chain=context,
             processors=[
                 structlog.stdlib.ProcessorFormatter.remove_processors_meta,
-                _tell_error,
+                _format_exception,
                 _rendered,
             ],
         )
     )
-    _be_the_only_handler(output)
+    _replace_handlers(output)
     logging.getLogger().setLevel(options["level"])
     logging.getLogger("sarvex.revocations").setLevel(logging.INFO)  # a restore needs them
-    logging.getLogger("django.request").addFilter(_says_more_than_a_status)
-    # Below these levels they write statements with their parameters, and bodies.
+    logging.getLogger("django.request").addFilter(_filter_request_record)
+    # Below these levels, the libraries log SQL parameters and request bodies.
     logging.getLogger("django.db.backends").setLevel(logging.INFO)
     logging.getLogger("stripe").setLevel(logging.WARNING)  # the other SDKs have no logger
     logging.getLogger("urllib3").setLevel(logging.INFO)  # URLs with tokens and signed report links
     for name in ("oauthlib", "oauth2_provider"):  # codes and tokens
         logging.getLogger(name).setLevel(logging.INFO)
-    # Tells of every process that ends as it should.
+    # At INFO, it logs every normal process exit.
     logging.getLogger("multiprocessing").setLevel(logging.WARNING)
     if options["level"] != "DEBUG":  # three lines for each task, and one is due every second
         for name in ("celery.beat", "celery.worker.strategy", "celery.app.trace"):
             logging.getLogger(name).setLevel(logging.WARNING)
-    os.environ.pop("STRIPE_LOG", None)  # has the SDK print bodies to standard error
+    os.environ.pop("STRIPE_LOG", None)  # it makes the SDK print bodies to standard error
     logging.captureWarnings(True)
-    sys.excepthook = _print_what_ended_the_process
-    threading.excepthook = _log_what_ended_a_thread
-    sys.unraisablehook = _log_what_nobody_could_catch
+    sys.excepthook = _print_uncaught_exception
+    threading.excepthook = _log_thread_exception
+    sys.unraisablehook = _log_unraisable_exception
 
 
 def log_request(*, request_id: str, method: str, route: str, status: int, ms: float) -> None:
@@ -126,7 +126,7 @@ def mask_standard_error() -> None:
 
 
 class _Output(logging.StreamHandler[TextIO]):
-    """The one place where log lines leave the process."""
+    """The process's only log handler."""
 
     def write_line(self, line: str) -> None:
         """Write a line that is already masked and rendered."""
@@ -135,18 +135,18 @@ class _Output(logging.StreamHandler[TextIO]):
             self.stream.write(line + self.terminator)
             self.stream.flush()
         except (OSError, ValueError):
-            return  # nobody reads any more
+            return  # the stream is closed
         finally:
             self.release()
 
     def handleError(self, record: logging.LogRecord) -> None:  # noqa: N802 (the library's name)
-        """Say where a line came from that cannot be written; the library would print its values."""
+        """Log only the failed record's source location. The default prints unmasked values."""
         line = {"event": "log_line_unwritable", "level": "error", "logger": record.name}
         where = f"{record.pathname}:{record.lineno}"
         try:
             self.stream.write(orjson.dumps({**line, "where": where}).decode() + self.terminator)
         except (OSError, ValueError):
-            return  # nobody reads any more
+            return  # the stream is closed
 
 
 class _MaskedStream:
@@ -156,7 +156,7 @@ class _MaskedStream:
         self._stream = stream
 
     def write(self, text: str) -> int:
-        """Write the masked text; an error's text comes in one piece, so no row is cut in two."""
+        """Mask each write. An error's text arrives in one write, so no quoted row is split."""
         self._stream.write(mask(text))
         return len(text)
 
@@ -164,8 +164,8 @@ class _MaskedStream:
         return getattr(self._stream, name)
 
 
-def _be_the_only_handler(output: logging.Handler) -> None:
-    """Take the handlers of all loggers away, and have every line come to the root's."""
+def _replace_handlers(output: logging.Handler) -> None:
+    """Remove all other handlers, and propagate every record to the root logger."""
     for logger in logging.root.manager.loggerDict.values():
         if isinstance(logger, logging.Logger):
             logger.handlers, logger.propagate = [], True
@@ -173,7 +173,7 @@ def _be_the_only_handler(output: logging.Handler) -> None:
     logging.lastResort = output
 
 
-def _tell_error(_: Any, __: str, event: Event) -> Event:
+def _format_exception(_: Any, __: str, event: Event) -> Event:
     """Replace the error by its masked report."""
     exc_info = event.pop("exc_info", None)
     error = exc_info if isinstance(exc_info, BaseException) else None
@@ -188,38 +188,38 @@ def _rendered(_: Any, __: str, event: Event) -> str:
     line = masked(event)
     try:
         return orjson.dumps(line).decode()
-    except orjson.JSONEncodeError:  # half a character, or a number that is longer than 64 bits
+    except orjson.JSONEncodeError:  # a lone surrogate, or an integer of more than 64 bits
         return json.dumps(line)
 
 
-def _says_more_than_a_status(entry: logging.LogRecord) -> bool:
-    """Leave out Django's "Not Found" and the like: the request's own line tells it already.
+def _filter_request_record(entry: logging.LogRecord) -> bool:
+    """Drop Django's status messages, such as "Not Found", which repeat the request's log line.
 
-    What stays loses the path: it may hold what does not belong in a log.
+    Records with an exception are kept, but without the path, which can contain secrets.
     """
     if entry.exc_info and isinstance(entry.args, tuple) and len(entry.args) == 2:
         entry.args = (entry.args[0], "(see the line of the request)")
     return entry.exc_info is not None
 
 
-def _print_what_ended_the_process(
+def _print_uncaught_exception(
     kind: type[BaseException], error: BaseException, trace: TracebackType | None
 ) -> None:
-    """Print a masked traceback, for whoever started the process."""
+    """Print a masked traceback to standard error."""
     if issubclass(kind, KeyboardInterrupt):
         sys.__excepthook__(kind, error, trace)
     else:
         print(error_report(error), file=sys.stderr)
 
 
-def _log_what_ended_a_thread(args: threading.ExceptHookArgs) -> None:
+def _log_thread_exception(args: threading.ExceptHookArgs) -> None:
     if args.exc_type is not SystemExit:
         name = args.thread.name if args.thread else ""
         log.critical("thread_ended", thread=name, exc_info=args.exc_value)
 
 
-def _log_what_nobody_could_catch(args: sys.UnraisableHookArgs) -> None:
-    if log is None:  # the interpreter is ending, and has emptied this module
+def _log_unraisable_exception(args: sys.UnraisableHookArgs) -> None:
+    if log is None:  # interpreter shutdown has cleared this module
         print("error_ignored while the process ends:", args.exc_type.__name__)
         return
     log.error("error_ignored", exc_info=args.exc_value, where=type(args.object).__name__)

@@ -1,7 +1,6 @@
-"""What every request passes through: its name and its log line; for people also the rest.
+"""Middleware: request ids and logging for all routes, and Django's usual stack for the UIs.
 
-The API's routes need no session, no cookies and no forms, so everything that Django's admin and
-pages need stands aside for them.
+The API uses no sessions, cookies or forms, so the `People*` classes run only for UI paths.
 """
 
 from __future__ import annotations
@@ -55,19 +54,18 @@ os.register_at_fork(after_in_child=_random.seed)
 
 
 class RequestContext:
-    """Give each request its id, keep its trace, and write one log line about it.
+    """Assign each request an id, keep its trace context, and log it.
 
-    A `Request-Id` of up to 128 visible ASCII characters is kept, any other is replaced. A
-    `traceparent` is kept when it is one of W3C Trace Context, level 1. A valid `Idempotency-Key` is
-    echoed whoever answers, also where the key was never looked at. A path with a trailing slash is
-    the same resource as without, and nothing is redirected.
+    A `Request-Id` of up to 128 visible ASCII characters is kept, and any other is replaced. A
+    `traceparent` is kept if it is valid under W3C Trace Context level 1. Every response echoes a
+    valid `Idempotency-Key`, even if the view ignored it. Trailing slashes are removed without a
+    redirect.
     """
 
     def __init__(self, get_response: GetResponse) -> None:
         self.get_response = get_response
 
     def __call__(self, request: HttpRequest) -> HttpResponseBase:
-        """Name the request, answer it, and say so."""
         began = time.perf_counter()
         header = request.META.get("HTTP_REQUEST_ID", "")
         request_id = header if REQUEST_ID.fullmatch(header) else _new_request_id()
@@ -85,7 +83,7 @@ class RequestContext:
             response.headers["Request-Id"] = request_id
             if key := key_to_echo(request):
                 response.headers.setdefault("Idempotency-Key", key)
-            _say_how_long(response)
+            _set_content_length(response)
             route, seconds = route_of(request), time.perf_counter() - began
             count_request(request, response, route=route, key=key, seconds=seconds)
             log_request(
@@ -102,7 +100,7 @@ class RequestContext:
     def process_exception(
         self, request: HttpRequest, exception: Exception
     ) -> HttpResponseBase | None:
-        """Answer what a view raised with a problem document, with DEBUG on as well."""
+        """Return a problem document for an API view's exception, even with DEBUG on."""
         if request.path_info.startswith(PEOPLE):
             return None
         return response_for(exception, request)
@@ -113,25 +111,24 @@ def _new_request_id() -> str:
     return f"req_{_random.getrandbits(128):032x}"
 
 
-def _say_how_long(response: HttpResponseBase) -> None:
-    """Name the body's length, without which the web server would send it in chunks."""
+def _set_content_length(response: HttpResponseBase) -> None:
+    """Without Content-Length, the web server would use chunked encoding."""
     if isinstance(response, HttpResponse) and not response.has_header("Content-Length"):
         response.headers["Content-Length"] = str(len(response.content))
 
 
 def route_of(request: HttpRequest) -> str:
-    """Return the route's pattern: a path as sent may hold what does not belong in a log."""
+    """Return the route's pattern for logging. The actual path can contain secrets."""
     match = request.resolver_match
     return (match.route if match is not None else "") or "(none)"
 
 
-class _ForPeople:
-    """Stands aside unless the request is for a page that people look at."""
+class _UiOnly:
+    """A mixin that runs a middleware only for UI paths."""
 
     get_response: Any
 
     def __call__(self, request: HttpRequest) -> Any:
-        """Do the middleware's work for pages only."""
         if request.path_info.startswith(PEOPLE):
             return super().__call__(request)  # type: ignore[misc]
         return self.get_response(request)
@@ -141,25 +138,25 @@ class StaticFiles(WhiteNoiseMiddleware):  # type: ignore[misc]
     """Serve the static files of the admin and the API's documentation."""
 
 
-class PeopleSecurity(_ForPeople, SecurityMiddleware):
-    """HTTPS and its headers."""
+class PeopleSecurity(_UiOnly, SecurityMiddleware):
+    """HTTPS redirects and security headers."""
 
 
-class PeoplePolicy(_ForPeople, CSPMiddleware):
-    """What a page may load and run: our own files, and nothing that stands inside it."""
+class PeoplePolicy(_UiOnly, CSPMiddleware):
+    """The content security policy: only Sarvex's own files, and nothing inline."""
 
 
-class PeopleSession(_ForPeople, SessionMiddleware):
+class PeopleSession(_UiOnly, SessionMiddleware):
     KEY = re.compile(r"[a-z0-9]{32}")
 
     def process_request(self, request: HttpRequest) -> None:
-        """Look for a session only by what can be its key: a cookie may hold any text, also NUL."""
+        """Ignore a malformed session cookie. It could contain NUL, which PostgreSQL rejects."""
         if not self.KEY.fullmatch(request.COOKIES.get(settings.SESSION_COOKIE_NAME, "")):
             request.COOKIES.pop(settings.SESSION_COOKIE_NAME, None)
         super().process_request(request)
 
     def process_response(self, request: HttpRequest, response: HttpResponse) -> HttpResponse:
-        """Save the session; a database that cannot do it does not mean that somebody signed out."""
+        """Save the session. Report a database outage as such, and not as a sign-out."""
         try:
             return super().process_response(request, response)
         except SessionInterrupted as interrupted:
@@ -169,18 +166,17 @@ class PeopleSession(_ForPeople, SessionMiddleware):
             raise cause or interrupted from None
 
 
-class PeopleCommon(_ForPeople, CommonMiddleware):
+class PeopleCommon(_UiOnly, CommonMiddleware):
     """Host checks, slashes and content lengths."""
 
 
 class PeopleForms:
-    """Refuse a form that did not arrive whole, before anything takes what is missing for empty."""
+    """Reject a truncated form, whose missing fields would otherwise be read as empty."""
 
     def __init__(self, get_response: GetResponse) -> None:
         self.get_response = get_response
 
     def __call__(self, request: HttpRequest) -> HttpResponseBase:
-        """Read the form, and let it through if it is all there."""
         if request.method == "POST" and request.path_info.startswith(PEOPLE):
             if request.META.get("HTTP_TRANSFER_ENCODING"):
                 raise BadRequest("a chunked form body cannot be checked for completeness")
@@ -188,8 +184,8 @@ class PeopleForms:
                 return self._read_upload(request)
             try:
                 read_raw(request)
-            except Refusal as refusal:
-                raise BadRequest(refusal.detail) from refusal
+            except Refusal as error:
+                raise BadRequest(error.detail) from error
         return self.get_response(request)
 
     def _read_upload(self, request: HttpRequest) -> HttpResponseBase:
@@ -229,31 +225,30 @@ def _is_upload(request: HttpRequest) -> bool:
     return (is_product_file or is_shipment) and SESSION_KEY in request.session
 
 
-class PeopleCsrf(_ForPeople, CsrfViewMiddleware):
-    """Forms come from our own pages."""
+class PeopleCsrf(_UiOnly, CsrfViewMiddleware):
+    """CSRF protection."""
 
     def process_view(self, request, callback, args, kwargs):  # type: ignore[no-untyped-def]
-        """Check forms of pages; the API has no cookies that could be abused."""
+        """Check only UI paths. The API uses no cookies, so CSRF does not apply to it."""
         if request.path_info.startswith(PEOPLE):
             return super().process_view(request, callback, args, kwargs)
         return None
 
 
-class PeopleAuthentication(_ForPeople, AuthenticationMiddleware):
+class PeopleAuthentication(_UiOnly, AuthenticationMiddleware):
     def process_view(self, request, view_func, view_args, view_kwargs):  # type: ignore[no-untyped-def]
         """Leave the API's own authentication alone."""
         return
 
 
-class PeopleSecondFactor(_ForPeople, OTPMiddleware):  # type: ignore[misc]
-    """Whether who is signed in has shown a second factor."""
+class PeopleSecondFactor(_UiOnly, OTPMiddleware):  # type: ignore[misc]
+    """Track whether the user has passed two-factor authentication."""
 
 
 class PeoplePresence:
-    """Sign out who has not asked for a page for `SARVEX_SESSION_IDLE`.
+    """Sign out a user who has been idle for `SARVEX_SESSION_IDLE`.
 
-    The time of the last page is written down once a minute at the most, so that looking around
-    does not write a session with every page.
+    The last activity is saved at most once a minute, to avoid a session write on every request.
     """
 
     SEEN, EVERY = "seen_at", 60
@@ -262,7 +257,6 @@ class PeoplePresence:
         self.get_response = get_response
 
     def __call__(self, request: HttpRequest) -> HttpResponseBase:
-        """Let the request through as whoever is still there."""
         if request.path_info.startswith(PEOPLE) and request.user.is_authenticated:
             now, last_seen = int(time.time()), request.session.get(self.SEEN)
             if (
@@ -275,9 +269,9 @@ class PeoplePresence:
         return self.get_response(request)
 
 
-class PeopleMessages(_ForPeople, MessageMiddleware):
-    """What a page says once."""
+class PeopleMessages(_UiOnly, MessageMiddleware):
+    """Flash messages."""
 
 
-class PeopleFrames(_ForPeople, XFrameOptionsMiddleware):
-    """No page of ours inside somebody else's."""
+class PeopleFrames(_UiOnly, XFrameOptionsMiddleware):
+    """Clickjacking protection."""

@@ -1,4 +1,4 @@
-"""The OpenAPI document, for everybody: each process builds it once, which takes a second's work."""
+"""Serve the public OpenAPI document. It takes a second to build, so each process caches it."""
 
 from __future__ import annotations
 
@@ -17,14 +17,13 @@ _building = Lock()
 
 
 class OpenApiDocument(APIView):
-    """Serve the document; it depends on the code alone, and on nobody's request."""
+    """The document depends only on the code, and is the same for every request."""
 
     authentication_classes = []
 
     @extend_schema(exclude=True)
     def get(self, request: Request) -> HttpResponse:
-        """Return the document."""
-        with _building:  # whoever comes meanwhile waits for the same one
+        with _building:  # concurrent requests wait for one build
             document = openapi_document()
         return HttpResponse(document, content_type=OpenApiJsonRenderer.media_type)
 

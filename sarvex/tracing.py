@@ -1,6 +1,6 @@
-"""Traces for OpenTelemetry, where `OTEL_EXPORTER_OTLP_ENDPOINT` says who collects them.
+"""Export OpenTelemetry traces to `OTEL_EXPORTER_OTLP_ENDPOINT`.
 
-The SDK reads its own variables. It sends from a thread, and drops what a collector does not take.
+The SDK reads its own variables. It exports from a thread, and drops spans that it cannot deliver.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from sarvex.middleware import GetResponse, route_of
 
 
 def send_traces() -> None:
-    """Have this process send its spans.
+    """Start exporting this process's spans.
 
     Raises:
         ImproperlyConfigured: the packages for it are not installed.
@@ -32,13 +32,13 @@ def send_traces() -> None:
         raise ImproperlyConfigured(
             f"OTEL_EXPORTER_OTLP_ENDPOINT is set: {extra_hint('tracing')}"
         ) from error
-    named = Resource({SERVICE_NAME: "sarvex"}).merge(OTELResourceDetector().detect())
-    provider = TracerProvider(resource=named)
+    resource = Resource({SERVICE_NAME: "sarvex"}).merge(OTELResourceDetector().detect())
+    provider = TracerProvider(resource=resource)
     provider.add_span_processor(BatchSpanProcessor(OTLPSpanExporter()))
     trace.set_tracer_provider(provider)
 
     def flush_at_exit(provider: TracerProvider) -> None:
-        # Not atexit alone: a web process ends without it, as all of multiprocessing's do.
+        # Multiprocessing children, such as web processes, do not run atexit handlers.
         Finalize(None, provider.shutdown, exitpriority=0)
 
     flush_at_exit(provider)
@@ -46,20 +46,20 @@ def send_traces() -> None:
 
 
 class RequestSpans:
-    """Tell of each request as a step of the caller's trace, or of a new one."""
+    """Record each request as a span of the caller's trace, or of a new trace."""
 
     def __init__(self, get_response: GetResponse) -> None:
         self.get_response = get_response
 
     def __call__(self, request: HttpRequest) -> HttpResponseBase:
-        """Answer the request; what it begins belongs to the same trace, whoever ends it."""
-        given: str = request.traceparent  # type: ignore[attr-defined]
-        with span("request", SpanKind.SERVER, traceparent=given) as step:
-            request.traceparent = given or traceparent_of(step)  # type: ignore[attr-defined]
+        """Set `request.traceparent`, so that background work continues the same trace."""
+        incoming: str = request.traceparent  # type: ignore[attr-defined]
+        with span("request", SpanKind.SERVER, traceparent=incoming) as request_span:
+            request.traceparent = incoming or traceparent_of(request_span)  # type: ignore[attr-defined]
             response = self.get_response(request)
             route = route_of(request)
-            step.update_name(f"{request.method} {route}")
-            step.set_attribute("http.route", route)
-            step.set_attribute("http.response.status_code", response.status_code)
-            step.set_attribute("sarvex.request_id", request.request_id)  # type: ignore[attr-defined]
+            request_span.update_name(f"{request.method} {route}")
+            request_span.set_attribute("http.route", route)
+            request_span.set_attribute("http.response.status_code", response.status_code)
+            request_span.set_attribute("sarvex.request_id", request.request_id)  # type: ignore[attr-defined]
         return response

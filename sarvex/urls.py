@@ -1,4 +1,4 @@
-"""Every address that Sarvex answers at."""
+"""The root URL configuration and error handlers."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ from sarvex.metrics.endpoint import metrics
 from sarvex.openapi import OpenApiDocument
 
 
-def _front(request: HttpRequest) -> HttpResponse:
-    """Lead a browser to the sign-in, which leads to both web faces; programs find nothing here."""
+def _root(request: HttpRequest) -> HttpResponse:
+    """Redirect a browser to the sign-in page, which links to both UIs. API clients get a 404."""
     media_type = request.get_preferred_type(["application/json", "text/html"])
     if request.method in {"GET", "HEAD"} and media_type == "text/html":
         response: HttpResponse = HttpResponseRedirect("/orders/")
     else:
-        response = _nothing(request)
+        response = _catch_all(request)
     response.headers["Vary"] = "Accept"
     return response
 
@@ -32,7 +32,7 @@ def _front(request: HttpRequest) -> HttpResponse:
 urlpatterns = [
     *mcp_urls.urlpatterns,  # first, or each tool call would try every REST route
     path("", include("orders.api.urls")),
-    path("", _front),
+    path("", _root),
     path(probe.PATH, probe.probe),
     path("", include("orders.api.oauth.urls")),
     path("", include("orders.api.acp.urls")),
@@ -53,7 +53,7 @@ urlpatterns = [
             http_method_names=[
                 "get",
                 "head",
-            ],  # its OPTIONS would need a template that is not there
+            ],  # OPTIONS would need a template that is not installed
         ),
     ),
     path("orders/", include("orders.pages.urls")),
@@ -63,7 +63,7 @@ urlpatterns = [
 ]
 
 
-def _nothing(request: HttpRequest) -> HttpResponse:
+def _catch_all(request: HttpRequest) -> HttpResponse:
     return _not_found(request, Http404())
 
 
@@ -87,13 +87,13 @@ def _forbidden(request: HttpRequest, exception: Exception) -> HttpResponse:
     )
 
 
-def _failed(request: HttpRequest) -> HttpResponse:
+def _server_error(request: HttpRequest) -> HttpResponse:
     if pages.is_for_people(request):
         return pages.failed(request)
     return refusal_response("internal_error", "An internal error occurred.", request)
 
 
-# Every other address; with DEBUG on, Django would tell all routes in a page of HTML instead.
-urlpatterns.append(re_path("", _nothing))
+# Without a catch-all, Django's 404 page would list every route when DEBUG is on.
+urlpatterns.append(re_path("", _catch_all))
 
-handler400, handler403, handler404, handler500 = _bad_request, _forbidden, _not_found, _failed
+handler400, handler403, handler404, handler500 = _bad_request, _forbidden, _not_found, _server_error

@@ -1,7 +1,7 @@
-"""Make the trail append-only for whoever comes by SQL: no UPDATE, no DELETE, no TRUNCATE.
+"""Make the audit log append-only: triggers reject UPDATE, DELETE and TRUNCATE.
 
-The one exception is a prune, which says so for its own transaction
-(`SET LOCAL sarvex.prune_audit_before = '<RFC 3339 time>'`) and reaches only lines older than that.
+Pruning is the exception. Its transaction sets a cutoff with `SET LOCAL sarvex.prune_audit_before =
+'<RFC 3339 time>'`, and can delete only older entries.
 """
 
 from __future__ import annotations
@@ -46,7 +46,5 @@ DROP FUNCTION audit_trail_is_append_only();
 
 
 class Migration(migrations.Migration):
-    """Two triggers on the trail."""
-
     dependencies = [("audit", "0001_initial")]
     operations = [migrations.RunSQL(FORWARD, BACKWARD)]

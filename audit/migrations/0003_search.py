@@ -1,4 +1,4 @@
-"""Find the lines of one request; nobody waits for the index."""
+"""Index audit entries by request id, without blocking writes."""
 
 from __future__ import annotations
 
@@ -7,8 +7,6 @@ from django.db import migrations, models
 
 
 class Migration(migrations.Migration):
-    """One index, without a lock that writers feel."""
-
     atomic = False
     dependencies = [("audit", "0002_append_only")]
     operations = [

@@ -1,4 +1,4 @@
-"""Let no seal be changed or taken away, by whoever comes by SQL."""
+"""Add triggers that make seals immutable."""
 
 from __future__ import annotations
 
@@ -25,7 +25,5 @@ DROP FUNCTION seals_stand();
 
 
 class Migration(migrations.Migration):
-    """Two triggers on the seals."""
-
     dependencies = [("audit", "0004_seals")]
     operations = [migrations.RunSQL(FORWARD, BACKWARD)]

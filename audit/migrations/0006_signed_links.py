@@ -1,7 +1,7 @@
-"""Begin the chain over the trail anew, with links that hold without their lines.
+"""Start a new hash chain, whose links stay verifiable after their entries are pruned.
 
-The table of the former links stays for the code before this, which goes on writing to it until the
-last process was replaced.
+The old table loses its model but is kept, because the previous release writes to it until its last
+process is replaced.
 """
 
 from __future__ import annotations
@@ -29,8 +29,6 @@ DROP FUNCTION links_stand();
 
 
 class Migration(migrations.Migration):
-    """A table with its two triggers; the former one is no model any more."""
-
     dependencies = [("audit", "0005_seals_stand")]
     operations = [
         migrations.SeparateDatabaseAndState(state_operations=[migrations.DeleteModel("Seal")]),

@@ -1,4 +1,4 @@
-"""Give each new link a hash tree over its lines, so that one line can be proven alone."""
+"""Add a Merkle root to new links, so that a single entry can be proven."""
 
 from __future__ import annotations
 
@@ -6,8 +6,6 @@ from django.db import migrations, models
 
 
 class Migration(migrations.Migration):
-    """A column; links that are there already stand as they are."""
-
     dependencies = [("audit", "0006_signed_links")]
     operations = [
         migrations.AddField(

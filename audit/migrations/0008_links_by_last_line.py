@@ -1,4 +1,4 @@
-"""Find the link that holds a line."""
+"""Index links by their last entry, without blocking writes."""
 
 from __future__ import annotations
 
@@ -7,8 +7,6 @@ from django.db import migrations, models
 
 
 class Migration(migrations.Migration):
-    """One index, made while lines are sealed."""
-
     atomic = False
     dependencies = [("audit", "0007_trees_of_lines")]
     operations = [

@@ -1,4 +1,4 @@
-"""Note which digests an endpoint of the operator's has taken."""
+"""Record the newest digest that each export endpoint has acknowledged."""
 
 from __future__ import annotations
 
@@ -7,8 +7,6 @@ from django.db.models.functions import Now
 
 
 class Migration(migrations.Migration):
-    """One table with a row for each endpoint."""
-
     dependencies = [("audit", "0008_links_by_last_line")]
     operations = [
         migrations.CreateModel(

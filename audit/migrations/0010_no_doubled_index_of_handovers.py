@@ -1,6 +1,6 @@
-"""Drop what Django adds for LIKE to a text that is a key: nobody searches handovers by it.
+"""Drop the unused LIKE index that Django adds to the primary key of `Handover`.
 
-A migration of its own, since Django makes the index at the end of the one that adds the table.
+This is a separate migration because Django creates the index at the end of the previous one.
 """
 
 from __future__ import annotations

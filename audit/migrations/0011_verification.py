@@ -1,4 +1,4 @@
-"""Note how far the trail has been compared with its chain."""
+"""Store the progress of the audit log's background verification."""
 
 from __future__ import annotations
 
@@ -7,8 +7,6 @@ from django.db.models.functions import Now
 
 
 class Migration(migrations.Migration):
-    """One table with one row."""
-
     dependencies = [("audit", "0010_no_doubled_index_of_handovers")]
     operations = [
         migrations.CreateModel(

@@ -1,7 +1,7 @@
-"""Let a role seal the trail that cannot change it.
+"""Let a role that cannot modify the audit log seal it.
 
-Sealing waits for everybody who is writing, by a lock that PostgreSQL gives only to who may change
-the table. The function takes it for the others, and does nothing more.
+Sealing waits for all writers by taking a table lock, which PostgreSQL grants only to roles that can
+modify the table. This function takes the lock on behalf of other roles.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
-"""Let an answered record stand as it is: nobody rewrites an answer or takes it back.
+"""Add a trigger that makes stored responses immutable.
 
-The one change allowed is forgetting the body after its window, which a prune does.
+The only change allowed is clearing the body after its replay window, as pruning does.
 """
 
 from __future__ import annotations
@@ -43,7 +43,5 @@ DROP FUNCTION stored_answers_stand();
 
 
 class Migration(migrations.Migration):
-    """One trigger on the records."""
-
     dependencies = [("idempotency", "0001_initial")]
     operations = [migrations.RunSQL(FORWARD, BACKWARD)]

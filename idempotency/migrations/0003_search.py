@@ -1,7 +1,4 @@
-"""Find the arrivals of one request, and the deliveries that wait for a person.
-
-Nobody waits for the indexes.
-"""
+"""Index logged requests by request id, and dead-lettered events, without blocking writes."""
 
 from __future__ import annotations
 
@@ -10,8 +7,6 @@ from django.db import migrations, models
 
 
 class Migration(migrations.Migration):
-    """Two indexes, without a lock that writers feel."""
-
     atomic = False
     dependencies = [("idempotency", "0002_answers_stand")]
     operations = [

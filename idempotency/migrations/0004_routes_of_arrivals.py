@@ -1,4 +1,4 @@
-"""Tell of an arrival what was asked, so that a cancelled checkout has no tries to complete it."""
+"""Store each logged request's route, so that a cancellation does not count as a completion."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from django.db import migrations, models
 
 
 class Migration(migrations.Migration):
-    """A column with a default of the database's, which the code before it need not know."""
+    """The column has a database default, so the previous release can still insert rows."""
 
     dependencies = [("idempotency", "0003_search")]
     operations = [

@@ -1,4 +1,4 @@
-"""Say what a key can never mean again: the subject that it has named, or the content."""
+"""Store the subject or content that a key is bound to. It is null in existing rows."""
 
 from __future__ import annotations
 
@@ -6,8 +6,6 @@ from django.db import migrations, models
 
 
 class Migration(migrations.Migration):
-    """One column, empty in the rows that are there."""
-
     dependencies = [("idempotency", "0004_routes_of_arrivals")]
     operations = [
         migrations.AddField(

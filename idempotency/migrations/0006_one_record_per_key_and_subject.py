@@ -1,7 +1,7 @@
-"""Let a key name each subject once, however many generations it has.
+"""Allow one record for each key and subject, across all generations of the key.
 
-The index is built beside running requests. Rows from before the column hold null there, and so
-break nothing, even where a key had named one subject twice.
+The index is built concurrently. Rows that predate `bound_to` have null there, so they cannot
+violate it, even if a key was used twice for one subject.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from django.db import migrations, models
 
 TABLE, RULE = "idempotency_idempotencyrecord", "one_record_per_key_and_subject"
 FORWARD = [
-    f"DROP INDEX CONCURRENTLY IF EXISTS {RULE}",  # one that an interrupted run has left invalid
+    f"DROP INDEX CONCURRENTLY IF EXISTS {RULE}",  # an interrupted run leaves it invalid
     f"CREATE UNIQUE INDEX CONCURRENTLY {RULE} ON {TABLE} (merchant, key, bound_to)",
     f"ALTER TABLE {TABLE} ADD CONSTRAINT {RULE} UNIQUE USING INDEX {RULE}",
 ]

@@ -1,4 +1,4 @@
-"""Let nobody change what a key is bound to: it could mean the same a second time.
+"""Make `bound_to` immutable: changing it would let a key be reused for the same subject.
 
 Only the trigger's function is replaced, which locks no table.
 """

@@ -1,4 +1,4 @@
-"""Find each merchant's events that wait for their numbers, in order."""
+"""Index each merchant's unnumbered events in order, without blocking writes."""
 
 from __future__ import annotations
 
@@ -8,8 +8,6 @@ from django.db.models import Q
 
 
 class Migration(migrations.Migration):
-    """One index, without a lock that writers feel."""
-
     atomic = False
     dependencies = [("idempotency", "0007_keys_keep_their_subjects")]
     operations = [

@@ -1,7 +1,7 @@
-"""Let workers find what is due without reading past what waits for its number.
+"""Let workers find due events without scanning unnumbered merchant events.
 
-While nobody numbers merchants' events, those stood in front of everything in the former index. Its
-successor holds the same rows, and those events behind the others.
+In the old index, a backlog of merchant events came before all other events. The new index has the
+same rows, but sorts merchant events last. It is built without blocking writes.
 """
 
 from __future__ import annotations
@@ -12,8 +12,6 @@ from django.db.models import BooleanField, ExpressionWrapper, F, Q
 
 
 class Migration(migrations.Migration):
-    """One index in the place of another, without a lock that writers feel."""
-
     atomic = False
     dependencies = [("idempotency", "0008_events_to_number")]
     operations = [

@@ -1,4 +1,4 @@
-"""Who asks. API keys and OAuth tokens are cached for a few seconds, so a replay needs no SQL."""
+"""Authentication. API keys and OAuth tokens are cached briefly, so a replay needs no SQL."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ from orders.models.merchants import hash_api_key
 
 AGENT, MERCHANT, OPERATOR = ApiKey.Role.AGENT, ApiKey.Role.MERCHANT, ApiKey.Role.OPERATOR
 
-# A revoked key is refused everywhere within this time; the contract allows five seconds.
+# Every process rejects a revoked key within this time. The documented limit is five seconds.
 REMEMBERED_FOR = 3.0
 MOST_REMEMBERED = 10_000
 LAST_USE_RESOLUTION = timedelta(minutes=1)
@@ -57,11 +57,11 @@ class ApiKeyAuthentication(BaseAuthentication):
     """`Authorization: Bearer <api key>`."""
 
     def authenticate(self, request: Request) -> tuple[Principal, None]:
-        """Return who asks. Raises `Unauthenticated`, `RateLimited`."""
+        """Return the caller's principal. Raises `Unauthenticated`, `RateLimited`."""
         return principal_of(request._request), None
 
     def authenticate_header(self, request: Request) -> str:
-        """Name the scheme for DRF's own refusals."""
+        """Return the `WWW-Authenticate` value for DRF's own 401 responses."""
         return 'Bearer realm="sarvex"'
 
 
@@ -88,7 +88,7 @@ def principal_of(
 
 
 def forget() -> None:
-    """Ask the database about every key again."""
+    """Clear the cache of API keys and tokens."""
     _remembered.clear()
 
 
@@ -145,9 +145,9 @@ def _verified(request: HttpRequest, client: Client, signed_headers: Sequence[str
 
 
 def _look_up(digest: str) -> Client:
-    # From before the question: a process that stands still meanwhile remembers no longer for it.
+    # Computed before the query, so that a stalled process does not cache the key for longer.
     fresh_until = time.monotonic() + REMEMBERED_FOR
-    # The lookup is by the hash of a secret with 256 random bits, so its timing tells nothing.
+    # The lookup is by the hash of a secret with 256 random bits, so its timing leaks nothing.
     key = ApiKey.objects.select_related("merchant").filter(hash=digest, revoked_at=None).first()
     if key is None:
         forget_client(digest)
@@ -177,13 +177,12 @@ _uses: LaterWriter[int] = LaterWriter("api-key-uses", _write_last_uses)
 
 
 class ApiKeyScheme(OpenApiAuthenticationExtension):  # type: ignore[no-untyped-call]
-    """How the OpenAPI document describes the scheme."""
+    """The OpenAPI security scheme for API keys."""
 
     target_class = ApiKeyAuthentication
     name = "apiKey"
 
     def get_security_definition(self, auto_schema: object) -> dict[str, str]:
-        """Return the security scheme object."""
         return {
             "type": "http",
             "scheme": "bearer",

@@ -1,4 +1,4 @@
-"""JSON in: read strictly, because two readers of one body must never see two things."""
+"""Parse JSON request bodies strictly, so that no two parsers can read one differently."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from django.http import HttpRequest, UnreadablePostError
 
 from orders.errors import Invalid, Refusal
 
-# No body of ours goes deeper than four; whoever reads a body later may recurse into this.
+# Valid bodies have at most four levels. The limit protects later code that recurses.
 DEEPEST = 32
 
 JSON = "application/json"
@@ -22,18 +22,18 @@ STREAMED_BODY = "sarvex.streamed_body"
 
 
 class MalformedJson(Refusal):
-    """The body is not JSON that every reader reads alike."""
+    """The body is invalid or ambiguous JSON."""
 
     code = "malformed_json"
 
 
 class PayloadTooLarge(Refusal):
-    """The body is larger than the service reads."""
+    """The body exceeds the size limit."""
 
     code = "payload_too_large"
 
     def headers(self) -> dict[str, str]:
-        """Say that the connection ends here: what is left of the body is not read."""
+        """Close the connection, because the rest of the body is not read."""
         return {"Connection": "close"}
 
 
@@ -42,16 +42,16 @@ class IncompleteBody(Refusal):
 
 
 class UnsupportedMediaType(Refusal):
-    """The body is not said to be JSON in UTF-8."""
+    """The headers do not declare uncompressed JSON in UTF-8."""
 
     code = "unsupported_media_type"
 
 
 def read_body(request: HttpRequest) -> Any:
-    """Return the request's JSON body. A request without one is refused: silence asks for nothing.
+    """Return the request's JSON body. An empty body is an error, and never means `{}`.
 
-    Refused too: another media type or charset, compression, invalid UTF-8, duplicate members, NaN
-    and infinities, lone surrogates, NUL characters, and anything over 256 KiB.
+    Also rejects other media types and charsets, compression, invalid UTF-8, duplicate fields, NaN
+    and infinities, lone surrogates, NUL characters, and bodies over 256 KiB.
 
     Raises:
         Invalid: there is no body.
@@ -64,19 +64,19 @@ def read_body(request: HttpRequest) -> Any:
             "The request body is empty. Send a JSON object, or {} if there are no fields to send."
         )
         raise Invalid(message, errors={"body": [message]})
-    _refuse_other_media(request)
+    _require_json(request)
     return parse(raw)
 
 
 def read_optional_body(request: HttpRequest) -> Any:
-    """Return the request's JSON body as `read_body` does, or an empty object when there is none.
+    """Like `read_body`, but return an empty object if there is no body.
 
-    Only for routes that mean the same whatever the body would have said.
+    Use this only for routes whose effect does not depend on the body.
     """
     raw = read_raw(request)
     if not raw:
         return {}
-    _refuse_other_media(request)
+    _require_json(request)
     return parse(raw)
 
 
@@ -95,7 +95,7 @@ def parse(raw: bytes) -> Any:
                 f"The request body must not be nested more than {DEEPEST} levels deep."
             )
         _DUPLICATE_CHECK.decode(raw.decode())
-    except ValueError as error:  # of orjson, or of an integer longer than Python reads
+    except ValueError as error:  # from orjson, or from Python's limit on an integer's digits
         raise MalformedJson(f"The request body is not valid JSON: {error}.") from error
     if b"\\u0000" in raw and _has_nul(value):
         raise MalformedJson("Strings must not contain NUL characters.")
@@ -103,24 +103,24 @@ def parse(raw: bytes) -> Any:
 
 
 def read_raw(request: HttpRequest) -> bytes:
-    """Return the body's bytes, 256 KiB at the most, and all that were announced.
+    """Return the complete body, of at most 256 KiB.
 
-    The web server ends a body that broke off like a whole one. What its sender announced is the
-    only thing that tells them apart, and a chunked body announces nothing.
+    The web server does not report a truncated body. Only Content-Length reveals one, and a chunked
+    body has no such header.
 
     Raises:
         IncompleteBody, PayloadTooLarge
     """
-    # A body comes as slowly as its sender likes: no database connection waits for it.
+    # Do not hold a database connection while waiting for a slow client.
     connection.close()
-    most = settings.DATA_UPLOAD_MAX_MEMORY_SIZE
+    max_bytes = settings.DATA_UPLOAD_MAX_MEMORY_SIZE
     length = request.META.get("CONTENT_LENGTH") or ""
     declared_length = int(length) if length.isdecimal() else 0
-    if declared_length > most:
-        raise PayloadTooLarge(f"The request body must not exceed {most} bytes.")
+    if declared_length > max_bytes:
+        raise PayloadTooLarge(f"The request body must not exceed {max_bytes} bytes.")
     try:
-        raw = request.body if declared_length else _read_stream(request, most + 1)
-    except (UnreadablePostError, OSError) as error:  # as other web servers tell of it
+        raw = request.body if declared_length else _read_stream(request, max_bytes + 1)
+    except (UnreadablePostError, OSError) as error:  # how other web servers report truncation
         raise IncompleteBody(
             "The request body is incomplete. The request was not processed."
         ) from error
@@ -129,8 +129,8 @@ def read_raw(request: HttpRequest) -> bytes:
             f"The request body is incomplete: received {len(raw)} of {declared_length} bytes. The"
             " request was not processed."
         )
-    if len(raw) > most:
-        raise PayloadTooLarge(f"The request body must not exceed {most} bytes.")
+    if len(raw) > max_bytes:
+        raise PayloadTooLarge(f"The request body must not exceed {max_bytes} bytes.")
     return raw
 
 
@@ -142,28 +142,28 @@ def _is_streamed(request: HttpRequest) -> bool:
     return not is_http_1 and not request.META.get("CONTENT_LENGTH")
 
 
-def _read_stream(request: HttpRequest, most: int) -> bytes:
+def _read_stream(request: HttpRequest, max_bytes: int) -> bytes:
     """Return a body of unknown length, which Django would treat as empty."""
     if not _is_streamed(request):
         return b""
     # The stream can be read only once, and a signature check reads it before the view does.
     if STREAMED_BODY not in request.META:
-        request.META[STREAMED_BODY] = request.META["wsgi.input"].read(most)
+        request.META[STREAMED_BODY] = request.META["wsgi.input"].read(max_bytes)
     raw: bytes = request.META[STREAMED_BODY]
     return raw
 
 
-def _refuse_other_media(request: HttpRequest) -> None:
+def _require_json(request: HttpRequest) -> None:
     media_type = request.META.get("CONTENT_TYPE") or "application/octet-stream"
-    if media_type != JSON and not _means_json(media_type):
+    if media_type != JSON and not _is_json(media_type):
         raise UnsupportedMediaType("Send the body as application/json in UTF-8.")
     encoding = request.META.get("HTTP_CONTENT_ENCODING", "identity").lower()
     if encoding != "identity":
         raise UnsupportedMediaType("Send the body without a Content-Encoding.")
 
 
-def _means_json(media_type: str) -> bool:
-    """Whether a media type with parameters, in whatever case, says JSON in UTF-8."""
+def _is_json(media_type: str) -> bool:
+    """Whether a Content-Type, with any parameters and in any case, is JSON in UTF-8."""
     message = Message()
     message["content-type"] = media_type
     charset = str(message.get_param("charset") or "utf-8").lower()
@@ -171,26 +171,26 @@ def _means_json(media_type: str) -> bool:
 
 
 def _without_duplicates(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
-    members = dict(pairs)
-    if len(members) != len(pairs):
-        twice, _ = Counter(name for name, _ in pairs).most_common(1)[0]
-        raise MalformedJson(f"Duplicate field: {twice[:100]!r}.")
-    return members
+    fields = dict(pairs)
+    if len(fields) != len(pairs):
+        duplicate, _ = Counter(name for name, _ in pairs).most_common(1)[0]
+        raise MalformedJson(f"Duplicate field: {duplicate[:100]!r}.")
+    return fields
 
 
 _DUPLICATE_CHECK = json.JSONDecoder(object_pairs_hook=_without_duplicates)
 
 
-def _is_deeper(value: Any, deepest: int) -> bool:
+def _is_deeper(value: Any, max_depth: int) -> bool:
     if not isinstance(value, dict | list):
         return False
     inner = value.values() if isinstance(value, dict) else value
-    return deepest == 0 or any(_is_deeper(child, deepest - 1) for child in inner)
+    return max_depth == 0 or any(_is_deeper(child, max_depth - 1) for child in inner)
 
 
 def _has_nul(value: Any) -> bool:
     if isinstance(value, str):
         return "\0" in value
     if isinstance(value, dict):
-        return any(_has_nul(name) or _has_nul(member) for name, member in value.items())
-    return isinstance(value, list) and any(_has_nul(member) for member in value)
+        return any(_has_nul(name) or _has_nul(item) for name, item in value.items())
+    return isinstance(value, list) and any(_has_nul(item) for item in value)

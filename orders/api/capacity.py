@@ -1,9 +1,8 @@
-"""Room for slow requests: some threads are always left for the quick ones.
+"""Concurrency limits for slow requests, which keep some threads free for fast ones.
 
-A request that may call a provider, or wait for one that does, takes a place for as long. When there
-is none for it, it is refused before anything is begun, so that replays, reads and health checks
-still get a thread. Providers' events have places of their own, and never take a purchase's: one
-that finds none is stored, and a worker takes it up.
+A request holds a slot while it may call a provider or wait for a request that does. Without a free
+slot, it is rejected before any work starts, so replays, reads and health checks still get a thread.
+Provider webhooks have separate slots. A webhook that gets none is stored for a worker to apply.
 """
 
 from __future__ import annotations
@@ -23,10 +22,10 @@ from orders.payments.retries.keys import STILL_IN_PROGRESS, RequestInProgress
 
 
 class Places:
-    """Places that merchants share: none can take the last ones, however much it asks for.
+    """Concurrency slots that merchants share. No single merchant can exhaust them.
 
-    A merchant gets another place while it holds fewer than are free: half of all when it is alone,
-    a third when two ask for more than there is. So whoever comes new finds room.
+    A merchant gets another slot while it holds fewer than are free. One busy merchant gets half of
+    the slots and two get a third each, which leaves room for the next merchant.
     """
 
     def __init__(self, count: int) -> None:
@@ -37,28 +36,28 @@ class Places:
 
     @contextmanager
     def place_for(self, merchant_id: str, *, is_low_priority: bool = False) -> Iterator[bool]:
-        """Hold one place for a merchant until the block ends, and say whether there was one.
+        """Hold a slot for a merchant until the block ends. Yield whether one was available.
 
-        Requests with low priority never take the last quarter of the places.
+        Low-priority requests never take the last quarter of the slots.
         """
         with self._lock:
             usable = self._free - (self._reserved if is_low_priority else 0)
-            has_place = self._taken[merchant_id] < usable
-            if has_place:
+            has_slot = self._taken[merchant_id] < usable
+            if has_slot:
                 self._free -= 1
                 self._taken[merchant_id] += 1
         try:
-            yield has_place
+            yield has_slot
         finally:
-            if has_place:
+            if has_slot:
                 with self._lock:
                     self._free += 1
                     self._taken[merchant_id] -= 1
-                    self._taken += Counter()  # forgets who holds none
+                    self._taken += Counter()  # drops zero counts
 
 
 _places = Places(settings.SARVEX_SLOW_REQUESTS)
-# Half of the threads that are left for what is quick: 4 of 8 by default.
+# Half of the threads that are reserved for fast requests: 4 of 8 by default.
 _places_of_events = Places((settings.SARVEX_WEB_THREADS - settings.SARVEX_SLOW_REQUESTS) // 2)
 _arrived: dict[tuple[str, str, str], object] = {}
 _low_priority_group: ContextVar[str] = ContextVar("low_priority_group", default="")
@@ -76,29 +75,29 @@ def low_priority(group: str) -> Iterator[None]:
 
 @contextmanager
 def slow_request(merchant_id: str, claim: Claim | None = None) -> Iterator[None]:
-    """Hold one place for a merchant's request that may take as long as a provider does.
+    """Hold a slot for a request that may wait for a provider.
 
     Duplicates of a `claim` that is in flight have their own share, so that a retry storm leaves
     room for the merchant's other purchases.
 
     Raises:
-        ServiceUnavailable: there is none for this merchant; nothing was begun.
-        RequestInProgress: there is none for another duplicate.
+        ServiceUnavailable: the merchant has no free slot. No work has started.
+        RequestInProgress: there is no slot for another duplicate.
     """
     group = _low_priority_group.get()
-    with _arrival(claim) as is_duplicate:
+    with _track_request(claim) as is_duplicate:
         owner = merchant_id + group + (":duplicates" if is_duplicate else "")
-        with _places.place_for(owner, is_low_priority=bool(group)) as has_place:
-            if is_duplicate and not has_place:
+        with _places.place_for(owner, is_low_priority=bool(group)) as has_slot:
+            if is_duplicate and not has_slot:
                 raise RequestInProgress(STILL_IN_PROGRESS)
-            if not has_place:
+            if not has_slot:
                 raise ServiceUnavailable("Too many requests are waiting for payment providers.")
             yield
 
 
 @contextmanager
-def _arrival(claim: Claim | None) -> Iterator[bool]:
-    """Say whether a request is a duplicate. Many can arrive before the original has its flight."""
+def _track_request(claim: Claim | None) -> Iterator[bool]:
+    """Yield whether the request is a duplicate, even if the original has no `Flight` yet."""
     if claim is None:
         yield False
         return
@@ -113,6 +112,6 @@ def _arrival(claim: Claim | None) -> Iterator[bool]:
 
 @contextmanager
 def providers_event(merchant_id: str) -> Iterator[bool]:
-    """Say whether an event may take effect in this request, and hold its place if so."""
-    with _places_of_events.place_for(merchant_id) as has_place:
-        yield has_place
+    """Hold a slot for applying a provider's webhook. Yield whether one was available."""
+    with _places_of_events.place_for(merchant_id) as has_slot:
+        yield has_slot

@@ -1,4 +1,4 @@
-"""From a request to its claim, and from an answer to its response."""
+"""Read a request's idempotency key, and build its `Claim` and HTTP response."""
 
 from __future__ import annotations
 
@@ -41,13 +41,13 @@ KEY_SCHEMA = {
 
 
 class KeyMissing(Refusal):
-    """The route moves money and no key came with the request."""
+    """The route requires an idempotency key, and the request has none."""
 
     code = "idempotency_key_missing"
 
 
 class KeyInvalid(Refusal):
-    """The key is empty, too long, or has characters that a key cannot have."""
+    """The key is empty, too long, or has invalid characters."""
 
     code = "idempotency_key_invalid"
 
@@ -61,7 +61,7 @@ def key_of(request: HttpRequest) -> str:
     header = request.META.get("HTTP_IDEMPOTENCY_KEY")
     if header is None:
         return ""
-    if _is_several(header):
+    if _is_repeated(header):
         raise KeyInvalid("Send only one Idempotency-Key header.")
     key: str = header[1:-1] if len(header) >= 2 and header[0] == header[-1] == '"' else header
     if not VISIBLE_ASCII.fullmatch(key):
@@ -73,12 +73,12 @@ def key_of(request: HttpRequest) -> str:
     return key
 
 
-def _is_several(header: str) -> bool:
-    """Whether a header was sent in several lines, as far as that can be told.
+def _is_repeated(header: str) -> bool:
+    """Whether the header appears to have been sent more than once.
 
-    The web server joins lines by a comma, which a key may hold as well. What gives them away are
-    quotes around each, or that they are equal, as a proxy or a client makes them by mistake: taken
-    for one key it would be another than the retry's that is sent once.
+    The web server joins repeated headers with a comma, which is also valid in a key. So this
+    detects only equal values, as a faulty proxy or client sends them, and separately quoted ones.
+    Read as one key, the joined value would not match a retry that sends the header once.
     """
     half = len(header) // 2
     are_equal = half > 0 and header == f"{header[:half]},{header[:half]}"
@@ -86,7 +86,7 @@ def _is_several(header: str) -> bool:
 
 
 def key_to_echo(request: HttpRequest) -> str:
-    """Return the request's key, or "" when it has none that could name anything."""
+    """Return the request's key, or "" if it is missing or invalid."""
     try:
         return key_of(request)
     except KeyInvalid:
@@ -114,14 +114,14 @@ def claim_from(
     path: Mapping[str, str],
     body: Any,
 ) -> Claim:
-    """Return what the request claims under its key.
+    """Return the request's claim on its idempotency key.
 
     Raises:
         Invalid: the body holds a number that JSON readers disagree about.
     """
     content = partial(fingerprint, method=request.method or "", route=route, path=path, body=body)
     try:
-        print_of_it = content(actor=principal.actor)
+        request_fingerprint = content(actor=principal.actor)
     except Uncanonical as error:
         raise Invalid(
             f"The request body contains an unsupported value: {error}.",
@@ -131,7 +131,7 @@ def claim_from(
         merchant=principal.merchant_id,
         key=key,
         actor=principal.actor,
-        fingerprint=print_of_it,
+        fingerprint=request_fingerprint,
         route=route,
         subject=subject,
         request_id=request_id_of(request),
@@ -149,13 +149,13 @@ def confirmation_from(
 
 
 def prefers_async(request: HttpRequest) -> bool:
-    """Whether the caller would rather not wait: `Prefer: respond-async` (RFC 7240, section 4.1)."""
+    """Whether the request has `Prefer: respond-async` (RFC 7240, section 4.1)."""
     preferences = request.META.get("HTTP_PREFER", "").lower().split(",")
     return any(preference.split(";")[0].strip() == "respond-async" for preference in preferences)
 
 
 def reply(answer: Answer, *, key: str, respond_async: bool = False) -> HttpResponse:
-    """Return the response that carries an answer; a replay differs in its headers only."""
+    """Build the HTTP response. A replay differs from the original only in its headers."""
     headers = {"Cache-Control": "no-store", **answer.headers}
     if key:
         headers["Idempotency-Key"] = key

@@ -9,23 +9,17 @@ class _Text:
     regex: str
 
     def to_python(self, value: str) -> str:
-        """Return the id as it stands in the path."""
         return value
 
     def to_url(self, value: str) -> str:
-        """Return the id as it stands in a path."""
         return value
 
 
 class CheckoutId(_Text):
-    """`cs_` and 32 hex digits."""
-
     regex = "cs_[0-9a-f]{32}"
 
 
 class OrderId(_Text):
-    """24 hex digits."""
-
     regex = "[0-9a-f]{24}"
 
 
@@ -36,8 +30,6 @@ class PurchaseId(_Text):
 
 
 class OperationId(_Text):
-    """`op_` and 32 hex digits."""
-
     regex = "op_[0-9a-f]{32}"
 
 
@@ -46,19 +38,15 @@ class OrderRequestId(_Text):
 
 
 class WebhookEndpointId(_Text):
-    """`we_` and 32 hex digits."""
-
     regex = "we_[0-9a-f]{32}"
 
 
 class WebhookDeliveryId(_Text):
-    """`wd_` and 32 hex digits."""
-
     regex = "wd_[0-9a-f]{32}"
 
 
 class MerchantId(_Text):
-    """What `create_merchant` takes."""
+    """The format that `create_merchant` accepts."""
 
     regex = "[a-z0-9][a-z0-9_-]{0,62}"
 

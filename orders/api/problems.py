@@ -1,4 +1,4 @@
-"""Every failure as problem+json (RFC 9457), whoever noticed it."""
+"""Render errors as problem+json (RFC 9457)."""
 
 from __future__ import annotations
 
@@ -32,17 +32,17 @@ CODE_OF_STATUS = {
 
 
 def request_id_of(request: HttpRequest) -> str:
-    """Return the id under which the request is known; set by the outermost middleware."""
+    """Return the request id that the outermost middleware has set."""
     return getattr(request, "request_id", "")
 
 
 def problem_response(error: Exception, context: dict[str, Any]) -> HttpResponse:
-    """Return the problem document of whatever a view raised."""
+    """The exception handler for Django REST framework."""
     return response_for(error, context["request"]._request)
 
 
 def response_for(error: Exception, request: HttpRequest) -> HttpResponse:
-    """Return the problem document of an error; what nobody foresaw is a 500, and is logged."""
+    """Return an error's problem document. An unexpected error is logged and becomes a 500."""
     if isinstance(error, Refusal):
         body = error.body(request_id_of(request))
         return _response(error.code, body, error.headers())
@@ -50,7 +50,7 @@ def response_for(error: Exception, request: HttpRequest) -> HttpResponse:
         log.error("database_unavailable", error=type(error).__name__)
         return refusal_response(
             "service_unavailable",
-            # It may be the answer to a COMMIT that was lost, and the COMMIT done.
+            # A COMMIT may have succeeded although its acknowledgement was lost.
             "The database did not respond, so it is not known whether this request took effect."
             " Retry the request with the same Idempotency-Key.",
             request,
@@ -66,7 +66,7 @@ def response_for(error: Exception, request: HttpRequest) -> HttpResponse:
     ):
         return refusal_response("invalid_request", "The request is malformed.", request)
     if isinstance(error, exceptions.APIException):
-        return _of_rest_framework(error, request)
+        return _drf_error_response(error, request)
     log.error("request_failed", exc_info=error)
     return refusal_response(
         "internal_error",
@@ -83,7 +83,7 @@ def refusal_response(code: str, detail: str, request: HttpRequest, **members: An
     return _response(code, body, headers)
 
 
-def _of_rest_framework(error: exceptions.APIException, request: HttpRequest) -> HttpResponse:
+def _drf_error_response(error: exceptions.APIException, request: HttpRequest) -> HttpResponse:
     code = CODE_OF_STATUS.get(error.status_code, "invalid_request")
     if isinstance(error, exceptions.ValidationError):
         invalid = flat_errors(error.detail)
@@ -92,8 +92,8 @@ def _of_rest_framework(error: exceptions.APIException, request: HttpRequest) -> 
         if len(invalid) > MAX_ERRORS:
             detail = f"{len(invalid)} fields are invalid. See `errors` for the first of them."
         elif len(errors) == 1:
-            ((member, messages),) = errors.items()
-            detail = f"{member}: {' '.join(messages)}"
+            ((field, messages),) = errors.items()
+            detail = f"{field}: {' '.join(messages)}"
         return refusal_response("invalid_request", detail, request, errors=errors)
     return refusal_response(code, str(error.detail), request)
 
@@ -103,7 +103,7 @@ def first_errors(errors: dict[str, list[str]]) -> dict[str, list[str]]:
 
 
 def flat_errors(detail: Any, path: str = "") -> dict[str, list[str]]:
-    """Return nested validation errors as dotted member → messages."""
+    """Flatten nested validation errors into messages by dotted field path."""
     if isinstance(detail, dict):
         errors: dict[str, list[str]] = {}
         for name, inner in detail.items():

@@ -1,4 +1,4 @@
-"""JSON out, and the choice of it: there is nothing else to choose from."""
+"""DRF's renderer, parser and content negotiation. The API uses only JSON."""
 
 from __future__ import annotations
 
@@ -27,12 +27,11 @@ class JsonRenderer(BaseRenderer):
         accepted_media_type: str | None = None,
         renderer_context: Mapping[str, Any] | None = None,
     ) -> bytes:
-        """Return the JSON text."""
         return b"" if data is None else orjson.dumps(data)
 
 
 class JsonParser(BaseParser):
-    """Names the one media type that bodies may have; `read_body` does the reading."""
+    """Declares the accepted media type, and delegates to `read_body`."""
 
     media_type = "application/json"
 
@@ -42,15 +41,14 @@ class JsonParser(BaseParser):
         media_type: str | None = None,
         parser_context: Mapping[str, Any] | None = None,
     ) -> Any:
-        """Return the body's value. Raises what `read_body` raises."""
         return read_body(stream)
 
 
 class AlwaysJson(BaseContentNegotiation):
-    """Answers in JSON whatever the Accept header says, as payment APIs do."""
+    """Ignores the Accept header and responds in JSON, as payment APIs do."""
 
     def select_parser(self, request: Request, parsers: Iterable[BaseParser]) -> BaseParser:
-        """Return the JSON parser; `read_body` refuses other media itself."""
+        """Return the JSON parser. `read_body` rejects other media types."""
         return next(iter(parsers))
 
     def select_renderer(
@@ -59,6 +57,5 @@ class AlwaysJson(BaseContentNegotiation):
         renderers: Iterable[BaseRenderer],
         format_suffix: str | None = None,
     ) -> tuple[BaseRenderer, str]:
-        """Return the JSON renderer."""
         renderer = next(iter(renderers))
         return renderer, renderer.media_type

@@ -1,4 +1,4 @@
-"""Send mails one after the other, in a thread that nothing else waits for."""
+"""Send queued emails one at a time, in a background thread."""
 
 from __future__ import annotations
 
@@ -21,15 +21,15 @@ from orders.mails.write import MAIL_QUEUED
 
 log = structlog.get_logger(__name__)
 
-IDLE = 1.0  # seconds between two looks at what is queued
-# Emails that nobody waits for collect this long, to be written together.
+IDLE = 1.0  # seconds between polls of the queue
+# Emails that are not urgent wait this long, so that they are written in batches.
 BATCH_DELAY = timedelta(seconds=1)
-# A mail that is cut off may have been sent, so what is in hand gets some time.
+# Seconds to finish the current email at shutdown. An interrupted send has an unknown outcome.
 LAST_PATIENCE = 5.0
 
 
 class Postman:
-    """Sends queued mails until told to stop; with `once`, those that are due now."""
+    """Sends queued emails until stopped or, with `once`, until none is due."""
 
     def __init__(self, stop: Event, *, once: bool) -> None:
         self._stop, self._once = stop, once
@@ -40,7 +40,7 @@ class Postman:
             self._thread.start()
 
     def finish(self) -> None:
-        """Wait for the mail in hand; with `once`, for all that are due."""
+        """Wait for the current email or, with `once`, for all that are due."""
         if settings.SENDS_MAIL:
             self._thread.join(None if self._once else LAST_PATIENCE)
 
@@ -51,7 +51,7 @@ class Postman:
                 try:
                     self._send_due(session)
                 except Exception:
-                    # Usually the database is away. Everything that is queued is still there.
+                    # Usually a database outage. The emails stay queued.
                     log.exception("mails_not_claimed")
                     connection.close()
                 session.close()

@@ -1,4 +1,4 @@
-"""Notices to people who work with Sarvex: what waits for them, and what others have decided."""
+"""Emails to staff and managers about refund requests and disabled webhook endpoints."""
 
 from __future__ import annotations
 
@@ -22,19 +22,19 @@ WHAT_TO_DO = "Fix the endpoint, then enable it again. Sarvex will send the misse
 
 
 def refund_requested(request: RefundRequest, *, traceparent: str) -> Rows:
-    """Tell everybody who may decide a refund request that one waits, except for who made it."""
-    deciders = User.objects.with_perm(
+    """Notify the staff who can approve a refund request, except its author."""
+    approvers = User.objects.with_perm(
         "orders.decide_refundrequest", include_superusers=False, backend=MODEL_BACKEND
     )
-    others = deciders.filter(is_staff=True).exclude(username=_username(request.asked_by))
+    others = approvers.filter(is_staff=True).exclude(username=_username(request.asked_by))
     money = format_amount(request.amount, request.currency)
-    who, where = _username(request.asked_by), _order_of(request)
+    username, order_label = _username(request.asked_by), _order_of(request)
     letter = Letter(
         kind=Mail.Kind.REFUND_REQUESTED,
         subject=f"Refund of {money} needs approval",
         context={
             "paragraphs": [
-                f"{who} requested a refund of {money} for {where}.",
+                f"{username} requested a refund of {money} for {order_label}.",
                 f"Reason: {request.reason}",
                 "The refund is not sent until a second person approves it.",
             ],
@@ -42,15 +42,15 @@ def refund_requested(request: RefundRequest, *, traceparent: str) -> Rows:
             "link_words": "Review request",
         },
     )
-    return _about_request(request, letter, others, by=request.asked_by, traceparent=traceparent)
+    return _request_mail(request, letter, others, by=request.asked_by, traceparent=traceparent)
 
 
 def refund_decided(request: RefundRequest, *, traceparent: str) -> Rows:
-    """Tell who asked for a refund what somebody else has decided."""
+    """Notify a refund request's author of another user's decision."""
     if request.decided_by == request.asked_by:
         return []
     money = format_amount(request.amount, request.currency)
-    who, where = _username(request.decided_by), _order_of(request)
+    username, order_label = _username(request.decided_by), _order_of(request)
     if request.status == RefundRequest.Status.APPROVED:
         decision, result = "approved", [SENT_TO_PROVIDER]
     else:
@@ -60,7 +60,7 @@ def refund_decided(request: RefundRequest, *, traceparent: str) -> Rows:
         subject=f"Your refund request for {money} was {decision}",
         context={
             "paragraphs": [
-                f"{who} {decision} your request to refund {money} for {where}.",
+                f"{username} {decision} your request to refund {money} for {order_label}.",
                 *result,
             ],
             "link": _request_page(request),
@@ -68,11 +68,11 @@ def refund_decided(request: RefundRequest, *, traceparent: str) -> Rows:
         },
     )
     author = User.objects.filter(username=_username(request.asked_by), is_active=True)
-    return _about_request(request, letter, author, by=request.decided_by, traceparent=traceparent)
+    return _request_mail(request, letter, author, by=request.decided_by, traceparent=traceparent)
 
 
 def webhook_disabled(endpoint: WebhookEndpoint, *, by: str) -> Rows:
-    """Tell a merchant's managers that one of their endpoints gets no webhooks any more."""
+    """Notify a merchant's managers that a webhook endpoint was disabled."""
     is_gone = endpoint.disabled_reason == WebhookEndpoint.DisabledReason.GONE
     reason = "It returned 410 Gone." if is_gone else "Every delivery has failed for about a day."
     letter = Letter(
@@ -103,12 +103,12 @@ def name_of(order: Order) -> str:
     return order.name
 
 
-def _about_request(
-    request: RefundRequest, letter: Letter, people: Iterable[User], *, by: str, traceparent: str
+def _request_mail(
+    request: RefundRequest, letter: Letter, users: Iterable[User], *, by: str, traceparent: str
 ) -> Rows:
     return write_mail(
         replace(letter, is_test=request.order.livemode is False),
-        recipients=_addresses(people),
+        recipients=_addresses(users),
         merchant=request.merchant,
         checkout_id=request.order.checkout_id,
         requested_by=by,
@@ -124,9 +124,9 @@ def _request_page(request: RefundRequest) -> str:
     return link(reverse("admin:orders_refundrequest_change", args=[request.id]))
 
 
-def _addresses(people: Iterable[User]) -> list[str]:
-    """Return each address once: two people may share one."""
-    return list(dict.fromkeys(person.email for person in people if person.email))
+def _addresses(users: Iterable[User]) -> list[str]:
+    """Return distinct email addresses, because two users can share one."""
+    return list(dict.fromkeys(user.email for user in users if user.email))
 
 
 def _username(actor: str) -> str:

@@ -1,4 +1,4 @@
-"""Receipts: what a buyer has bought and paid, and what went back."""
+"""Receipts: an order's items, payment and refunds."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from orders.models import CheckoutSession, Mail, Order
 
 
 def receipt(order: Order) -> Letter:
-    """Return the receipt of a captured order as it stands now."""
+    """Return the receipt of a captured order, with its current amounts."""
 
     def money(amount: int) -> str:
         return format_amount(amount, order.currency)

@@ -1,4 +1,4 @@
-"""Send a mail: at most once by itself, whatever the mail server or this process does meanwhile."""
+"""Send an email at most once, even if the mail server or this process fails."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from orders.models import Mail
 
 log = structlog.get_logger(__name__)
 
-# A receipt that comes days later helps nobody: what was not sent for so long is given up.
+# Retries stop after this time, because a receipt that is days late is of little use.
 GIVE_UP_AFTER = timedelta(days=1)
 GAVE_UP = "Gave up retrying. "
 INTERRUPTED = "The sending process stopped."
@@ -27,14 +27,14 @@ Status = Mail.Status
 
 
 def send_mail(mail_id: str) -> None:
-    """Send a queued mail. One that another process had begun to send may have been sent: it stays.
+    """Send a queued email. If another process had started to send it, mark it as unknown.
 
     Raises:
         NotSent: it is queued again, and can be sent later.
     """
     mail = Mail.objects.select_related("merchant").get(id=mail_id)
     if not _rows(mail, Status.QUEUED).update(status=Status.SENDING):
-        # Its sender was killed, or has been away for longer than the event's lease.
+        # The sending process was killed, or has outlasted the event's lease.
         _rows(mail, Status.SENDING).update(status=Status.UNKNOWN, ended_at=Now(), error=INTERRUPTED)
         return
     shop = mail.merchant
@@ -64,7 +64,7 @@ def hand_over(mail: Mail, session: Session, *, shop_name: str, support_email: st
     except Refused as error:
         _end(mail, Status.REFUSED, error)
     except Exception as error:
-        # Nobody knows how far it came: it is not sent again by itself.
+        # The server may have accepted the email, so it is not retried automatically.
         log.exception("mail_may_have_been_sent", mail=mail.id)
         _end(mail, Status.UNKNOWN, error)
     else:
@@ -77,13 +77,13 @@ def _rows(mail: Mail, *statuses: Mail.Status) -> QuerySet[Mail]:
 
 
 def _end(mail: Mail, status: Mail.Status, error: Exception | None = None) -> None:
-    """Write down the end, also where another process has given the mail up meanwhile."""
+    """Record the final status, even if another process has marked the email as unknown."""
     _rows(mail, Status.SENDING, Status.UNKNOWN).update(
         status=status, ended_at=Now(), error=_text(error) if error else ""
     )
 
 
 def _text(error: Exception) -> str:
-    """Return what people may read of an error: our own sentences, and of others one line."""
+    """Return a masked error message that is safe to show to users."""
     is_ours = isinstance(error, NotSent | Refused)
     return (mask(str(error)) if is_ours else error_line(error))[:500]

@@ -1,4 +1,4 @@
-"""Send a receipt: a buyer gets one, or gets it again, because a person asks for it."""
+"""Send or resend a buyer's receipt at a user's request."""
 
 from __future__ import annotations
 
@@ -25,25 +25,25 @@ NOT_PAID = "A receipt is available only after the payment is captured."
 
 
 class NothingPaid(Refusal):
-    """There is nothing to give a receipt for."""
+    """The order has no captured payment."""
 
     code = "invalid_transition"
 
 
 def why_no_receipt(order: Order) -> str:
-    """Return why no receipt of an order can be sent now, in a sentence for people, or ""."""
+    """Return a message that explains why no receipt can be sent, or "" if one can."""
     if not settings.SENDS_MAIL:
         return NOT_SET_UP
     return "" if order.amount_captured or order.is_free else NOT_PAID
 
 
 def send_receipt(*, recipient: str, claim: Claim, now: datetime) -> Answer:
-    """Have the receipt of the claim's order sent to an address, once for the claim's key.
+    """Queue the order's receipt for the recipient, once per idempotency key.
 
-    200 with the mail's id; the mail itself says what became of it.
+    Returns a 200 with the email's id. The `Mail` row records the delivery status.
 
     Raises:
-        Invalid: the recipient is no e-mail address, or mail is not set up.
+        Invalid: the recipient is not an email address, or email is not configured.
         NothingPaid: nothing was captured.
         NotFound, KeyReused, RequestInProgress
     """
@@ -55,8 +55,8 @@ def send_receipt(*, recipient: str, claim: Claim, now: datetime) -> Answer:
 
     def send(key: ClaimedKey | None) -> Change:
         order = order_of(claim)
-        if why := why_no_receipt(order):
-            raise NothingPaid(why) if settings.SENDS_MAIL else Invalid(why)
+        if reason := why_no_receipt(order):
+            raise NothingPaid(reason) if settings.SENDS_MAIL else Invalid(reason)
         rows = write_mail(
             receipt(order),
             recipients=[recipient],
@@ -66,11 +66,11 @@ def send_receipt(*, recipient: str, claim: Claim, now: datetime) -> Answer:
             traceparent=claim.traceparent,
         )
         mail = next(row for row in rows if isinstance(row, Mail))
-        # The address stands in the mail's own row, which is deleted in time.
-        line = audit_lines.decided(
+        # Only the `Mail` row stores the email address, and that row is pruned later.
+        entry = audit_lines.decided(
             claim, "send_receipt", order=order, facts={"mail": mail.id}, now=now
         )
-        return Change(rows=[*rows, line], answer=done({"mail_id": mail.id}), result_id=mail.id)
+        return Change(rows=[*rows, entry], answer=done({"mail_id": mail.id}), result_id=mail.id)
 
     try:
         return keys.change_once(claim, send, now=now)

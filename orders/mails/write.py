@@ -1,4 +1,4 @@
-"""Write a mail: the row that says what is sent to whom, and the event that has it sent."""
+"""Render an email, and build its `Mail` row and the outbox event that sends it."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ from orders.models import Mail, Merchant
 from orders.models.mails import new_mail_id
 
 MAIL_QUEUED = "mail.queued"
-ACTOR = "system:mailer"  # who requests the automatic ones
+ACTOR = "system:mailer"  # the actor of automatic emails
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Letter:
-    """What a mail says: `template` names its two files in `templates/mails/`."""
+    """An email's content. `template` names its text and HTML files in `templates/mails/`."""
 
     kind: Mail.Kind
     subject: str
@@ -42,11 +42,11 @@ def write_mail(
     once_for: str = "",
     skips_written: bool = True,
 ) -> Rows:
-    """Return the rows that have a letter sent to each address, once the caller has written them.
+    """Return the unsaved rows that queue an email for each recipient.
 
-    None where mail is not set up: nobody may be promised one. An address gets at most one
-    mail for each `once_for`; the caller holds a lock that keeps others from writing the same one.
-    Without `skips_written`, the caller must leave out the mails that exist.
+    Returns no rows if email is not configured, since nothing would send them. A recipient gets at
+    most one email for each `once_for`, provided that the caller holds a lock against concurrent
+    writers. Without `skips_written`, the caller must leave out the emails that already exist.
     """
     if not settings.SENDS_MAIL:
         return []
@@ -107,7 +107,7 @@ def _event(mail: Mail, *, is_urgent: bool, traceparent: str) -> OutboxEvent:
 
 
 def link(path: str) -> str:
-    """Return the whole address of a page, or "" where nobody has said where Sarvex is."""
+    """Return a page's absolute URL, or "" if SARVEX_URL is not set."""
     if not settings.SARVEX_URL:
         return ""
     base = urlsplit(settings.SARVEX_URL)  # which is cached, unlike `urljoin`

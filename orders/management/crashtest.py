@@ -1,7 +1,7 @@
-"""Rehearse crashes against a running stack, from outside: over HTTP, with real kills.
+"""Test crash recovery against a running installation, over HTTP and with real process kills.
 
-Each run completes one checkout, makes one step of it fail, asks again (or not), waits until the
-checkout is no longer being completed, and compares the sandbox's charges with the service's orders.
+Each test case completes a checkout with one injected fault, and optionally retries. It then waits
+for the checkout to settle, and compares the sandbox's charges with Sarvex's orders.
 """
 
 from __future__ import annotations
@@ -24,12 +24,12 @@ PAUSE = 0.3  # seconds between two polls
 
 
 class NotAtRest(Exception):
-    """Something is still under way long after it should have ended."""
+    """A test case could not start, or did not settle before its timeout."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Stack:
-    """A running service, and the commands that kill its processes: words, not shell lines."""
+    """A running installation. The kill commands are argument lists, and run without a shell."""
 
     url: str
     sandbox: str
@@ -56,7 +56,7 @@ class Run:
 
 
 def steps(stack: Stack) -> dict[str, dict[str, Any]]:
-    """Return the steps that can be rehearsed, each with the fault or the kill that it needs."""
+    """Return the selected scenarios, each with its fault or kill command."""
     faults: dict[str, dict[str, Any]] = {
         "answer lost before the provider acted": {"fault": "drop_before"},
         "answer lost after the provider acted": {"fault": "drop_after"},
@@ -83,10 +83,10 @@ def rehearse(stack: Stack) -> Iterator[Run]:
     """Run every step with every follow-up, and yield each result."""
     for step, fault in steps(stack).items():
         for follow_up in FOLLOW_UPS:
-            yield _Cell(stack, step, fault, follow_up).run()
+            yield _TestCase(stack, step, fault, follow_up).run()
 
 
-class _Cell:
+class _TestCase:
     def __init__(self, stack: Stack, step: str, fault: dict[str, Any], follow_up: str) -> None:
         self.stack, self.step, self.fault, self.follow_up = stack, step, fault, follow_up
         self.control = SandboxControl(stack.sandbox)
@@ -94,19 +94,19 @@ class _Cell:
         self.checkout_id = ""
 
     def run(self) -> Run:
-        """Complete a checkout with the fault, ask again, and compare charges with orders."""
-        answer = "nobody asked"
+        """Complete a checkout with the fault, retry, and compare charges with orders."""
+        outcome = "nobody asked"
         try:
             self.checkout_id = self._open()
             self._complete_with_fault()
             if self.follow_up != "nobody":
-                answer = self._ask_until_final()
+                outcome = self._retry_until_final()
             session = self._wait_until_settled()
         except NotAtRest as error:
-            return self._verdict(answer, orders=0, why=str(error))
-        return self._verdict(answer, orders=1 if session["order_id"] else 0)
+            return self._verdict(outcome, orders=0, why=str(error))
+        return self._verdict(outcome, orders=1 if session["order_id"] else 0)
 
-    def _verdict(self, answer: str, *, orders: int, why: str = "") -> Run:
+    def _verdict(self, outcome: str, *, orders: int, why: str = "") -> Run:
         charges = sum(
             self.control.summary(metadata={"sarvex_operation": operation}).charges
             for operation in self._operations()
@@ -116,7 +116,7 @@ class _Cell:
         return Run(
             step=self.step,
             follow_up=self.follow_up,
-            answer=answer,
+            answer=outcome,
             charges=charges,
             orders=orders,
             held=not why,
@@ -151,7 +151,7 @@ class _Cell:
             self.control.open_gate(gate)
             completion.result()
 
-    def _ask_until_final(self) -> str:
+    def _retry_until_final(self) -> str:
         key = self.key if self.follow_up == "same key" else f"{self.key}-other"
         deadline = time.monotonic() + self.stack.patience
         while time.monotonic() < deadline:
@@ -198,7 +198,7 @@ class _Cell:
         body: dict[str, Any] | None = None,
         headers: dict[str, str] | None = None,
     ) -> requests.Response | None:
-        """Send one request; None when the connection or the answer was lost."""
+        """Send one request. Return None if the connection or the response was lost."""
         headers = {"Authorization": f"Bearer {api_key}", **(headers or {})}
         url = self.stack.url + path
         try:

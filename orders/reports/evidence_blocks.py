@@ -1,4 +1,4 @@
-"""What a person reads of an order's evidence. The page and the PDF both show exactly this."""
+"""The readable part of an order's evidence, shared by the HTML page and the PDF."""
 
 from __future__ import annotations
 

@@ -1,9 +1,9 @@
-"""Lists as CSV that a spreadsheet opens right and does not execute.
+"""CSV exports that open correctly in spreadsheets and are safe from formula injection.
 
-UTF-8 with a byte-order mark, every cell in quotes. Money is decimals of the main unit, with its
-currency beside it, and times are in the reader's zone with their offset. Any other cell that a
-spreadsheet would calculate or round begins with an apostrophe: formulas, and ids that read as
-numbers of which it would lose digits.
+Files are UTF-8 with a byte-order mark, and every cell is quoted. Amounts are decimals in the major
+unit, with a currency column. Times are in the user's zone, with their offset. Any other cell that a
+spreadsheet would evaluate or round, such as a formula or a long numeric id, starts with an
+apostrophe.
 """
 
 from __future__ import annotations
@@ -45,16 +45,16 @@ from orders.search.order_lists import NEWEST_FIRST
 
 
 class Figure(str):
-    """A number or a time that was spelt here, and is no text of somebody else's."""
+    """A number or time that Sarvex formatted. It is not user input, so it needs no escaping."""
 
     __slots__ = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Spelling:
-    """How a reader's spreadsheet writes numbers and times.
+    """The number and time format of an export.
 
-    With a decimal comma cells are separated by semicolons, as spreadsheets of those countries
+    With a decimal comma, cells are separated by semicolons, as spreadsheets in those locales
     expect.
     """
 
@@ -89,36 +89,36 @@ REVERSED = {
     "error_message": "The refund bounced: the money returned to the merchant's balance.",
 }
 LIVEMODE_CELLS = {True: "true", False: "false", None: ""}
-AT_ONCE = 2_000  # rows that are fetched at a time
-# What spreadsheets take for the beginning of a formula, in ASCII and in its full-width twins.
+AT_ONCE = 2_000  # rows per query
+# Characters that start a spreadsheet formula, in ASCII and full-width forms.
 _FORMULA = "=+-@|%\uff1d\uff0b\uff0d\uff20"
-# What they take for a number, and would not keep: leading zeros are dropped, digits beyond the
-# fifteenth become zeros, and 65e3 is calculated. Most tracking numbers are none of these.
+# Text that spreadsheets would alter as a number: leading zeros are dropped, digits after the
+# fifteenth become zeros, and 65e3 is evaluated. Most tracking numbers do not match.
 _NUMBER = re.compile(r"0\d+|\d{16,}|\d+(?:\.\d+)?[eE][+-]?\d+")
 
 
 def safe_cell(text: str | None) -> str:
-    """Return a text as a cell that no spreadsheet calculates or rewrites."""
+    """Escape text that a spreadsheet would evaluate or rewrite."""
     if not text or isinstance(text, Figure):
         return text or ""
-    begins = next((letter for letter in text if not _is_unseen(letter)), "")
-    if begins in _FORMULA or _is_unseen(text[0]) or _NUMBER.fullmatch(text):
+    first_visible = next((char for char in text if not _is_invisible(char)), "")
+    if first_visible in _FORMULA or _is_invisible(text[0]) or _NUMBER.fullmatch(text):
         return f"'{text}"
     return text
 
 
-def _is_unseen(letter: str) -> bool:
-    """Whether a spreadsheet may pass over it before it reads a formula: blanks, marks, controls."""
-    return unicodedata.category(letter)[0] in "ZC"
+def _is_invisible(char: str) -> bool:
+    """Whether it is a space or control character, which a spreadsheet may skip before a formula."""
+    return unicodedata.category(char)[0] in "ZC"
 
 
 def order_rows(rows: QuerySet[Order], *, spelling: Spelling = PLAIN) -> Iterator[list[str]]:
-    """Yield the header and a line for each order, with the state that people see."""
+    """Yield the header and a line for each order, with the status that the UI shows."""
     yield list(ORDER_COLUMNS)
-    for portion in portions(rows.select_related("checkout"), NEWEST_FIRST):
+    for batch in portions(rows.select_related("checkout"), NEWEST_FIRST):
         purchases = [
             ListedPurchase(checkout=order.checkout, order=order, at=order.created_at)
-            for order in portion
+            for order in batch
         ]
         yield from purchase_cells(purchases, spelling=spelling)
 
@@ -190,8 +190,8 @@ def _items(line_items: list[dict[str, Any]]) -> dict[str, str]:
 def short_order_rows(rows: QuerySet[Order], *, spelling: Spelling = PLAIN) -> Iterator[list[str]]:
     """Yield the header and a line for each order, with the columns of version 0.1.0."""
     yield list(SHORT_ORDER_COLUMNS)
-    for portion in portions(rows, NEWEST_FIRST):
-        for order in portion:
+    for batch in portions(rows, NEWEST_FIRST):
+        for order in batch:
             yield _cells(order, SHORT_ORDER_COLUMNS, spelling, {})
 
 
@@ -203,13 +203,13 @@ def operation_rows(
     `external` are those made at the provider, newest first. A bounced refund shows as failed.
     """
     yield list(OPERATION_COLUMNS)
-    ours = (row for portion in portions(rows, NEWEST_FIRST) for row in portion)
+    ours = (row for batch in portions(rows, NEWEST_FIRST) for row in batch)
     merged = heapq.merge(ours, external, key=attrgetter("created_at"), reverse=True)
-    while portion := list(islice(merged, AT_ONCE)):
-        numbers = _order_numbers(row.order_id for row in portion)
-        payout_ids = {row.payout_id for row in portion if row.payout_id}
+    while batch := list(islice(merged, AT_ONCE)):
+        numbers = _order_numbers(row.order_id for row in batch)
+        payout_ids = {row.payout_id for row in batch if row.payout_id}
         payouts = Payout.objects.select_related("beneficiary").in_bulk(payout_ids)
-        for row in portion:
+        for row in batch:
             payout = payouts.get(row.payout_id)
             values = {
                 "source": "sarvex" if row.id else "provider",
@@ -233,9 +233,9 @@ def mutation_rows(
 ) -> Iterator[list[str]]:
     """Yield the header and a line for each attempt of the audit log."""
     yield list(MUTATION_COLUMNS)
-    for portion in portions(rows, OLDEST_FIRST):
-        numbers = _order_numbers(row.order_id for row in portion)
-        for row in portion:
+    for batch in portions(rows, OLDEST_FIRST):
+        numbers = _order_numbers(row.order_id for row in batch)
+        for row in batch:
             values = {"order_number": numbers.get(row.order_id or "", "")}
             yield _cells(row, MUTATION_COLUMNS, spelling, values)
 
@@ -243,7 +243,7 @@ def mutation_rows(
 def _cells(
     row: Any, columns: dict[str, str], spelling: Spelling, values: dict[str, str]
 ) -> list[str]:
-    """Return a line; `values` has those columns that are no attributes of the row."""
+    """Return a row's cells. `values` supplies the columns that are not attributes of the row."""
     return [
         values[attribute] if attribute in values else _cell(row, name, attribute, spelling)
         for name, attribute in columns.items()
@@ -283,15 +283,15 @@ def csv_lines(rows: Iterable[list[str]], *, separator: str = ",") -> Iterator[by
 
 
 def portions(rows: QuerySet[Row], order: tuple[str, ...]) -> Iterator[list[Row]]:
-    """Yield all rows in order, a portion at a time, each by a query of its own.
+    """Yield all rows in order, in batches of one query each.
 
-    Who downloads slowly then holds neither a cursor nor a connection of the pool, and an export of
-    any size stays within what one statement may take. Rows that are added meanwhile may be in it.
+    A slow download then holds no cursor or pooled connection, and a large export stays within the
+    statement timeout. Rows that are added during the export may be included.
     """
-    portion = list(rows.order_by(*order)[:AT_ONCE])
-    while portion:
-        yield portion
+    batch = list(rows.order_by(*order)[:AT_ONCE])
+    while batch:
+        yield batch
         if not transaction.get_connection().in_atomic_block:
             connection.close()
-        later = rows_after(rows, place_of(portion[-1], order), order)
-        portion = list(later.order_by(*order)[:AT_ONCE])
+        later = rows_after(rows, place_of(batch[-1], order), order)
+        batch = list(later.order_by(*order)[:AT_ONCE])

@@ -1,4 +1,4 @@
-"""Give the evidence of a purchase away, in one file that anybody can verify."""
+"""Export an order's dispute evidence as a file that third parties can verify."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class EvidenceFile:
 
     @property
     def headers(self) -> dict[str, str]:
-        """What it is sent with: it names a buyer, so nobody on the way keeps a copy."""
+        """The response headers. They forbid caching, because the file has personal data."""
         return {
             "Content-Disposition": f'attachment; filename="{self.name}"',
             "Cache-Control": "no-store, private",

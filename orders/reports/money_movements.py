@@ -1,7 +1,7 @@
-"""Money movements: one line for each charge, refund, dispute and fee, on its own day.
+"""Money movements: one line for each charge, refund, dispute and fee, on its own date.
 
-They are what the provider says of the merchant's balance, so that they add up to its balance
-report. What it has not told yet is missing, and `known_until` says from when on.
+The lines are the provider's balance transactions, so they add up to its balance report.
+Transactions after `known_until` may not have been reported yet.
 """
 
 from __future__ import annotations
@@ -40,11 +40,10 @@ OVERDUE_AFTER = timedelta(hours=7)
 def movements(
     merchant_ids: Iterable[str], *, begin: datetime, end: datetime
 ) -> QuerySet[BalanceTransaction]:
-    """Return what changed the merchants' balances from `begin` to before `end`, but payouts.
+    """Return the balance transactions from `begin` to before `end`, except bank payouts.
 
-    A payout takes what is left to the merchant's own bank; nothing is earned or spent by it. The
-    exception is money that moves between payouts: a failed payout, or a manual one that the next
-    automatic payout deducts.
+    A bank payout is neither income nor an expense. Money that moves between payouts is included: a
+    failed payout, or a manual one that the next automatic payout deducts.
     """
     rows = BalanceTransaction.objects.filter(IS_COUNTED, merchant__in=merchant_ids)
     rows = rows.filter(made_at__gte=begin, made_at__lt=end)
@@ -53,9 +52,9 @@ def movements(
 
 
 def known_until(merchant_ids: Merchants) -> datetime | None:
-    """Return until when all of these merchants' movements are here.
+    """Return the time up to which these merchants' movements are complete.
 
-    None while the balance of one was never read: that it has no rows says nothing then.
+    Returns None if any balance has never been read, because a lack of rows then proves nothing.
     """
     handlers = _handlers(reporting=True)
     for name in handlers:

@@ -1,4 +1,4 @@
-"""Everything that is known of a purchase, as evidence for a dispute."""
+"""Collect a purchase's records as dispute evidence."""
 
 from __future__ import annotations
 
@@ -42,18 +42,18 @@ SECRET_FIELDS = {"token", "return_url", "hand_off_url", "customer"}
 
 
 def purchase_evidence(order: Order, *, now: datetime) -> dict[str, Any]:
-    """Return the evidence of an order as JSON has it; `missing` says what is known not to be in it.
+    """Return an order's evidence as a JSON document. `missing` lists its known gaps.
 
-    What was sent to the provider and what it answered is redacted. The trail's lines stand as they
-    were sealed, each with its proof.
+    Provider requests and responses are redacted. Audit entries are exactly as they were sealed,
+    each with its inclusion proof.
     """
     operations = list(order.checkout.operations.order_by("id"))
     requests = [
         requests_about(order.merchant_id, subject=order.checkout_id),
         requests_about(order.merchant_id, subject=order.id),
     ]
-    keys = {key for about in requests for key in about.keys}
-    lines = trail_lines(order.checkout, [order], keys | {order.idempotency_key})
+    keys = {key for group in requests for key in group.keys}
+    audit_entries = trail_lines(order.checkout, [order], keys | {order.idempotency_key})
     charges = (row for row in operations if row.type == Operation.Type.CHARGE)
     consent = consent_evidence(next((row for row in charges if row.order_id == order.id), None))
     return {
@@ -66,7 +66,7 @@ def purchase_evidence(order: Order, *, now: datetime) -> dict[str, Any]:
             "address": order.shipping_address,
             "carrier": order.carrier,
             "tracking_number": order.tracking_number,
-            "shipped_at": time_text(_shipped_at(lines)),
+            "shipped_at": time_text(_shipped_at(audit_entries)),
             "corrections": [
                 {
                     "at": time_text(correction.created_at),
@@ -91,23 +91,25 @@ def purchase_evidence(order: Order, *, now: datetime) -> dict[str, Any]:
             }
             for entry in purchase_timeline(order.checkout)
         ],
-        "requests": [_request(one) for about in requests for one in about.shown],
-        "provider_calls": [_call(operation, lines) for operation in operations],
+        "requests": [_request(row) for group in requests for row in group.shown],
+        "provider_calls": [_call(operation, audit_entries) for operation in operations],
         "provider_events": [
-            _provider_event(one) for one in provider_events(order.checkout, [order], operations)
+            _provider_event(row) for row in provider_events(order.checkout, [order], operations)
         ],
         "movements_elsewhere": [
             ExternalMovementDocument.of(movement)
             for movement in order.external_movements.order_by("id")
         ],
         "events": _events(events_out([order], operations)),
-        "trail": proven(lines),
-        "missing": [*_missing(order, requests, lines, now=now), *missing_from(consent)],
+        "trail": proven(audit_entries),
+        "missing": [*_missing(order, requests, audit_entries, now=now), *missing_from(consent)],
     }
 
 
-def _shipped_at(lines: Iterable[MutationAttempt]) -> datetime | None:
-    shipped = (line.completed_at for line in lines if line.to_status == Order.Status.SHIPPED)
+def _shipped_at(audit_entries: Iterable[MutationAttempt]) -> datetime | None:
+    shipped = (
+        entry.completed_at for entry in audit_entries if entry.to_status == Order.Status.SHIPPED
+    )
     return next(shipped, None)
 
 
@@ -124,21 +126,21 @@ def _request(request: Arrival) -> dict[str, Any]:
     }
 
 
-def _call(operation: Operation, lines: Iterable[MutationAttempt]) -> dict[str, Any]:
-    """Return what the provider was asked for an operation, and all that it answered."""
+def _call(operation: Operation, audit_entries: Iterable[MutationAttempt]) -> dict[str, Any]:
+    """Return an operation with its provider request and responses, redacted."""
     request = {
         name: MASKED if name in SECRET_FIELDS else value
         for name, value in operation.handler_request.items()
     }
-    answers = [
-        {"at": time_text(line.recorded_at), "answer": masked(line.handler_response)}
-        for line in lines
-        if line.operation_id == operation.id and line.phase != MutationAttempt.Phase.ATTEMPTED
+    responses = [
+        {"at": time_text(entry.recorded_at), "answer": masked(entry.handler_response)}
+        for entry in audit_entries
+        if entry.operation_id == operation.id and entry.phase != MutationAttempt.Phase.ATTEMPTED
     ]
     return {
         **operation_document(operation, for_merchant=True),
         "request": masked(request),
-        "answers": answers,
+        "answers": responses,
     }
 
 
@@ -154,7 +156,7 @@ def _provider_event(event: ProviderEvent) -> dict[str, Any]:
 
 
 def _events(events: Sequence[OutboxEvent]) -> list[dict[str, Any]]:
-    """Return what was told of the purchase, with every attempt to tell the merchant's shop."""
+    """Return the purchase's events, each with its webhook deliveries and their attempts."""
     deliveries = webhooks_of(events)
     return [
         {
@@ -168,9 +170,9 @@ def _events(events: Sequence[OutboxEvent]) -> list[dict[str, Any]]:
 
 
 def _webhook(delivery: WebhookDelivery) -> dict[str, Any]:
-    """Return a delivery without what may hold the shop's secrets or speaks for us to it.
+    """Return a delivery without its full URL, response bodies and request headers.
 
-    That is its address, its answers, and the headers with our signature.
+    The first two can contain the shop's secrets, and the headers contain Sarvex's signature.
     """
     document, url = WebhookDeliveryDocument.of(delivery), urlsplit(delivery.endpoint.url)
     for attempt in document["attempts"]:
@@ -179,9 +181,9 @@ def _webhook(delivery: WebhookDelivery) -> dict[str, Any]:
 
 
 def _missing(
-    order: Order, requests: list[Requests], lines: list[MutationAttempt], *, now: datetime
+    order: Order, requests: list[Requests], audit_entries: list[MutationAttempt], *, now: datetime
 ) -> Iterable[str]:
-    """Yield what may have been there and is not: that it is not here proves nothing."""
+    """Yield a note for each kind of record that may have been pruned or left out."""
     kept_since = now - settings.SARVEX_AUDIT_RETENTION
     if order.checkout.created_at < kept_since:
         yield (
@@ -190,7 +192,7 @@ def _missing(
         )
     if order.checkout.created_at < now - KEPT:
         yield f"What the merchant's shop was sent before {now - KEPT:%F} was deleted as planned."
-    if left_out := sum(about.left_out for about in requests):
+    if left_out := sum(group.left_out for group in requests):
         yield f"{left_out} requests are left out."
-    if len(lines) >= MOST:
-        yield f"There may be more lines of the trail than the {len(lines)} shown."
+    if len(audit_entries) >= MOST:
+        yield f"There may be more lines of the trail than the {len(audit_entries)} shown."

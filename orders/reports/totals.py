@@ -18,10 +18,10 @@ RESERVED = Q(payment_status=Order.Payment.AUTHORIZED)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DayTotal:
-    """One day's orders in one currency; amounts in minor units, cancelled orders left out.
+    """One day's orders in one currency, without cancelled ones. Amounts are in minor units.
 
-    `reserved` can be taken and is not. Of what was `captured`, `refunded` and `disputed` are not
-    with the merchant any more, whenever that happened.
+    `reserved` is authorised but not captured. `refunded` and `disputed` are the parts of `captured`
+    that the merchant has lost since, on any date.
     """
 
     day: date
@@ -34,15 +34,14 @@ class DayTotal:
 
 
 def start_of_day(day: date, time_zone: ZoneInfo) -> datetime:
-    """Return the first moment of a calendar day; days of 23 and 25 hours begin where they do."""
+    """Return local midnight, also on days when daylight saving time changes."""
     return datetime.combine(day, clock_time.min, tzinfo=time_zone)
 
 
 def daily_totals(merchant_id: str, *, days: int, time_zone: str, now: datetime) -> list[DayTotal]:
-    """Return the last `days` calendar days, today included, oldest first, for each currency.
+    """Return each currency's totals for the last `days` days including today, oldest first.
 
-    Days without an order are there too, with zeros, for every currency that has orders among
-    these days.
+    Days without orders have zero totals, for every currency that has an order in the period.
     """
     zone = ZoneInfo(time_zone)
     today = now.astimezone(zone).date()

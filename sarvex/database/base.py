@@ -1,8 +1,8 @@
-"""The one place that decides which errors mean "the database cannot serve this now".
+"""The database backend, which decides which errors mean that the database is unavailable.
 
-They are told as `django.db.OperationalError`, whatever PostgreSQL calls them: the API answers 503,
-pages say to try again, and what may have moved money is told as under way. A connection that can
-serve nobody any more is thrown away at once, so that the next statement gets another.
+These are all raised as `django.db.OperationalError`. The API then returns 503, pages ask the user
+to retry, and an operation that may have moved money is reported as pending. An unusable connection
+is discarded immediately, so that the next statement gets a new one.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from sarvex.database.pool import Pool
 from sarvex.database.read_only import WriteProbe
 from sarvex.database.timestamps import UtcLoader
 
-# Psycopg counts them among PostgreSQL's own mistakes; all others of the kind it tells as we do.
+# psycopg raises these as InternalError. Other availability errors are already OperationalError.
 CANNOT_SERVE = (ReadOnlySqlTransaction, IdleInTransactionSessionTimeout, TransactionTimeout)
 
 IN_USE = Gauge(
@@ -38,11 +38,11 @@ IN_USE = Gauge(
     "Database connections that requests and tasks hold at this moment.",
     multiprocess_mode="livesum",
 )
-IN_USE.set(0)  # a process that died holding some may have had this one's number
+IN_USE.set(0)  # a dead process with the same pid may have left a value
 
 
 class DatabaseWrapper(base.DatabaseWrapper):
-    """PostgreSQL, whose connections are given up once they are of no use."""
+    """Django's PostgreSQL backend, extended to discard unusable connections."""
 
     # Django connects through this when it has no pool, as in management commands.
     Database = SimpleNamespace(**vars(psycopg) | {"connect": Connection.connect})  # type: ignore[assignment]
@@ -66,7 +66,6 @@ class DatabaseWrapper(base.DatabaseWrapper):
 
     @cached_property
     def wrap_database_errors(self) -> DatabaseErrorWrapper:
-        """Tell psycopg's errors as Django's."""
         return _Errors(self)
 
     def get_connection_params(self) -> dict[str, Any]:
@@ -88,11 +87,10 @@ class DatabaseWrapper(base.DatabaseWrapper):
         return RawCursor(self.connection)
 
     def is_usable(self) -> bool:
-        """Django asks after a request that had an error, outside the request's deadline."""
+        """Django calls this after a request with an error, outside the request's deadline."""
         return self.connection is not None and self.connection.ping()
 
     def _close(self) -> None:
-        """Give the connection back."""
         if self.connection is not None:
             IN_USE.dec()
         super()._close()  # type: ignore[misc]
@@ -100,9 +98,9 @@ class DatabaseWrapper(base.DatabaseWrapper):
     def set_autocommit(
         self, autocommit: bool, force_begin_transaction_with_broken_autocommit: bool = False
     ) -> None:
-        """Set it, unless there is no connection: a lost one's transaction ended with it.
+        """Skip restoring autocommit on a lost connection, whose transaction has already ended.
 
-        Django would connect for it, and whoever was refused would wait for a connection once more.
+        Django would reconnect, which makes a failed request wait for a connection again.
         """
         if self.connection is not None or not autocommit:
             super().set_autocommit(autocommit, force_begin_transaction_with_broken_autocommit)
@@ -114,28 +112,28 @@ class DatabaseWrapper(base.DatabaseWrapper):
                 try:
                     self.connection.begin_through_pooler()
                 except BaseException:
-                    self.connection.close()  # Django still takes it to be in autocommit mode
+                    self.connection.close()  # Django still assumes autocommit mode
                     raise
 
     def give_up_if_useless(self, error: BaseException) -> None:
-        """Throw the connection away if nothing more can be had of it after this error.
+        """Discard the connection if this error has made it unusable.
 
-        One that has become read-only was opened before a switchover, and so were the others.
+        A read-only connection was opened before a switchover, as was the rest of the pool.
         """
         if self.connection is None:
             return
         if isinstance(error, ReadOnlySqlTransaction):
             self.connection.close()
         if self.connection.closed:
-            # Those that have rested longer are as likely to be of no use.
+            # The pool's idle connections are probably broken too.
             if self.pool:
                 self.pool.renew()
             if not self.in_atomic_block:
-                self.close()  # inside a transaction Django does it, when that has ended
+                self.close()  # in a transaction, Django closes it at the end of the block
 
 
 class _Errors(DatabaseErrorWrapper):
-    """Translates what psycopg raises."""
+    """Translates psycopg's exceptions to Django's."""
 
     wrapper: DatabaseWrapper
 

@@ -1,4 +1,4 @@
-"""Who the embedded servers run as. PostgreSQL refuses to run as root, so root lends an account."""
+"""Choose the system user for the embedded servers. PostgreSQL cannot run as root."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from sarvex.dev.refusals import Refused
 
 @dataclass(frozen=True)
 class Account:
-    """The account of the servers: the caller's own, or an unprivileged one when root calls."""
+    """The servers' user: the current one, or an unprivileged one if that is root."""
 
     name: str
     uid: int
@@ -26,7 +26,7 @@ class Account:
         return self.uid == os.geteuid()
 
     def spawn_arguments(self) -> dict[str, Any]:
-        """Arguments for `subprocess` that start a program as this account, in a folder it has."""
+        """Return the `subprocess` arguments for this user, with an accessible working folder."""
         if self.is_ours:
             return {"cwd": "/"}
         return {"cwd": "/", "user": self.uid, "group": self.gid, "extra_groups": []}
@@ -36,20 +36,20 @@ class Account:
             os.chown(path, self.uid, self.gid, follow_symlinks=False)
 
     def can(self, test: str, path: Path) -> bool:
-        """Ask the system itself, as this account: `-x` for a folder in reach, `-w`, and so on."""
-        answer = subprocess.run(
+        """Run the shell's `test` as this user, with a flag such as `-x` or `-w`."""
+        result = subprocess.run(
             ["/bin/sh", "-c", f'test {test} "$1"', "sh", str(path)],
             check=False,
             **self.spawn_arguments(),
         )
-        return answer.returncode == 0
+        return result.returncode == 0
 
 
 def server_account(data: Path) -> Account:
-    """Choose the account: ours; for root the data's owner, SARVEX_SERVER_ACCOUNT, or nobody.
+    """Return the current user or, for root, the data's owner, SARVEX_SERVER_ACCOUNT or `nobody`.
 
-    An existing data folder decides, since PostgreSQL only opens what its account owns: data made
-    by an ordinary user is served as that user when root comes later.
+    The owner of an existing data folder takes precedence, because PostgreSQL opens only a folder
+    that its user owns.
     """
     if os.geteuid() != 0:
         return _by_uid(os.geteuid())

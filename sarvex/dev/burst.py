@@ -1,4 +1,4 @@
-"""Fifty simultaneous requests for one purchase: what a provider does alone, what Sarvex does."""
+"""Send one purchase fifty times at once, directly to a provider and through Sarvex."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ BROKEN = 3  # the exit status of a demo that found a broken guarantee
 
 @dataclass(frozen=True)
 class Row:
-    """What came of fifty requests."""
+    """The result counts of one burst."""
 
     name: str
     requests: int
@@ -65,25 +65,25 @@ class Row:
 
 
 def new_session() -> dict[str, Any]:
-    """Return the demo's basket with a new buyer, so that it is no likely duplicate."""
+    """Return the demo's basket with a new buyer, so that it is not flagged as a duplicate."""
     return SESSION | contact_of(secrets.choice(NAMES))
 
 
 def at_once(send: Callable[[int], Answer]) -> list[Answer]:
-    """Call `send` fifty times, all let go at the same instant, and return what came back."""
+    """Call `send` from fifty threads at the same instant, and return the responses."""
     gate = threading.Barrier(REQUESTS)
-    answers: list[Answer] = []
+    responses: list[Answer] = []
 
-    def one(number: int) -> None:
+    def send_one(number: int) -> None:
         gate.wait()
-        answers.append(send(number))
+        responses.append(send(number))
 
-    threads = [threading.Thread(target=one, args=(number,)) for number in range(REQUESTS)]
+    threads = [threading.Thread(target=send_one, args=(number,)) for number in range(REQUESTS)]
     for thread in threads:
         thread.start()
     for thread in threads:
         thread.join()
-    return answers
+    return responses
 
 
 def naive(provider: Api) -> Row:
@@ -99,15 +99,15 @@ def naive(provider: Api) -> Row:
     }
     body = urlencode(form).encode()
     headers = {"Content-Type": "application/x-www-form-urlencoded"}
-    answers = at_once(lambda _: provider.ask("POST", "/v1/payment_intents", body, headers))
+    responses = at_once(lambda _: provider.ask("POST", "/v1/payment_intents", body, headers))
     charges = count_charges(provider, "purchase", purchase)
-    # Each answer that says "paid" becomes an order in a shop without protection.
-    orders = sum(answer.status == 200 for answer in answers)
+    # A shop without idempotency creates an order for each successful response.
+    orders = sum(response.status == 200 for response in responses)
     return Row("naive", REQUESTS, orders, orders, charges, 0)
 
 
 def sarvex(merchant: Api, agent: Api, provider: Api) -> Row:
-    """Buy once with fifty requests that carry one name."""
+    """Buy once with fifty requests that share one idempotency key."""
     return _purchase(merchant, agent, PAYMENT, partial(count_charges, provider, "sarvex_checkout"))
 
 
@@ -135,8 +135,8 @@ def _purchase(
     if responses[0].code == MANDATE_REQUIRED:
         raise Failed("the demo agent needs a mandate", MANDATE_REQUIRED)
     for status in sorted({response.status for response in responses} - {200}):
-        alike = [response for response in responses if response.status == status]
-        say(f"{len(alike)} requests ended with {alike[0]}")
+        matching = [response for response in responses if response.status == status]
+        say(f"{len(matching)} requests ended with {matching[0]}")
     # Orders first: a payment that ends between the two counts must not look like a free order.
     orders = len(orders_of(merchant, checkout))
     return tally(responses, orders=orders, charges=charges_of(checkout))
@@ -185,12 +185,12 @@ def clients_of(known: demo.Demo) -> tuple[Api, Api, Api]:
 
 def main() -> None:
     """Print and check a row for each provider."""
-    known = demo.read(Path(os.environ["SARVEX_HOME"]))
-    assert known is not None, "the demo merchant has been seeded"
+    demo_state = demo.read(Path(os.environ["SARVEX_HOME"]))
+    assert demo_state is not None, "the demo merchant has been seeded"
     rows = []
-    for handler in known.handlers:
+    for handler in demo_state.handlers:
         try:
-            rows.append(through(handler, *clients_of(known)))
+            rows.append(through(handler, *clients_of(demo_state)))
         except Failed as failure:
             say(f"skipping the demo for {handler}: {failure}")
     show("\n".join(["", *table(rows), ""]))

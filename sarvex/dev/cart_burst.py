@@ -81,12 +81,12 @@ def buy_cart(merchant: Api, agent: Api, sandbox: Api, *, profile_url: str) -> Ca
     orders = orders_of(merchant, checkout)
     charges = count_charges(sandbox, "sarvex_checkout", checkout)
     outcomes = Counter(map(outcome_of, responses))
-    answers = outcomes[PAID] + outcomes[ALREADY_COMPLETED]
+    paid_count = outcomes[PAID] + outcomes[ALREADY_COMPLETED]
     replays = sum(response.replayed for response in responses)
     order_ids = [order["order_id"] for order in orders]
     contradictions = sum(contradicts(each, order_ids) for each in responses) if charges else 0
     return CartResult(
-        row=Row("cart", len(responses), answers, len(orders), charges, replays, contradictions),
+        row=Row("cart", len(responses), paid_count, len(orders), charges, replays, contradictions),
         outcomes=outcomes,
         retries=sum(response.retries for response in responses),
         orders=orders,

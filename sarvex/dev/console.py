@@ -1,4 +1,4 @@
-"""What a development command tells the person at the terminal."""
+"""Terminal output for the development commands."""
 
 from __future__ import annotations
 
@@ -32,12 +32,12 @@ def progress(activity: str, *, announce: bool = True) -> Iterator[None]:
 
 
 def say(line: str) -> None:
-    """Print one line at once, also into a pipe; a reader who has gone does not stop the work."""
+    """Print and flush a status line. A closed pipe is ignored."""
     show(f"sarvex: {line}" if line else "")
 
 
 def show(line: str) -> None:
-    """Print a line as it stands: tables, keys, and the line that says ready."""
+    """Print a line without a prefix, as for tables, keys and the `ready` line."""
     try:
         # One write, so that lines of several threads and processes do not run together.
         print(f"{line}\n", end="", flush=True)

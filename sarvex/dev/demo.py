@@ -1,4 +1,4 @@
-"""The demonstration's merchant and people: made once for a database, shown at every start."""
+"""The demo's merchants and users. They are created once per database, and shown at each start."""
 
 from __future__ import annotations
 
@@ -26,13 +26,13 @@ BUY_PATH = "/buy"  # at the demo shop
 DISCOUNT_CODE = "WELCOME10"
 PAYPAL_RECIPIENT = "supplier@example.com"
 ROLES = ("merchant", "agent", "operator")
-# Who signs in: the order pages know members, the back office knows staff.
+# Members sign in to the order pages, and staff to the back office.
 MEMBERS = {"demo-viewer": "viewer", "demo-manager": "manager"}
 STAFF = {"support": "support", "finance": "finance", "auditor": "auditor"}
 
 
 def new_password() -> str:
-    """Return a password that is easy to copy; one of digits alone would be refused."""
+    """Return a password that is easy to copy. Validation would reject an all-digit one."""
     return f"demo{secrets.token_hex(6)}"
 
 
@@ -70,7 +70,7 @@ class ErrandShop:
 
 @dataclass
 class Demo:
-    """What a developer needs to use the demonstration; the database keeps only hashes of it."""
+    """The demo's state and credentials. The database has only hashes of keys and passwords."""
 
     database: str  # which database it was seeded into
     stripe_secret_key: str
@@ -92,7 +92,7 @@ class Demo:
 
 
 def path_in(home: Path) -> Path:
-    """The file that keeps the demonstration's secrets for its owner."""
+    """Return the path of the private file with the demo's secrets."""
     return home / "demo.json"
 
 
@@ -107,10 +107,9 @@ def _digest(database_url: str) -> str:
 
 
 def prepared(home: Path, database_url: str) -> Demo:
-    """Return the demonstration of this database; its secrets are made up when there is none yet.
+    """Return this database's demo, generating its secrets on first use.
 
-    They are written down before they are used, so that a seeding which was interrupted goes on
-    where it was.
+    The secrets are saved before they are used, so that interrupted seeding can resume.
     """
     demo = existing(home, database_url)
     if demo is None:
@@ -118,7 +117,7 @@ def prepared(home: Path, database_url: str) -> Demo:
             database=_digest(database_url),
             stripe_secret_key=f"sk_test_{secrets.token_hex(16)}",
             stripe_webhook_secret=f"whsec_{secrets.token_hex(16)}",
-            passwords={person: new_password() for person in (*MEMBERS, *STAFF)},
+            passwords={username: new_password() for username in (*MEMBERS, *STAFF)},
         )
         write(home, demo)
     return demo
@@ -131,7 +130,7 @@ def seed(home: Path, supervisor: Supervisor, handlers: Sequence[str] = ()) -> De
     forgets the demo, if its merchant is no longer in the database.
 
     Raises:
-        Refused: a command refused; the line has its reason.
+        Refused: a command failed.
     """
     command = [sys.executable, "-m", "sarvex.dev.seeding", *handlers]
     supervisor.ask(command, purpose="setting up the database")
@@ -139,15 +138,15 @@ def seed(home: Path, supervisor: Supervisor, handlers: Sequence[str] = ()) -> De
 
 
 def tell(demo: Demo, address: str) -> None:
-    """Print the addresses, sign-ins and keys; secrets of this machine's own demonstration."""
+    """Print the local demo's URLs, passwords and API keys."""
     show(f"  MCP URL      {address}/merchants/{MERCHANT}/mcp   API docs {address}/docs")
-    for title, path, kind, people in (
+    for title, path, kind, users in (
         ("order pages", "/orders/", "member", MEMBERS),
         ("back office", "/admin/", "staff", STAFF),
     ):
         site = f"{title:12} {address}{path:8}"
-        for person in people:
-            show(f"  {site} {kind:6} {person:12} {demo.passwords[person]}")
+        for username in users:
+            show(f"  {site} {kind:6} {username:12} {demo.passwords[username]}")
             site = " " * len(site)
     if demo.gallery.api_keys:
         sign_in = f"member {GALLERY_MEMBER:12} {demo.gallery.password}"
@@ -189,7 +188,7 @@ def show_woo(woo: WooDemo) -> None:
 
 
 def read(home: Path) -> Demo | None:
-    """Return the demonstration that was written down in this home."""
+    """Return the demo that is saved in this home, if any."""
     try:
         fields = json.loads(path_in(home).read_text("utf-8"))
         woo, gallery = WooDemo(**fields.get("woo", {})), Gallery(**fields.get("gallery", {}))
@@ -200,5 +199,5 @@ def read(home: Path) -> Demo | None:
 
 
 def write(home: Path, demo: Demo) -> None:
-    """Write the demonstration down, for its owner alone."""
+    """Save the demo in a file that only its owner can read."""
     write_private(path_in(home), json.dumps(asdict(demo), indent=1))

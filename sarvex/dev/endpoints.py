@@ -1,4 +1,4 @@
-"""Where the servers of one SARVEX_HOME listen: files in it, out of which settings read it."""
+"""The files in SARVEX_HOME from which the settings read the embedded servers' URLs."""
 
 from __future__ import annotations
 
@@ -12,22 +12,21 @@ from sarvex.home import read_env
 
 @dataclass(frozen=True)
 class Endpoints:
-    """What is needed to reach, and later to find and end, the embedded servers of a home."""
+    """The URLs and process ids of a home's embedded servers."""
 
     database_url: str = ""
     redis_url: str = ""
     postgres_pid: int = 0
     valkey_pid: int = 0
-    kept: bool = False  # started to outlive its starter: `make run` leaves such servers running
+    kept: bool = False  # `make run` leaves these servers running when it exits
 
 
 def path_in(home: Path) -> Path:
-    """The file that holds the endpoints of this home."""
     return home / "env"
 
 
 def read(home: Path) -> Endpoints | None:
-    """Return what the last start wrote, or None when it was stopped or never started."""
+    """Return the saved endpoints, or None if the servers were stopped or never started."""
     variables = read_env(path_in(home))
     if not variables:
         return None
@@ -41,13 +40,13 @@ def read(home: Path) -> Endpoints | None:
 
 
 def write(home: Path, endpoints: Endpoints) -> None:
-    """Replace the endpoints of this home in one step; they hold passwords, so owner only."""
+    """Save the endpoints atomically. They contain passwords, so the file is private."""
     variables = {name.upper(): value for name, value in asdict(endpoints).items() if value}
     _write_env(path_in(home), variables)
 
 
 def forget(home: Path) -> None:
-    """Say that nothing listens any more."""
+    """Delete the saved endpoints."""
     path_in(home).unlink(missing_ok=True)
 
 
@@ -56,14 +55,14 @@ def write_sandbox(
 ) -> None:
     """Record the stack's database, its Stripe `url` and its other `*_API_BASE` settings.
 
-    It counts until the `make run` that holds the home ends, however it ends.
+    The record applies only while `make run` holds the home's lock.
     """
     values = {**(api_bases or {}), "STRIPE_API_BASE": url, "DATABASE_URL": database_url}
     _write_env(home / "sandbox.env", values)
 
 
 def forget_sandbox(home: Path) -> None:
-    """Say that the sandbox of this home has ended."""
+    """Delete the saved sandbox URLs."""
     (home / "sandbox.env").unlink(missing_ok=True)
 
 

@@ -31,6 +31,6 @@ def run_errand(merchant: Api, assistant: Assistant, sandbox: Api) -> Row:
     orders = sum(order["checkout_session_id"] in carts for order in newest)
     charges = sandbox.read("GET", summary)["charges"] - before
     # A repeat is also refused while the first payment is pending, which reports no order.
-    answered = (PAID, REPEATED) if orders else (PAID,)
-    answers = sum(outcome_of(response) in answered for response in responses)
-    return Row("errand", len(responses), answers, orders, charges, replays=0)
+    reported = (PAID, REPEATED) if orders else (PAID,)
+    response_count = sum(outcome_of(response) in reported for response in responses)
+    return Row("errand", len(responses), response_count, orders, charges, replays=0)

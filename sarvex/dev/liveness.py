@@ -1,4 +1,4 @@
-"""Whether a process lives and whose folder it works in; a process id alone proves neither."""
+"""Find and stop processes. Process ids are reused, so an id alone identifies nothing."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ import psutil
 
 
 def lives(pid: int) -> bool:
-    """Say whether the process runs; one that is dead and not yet reaped does not."""
+    """Whether the process is running. A zombie is not."""
     try:
         return psutil.Process(pid).status() not in {psutil.STATUS_ZOMBIE, psutil.STATUS_DEAD}
     except psutil.NoSuchProcess:
@@ -21,9 +21,9 @@ def lives(pid: int) -> bool:
 
 
 def works_in(pid: int, folder: Path) -> bool:
-    """Say whether the process lives and has `folder` as its working folder."""
+    """Whether the process is running with `folder` as its working directory."""
     try:
-        if sys.platform == "linux":  # psutil takes a deleted folder for a new one of its name
+        if sys.platform == "linux":  # psutil confuses a deleted folder with its replacement
             working_folder = Path(f"/proc/{pid}/cwd").readlink()
         else:
             working_folder = Path(psutil.Process(pid).cwd())
@@ -33,12 +33,12 @@ def works_in(pid: int, folder: Path) -> bool:
 
 
 def workers_of(folder: Path) -> list[int]:
-    """List the living processes that work in `folder`."""
+    """List the processes whose working directory is `folder`."""
     return [pid for pid in psutil.pids() if works_in(pid, folder)]
 
 
 def marked(name: str, value: str) -> list[int]:
-    """List the living processes that were started with NAME=value in their environment."""
+    """List the other processes that were started with NAME=value in their environment."""
     return [
         process.pid
         for process in psutil.process_iter(["environ"])
@@ -47,16 +47,15 @@ def marked(name: str, value: str) -> list[int]:
 
 
 def end(pid: int, *signals: tuple[signal.Signals, float]) -> None:
-    """Send each signal in turn until the process is gone.
+    """Send each signal in turn until the process exits.
 
-    Each signal comes with the seconds that the process has before the next one follows. Another
-    process that was given the id meanwhile gets none.
+    Each signal is paired with a timeout in seconds. A process that reuses the id gets no signal.
     """
     with contextlib.suppress(psutil.NoSuchProcess):
         process = psutil.Process(pid)
-        for number, patience in signals:
+        for number, timeout in signals:
             process.send_signal(number)
-            deadline = time.monotonic() + patience
+            deadline = time.monotonic() + timeout
             while time.monotonic() < deadline:
                 if not lives(pid):
                     return

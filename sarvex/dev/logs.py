@@ -1,4 +1,4 @@
-"""The log files of a home: appended to by processes, kept short, shown when something crashes."""
+"""Open, rotate and read the development stack's log files."""
 
 from __future__ import annotations
 
@@ -8,25 +8,25 @@ from pathlib import Path
 
 from audit.masking import mask
 
-LIMIT = 10 * 1024 * 1024  # bytes; what is beyond is kept once, as NAME.log.1
+LIMIT = 10 * 1024 * 1024  # bytes; a larger log is rotated to NAME.log.1
 
 
 def opened(log: Path) -> int:
-    """Open a log for appending; a file, so that its writer is never blocked by a reader."""
+    """Open a log for appending. Unlike a pipe, a file never blocks its writer."""
     log.parent.mkdir(parents=True, exist_ok=True)
     trim(log)
     return os.open(log, os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o600)
 
 
 def trim(log: Path) -> None:
-    """Set a long log aside, also while it is written: appending goes on at the new end."""
+    """Rotate a large log. A process that has it open can keep appending."""
     if log.exists() and log.stat().st_size > LIMIT:
         shutil.copyfile(log, log.with_name(f"{log.name}.1"))
         os.truncate(log, 0)
 
 
 def last_lines(log: Path, *, since: int = 0, count: int = 15) -> list[str]:
-    """Return the last lines written after the offset, masked: servers of others write here too."""
+    """Return the last lines after the offset. They are masked, as third-party logs are not."""
     try:
         with log.open("rb") as file:
             size = file.seek(0, os.SEEK_END)

@@ -1,4 +1,4 @@
-"""The mail server of `make run`: it sends nothing on, and prints every mail that Sarvex sends.
+"""The mail server of `make run`. It prints emails instead of delivering them.
 
 `python -m sarvex.dev.mailbox PORT`. Security notices, which setting up the demo causes, and
 mail about the demo's own purchases go to its log instead.
@@ -27,7 +27,7 @@ SAMPLE_BUYERS = {
 
 
 class Mailbox:
-    """Takes every mail."""
+    """An SMTP handler that accepts every email."""
 
     async def handle_DATA(self, server: SMTP, session: Session, envelope: Envelope) -> str:  # noqa: N802
         text = text_of(envelope)
@@ -47,7 +47,7 @@ def is_background_mail(recipients: list[str], heading: str) -> bool:
 
 
 def text_of(envelope: Envelope) -> str:
-    """Return what a person would read of a mail."""
+    """Format an email for the terminal."""
     assert isinstance(envelope.content, bytes)
     message = message_from_bytes(envelope.content, EmailMessage, policy=modern)
     body = message.get_body(("plain",))
@@ -57,7 +57,6 @@ def text_of(envelope: Envelope) -> str:
 
 
 async def serve(port: int) -> None:
-    """Serve until ended."""
     loop = asyncio.get_running_loop()
     server = await loop.create_server(lambda: SMTP(Mailbox()), "127.0.0.1", port)
     await server.serve_forever()

@@ -1,4 +1,4 @@
-"""Find migrations that keep the service waiting: `python -m sarvex.dev.migration_locks`.
+"""Find migrations that would block queries: `python -m sarvex.dev.migration_locks`.
 
 Squawk reads the SQL that Django would run; no database is needed.
 """
@@ -54,7 +54,7 @@ django.contrib.postgres.operations. A RunSQL that is meant all the same says so 
 
 
 def main() -> None:
-    """Print which migrations stop orders, and what to write instead; exit 1 if there are any."""
+    """Print the blocking migrations and how to fix them. Exit with 1 if there are any."""
     squawk = Path(sys.executable).parent / "squawk"
     if not squawk.exists():
         sys.exit('squawk is not installed: "make lint" installs the locked requirements')
@@ -105,7 +105,7 @@ def _lock_problems(scripts: dict[str, str]) -> Iterator[str]:
 
 def statements_of_migrations() -> dict[str, str]:
     """Return the SQL of each of our migrations by the migration's name, such as `orders.0002_x`."""
-    # What Django would ask of a server, and open a connection for.
+    # Django would otherwise open a connection to get these from the server.
     vars(connection)["pg_version"] = OLDEST_POSTGRESQL * 10_000
     vars(connection.ops)["compose_sql"] = _with_values
     loader = MigrationLoader(None)

@@ -7,11 +7,11 @@ for folder in /usr/lib/postgresql/*/bin; do PATH=$PATH:$folder; done
 name=$1
 [ $# = 1 ] || shift
 
-refuse() { printf '%s\n' "sarvex: $*" >&2; exit 1; }
+fail() { printf '%s\n' "sarvex: $*" >&2; exit 1; }
 
 command -v "$name" >/dev/null 2>&1 && exit 0
 [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null 2>&1 ||
-    refuse "the checks need $name: install it (Debian: apt-get install $*)"
+    fail "the checks need $name: install it (Debian: apt-get install $*)"
 
 # The tests start their own servers. This policy keeps the packages from starting system services.
 policy=/usr/sbin/policy-rc.d
@@ -27,4 +27,4 @@ log=.sarvex/$name-install.log
 mkdir -p .sarvex
 {
     apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends "$@"
-} >"$log" 2>&1 || refuse "installing $name failed: see $log, or install it yourself"
+} >"$log" 2>&1 || fail "installing $name failed: see $log, or install it yourself"

@@ -1,4 +1,4 @@
-"""Where the embedded servers of a home keep their files, so that their account can reach them."""
+"""Choose folders for the embedded servers that their system user can access."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from sarvex.dev.refusals import Refused
 
 SOCKET_PATH_LIMIT = 107  # bytes, the kernel's limit for the whole path of a unix socket
 LONGEST_SOCKET_NAME = "/.s.PGSQL.65535"
-FAR_PLACES = (Path("/var/lib/sarvex"), Path("/var/tmp/sarvex"))  # noqa: S108 ours or refused
+FAR_PLACES = (Path("/var/lib/sarvex"), Path("/var/tmp/sarvex"))  # noqa: S108 ownership is checked
 
 
 @dataclass(frozen=True)
@@ -43,7 +43,6 @@ class Places:
 
     @property
     def logs(self) -> Path:
-        """Where the output of every process of this home goes."""
         return self.home / "logs"
 
     @property
@@ -53,34 +52,40 @@ class Places:
 
 
 def places_of(home: Path) -> Places:
-    """Choose and make the folders of this home; the same ones on every start."""
+    """Choose and create a home's folders. Every start gets the same ones."""
     try:
         home.mkdir(parents=True, exist_ok=True)
         (home / "logs").mkdir(exist_ok=True)
-        near = home / "servers"
-        near.mkdir(mode=0o755, exist_ok=True)
+        local_root = home / "servers"
+        local_root.mkdir(mode=0o755, exist_ok=True)
     except OSError as error:
         raise Refused(f"SARVEX_HOME {home} cannot be written: {error.strerror}") from None
     if not os.access(home, os.W_OK):
         raise Refused(f"SARVEX_HOME {home} belongs to another user and cannot be written")
-    account = server_account(near / "postgres")
-    root = near if account.can("-x", near) else _far_place(home, near, account)
+    account = server_account(local_root / "postgres")
+    root = (
+        local_root if account.can("-x", local_root) else _external_root(home, local_root, account)
+    )
     account = server_account(root / "postgres")
     return Places(home, root, account, _sockets(root, account))
 
 
-def _far_place(home: Path, near: Path, account: Account) -> Path:
-    """Make a folder outside a home that the account cannot reach, named after that home.
+def _external_root(home: Path, local_root: Path, account: Account) -> Path:
+    """Create a data folder outside a home that the servers' user cannot access.
 
-    The mark inside the home is part of the name: a home that was deleted and made anew starts
-    with new data, as it would if the data had been inside.
+    Its name derives from the home's path and a random marker in the home. Deleting the home
+    therefore resets the data, as it would if the data were inside.
     """
-    if (near / "postgres").exists():
-        raise Refused(f"{account.name} cannot access {near}: the folder's permissions have changed")
-    mark = near / "mark"
-    if not mark.exists():
-        write_private(mark, secrets.token_hex(8))
-    name = hashlib.sha256(f"{home.resolve()}\0{mark.read_text('utf-8')}".encode()).hexdigest()[:16]
+    if (local_root / "postgres").exists():
+        raise Refused(
+            f"{account.name} cannot access {local_root}: the folder's permissions have changed"
+        )
+    marker = local_root / "mark"
+    if not marker.exists():
+        write_private(marker, secrets.token_hex(8))
+    name = hashlib.sha256(f"{home.resolve()}\0{marker.read_text('utf-8')}".encode()).hexdigest()[
+        :16
+    ]
     for folder in FAR_PLACES:
         try:
             _make_trusted(folder)
@@ -88,29 +93,29 @@ def _far_place(home: Path, near: Path, account: Account) -> Path:
         except OSError:
             continue
         if account.can("-x", folder / name):
-            _clear_left(folder)
+            _remove_orphaned_data(folder)
             (folder / name / "home").write_text(f"{home}\n", encoding="utf-8")
             return folder / name
     candidates = " nor ".join(map(str, (home, *FAR_PLACES)))
     raise Refused(f"the server account {account.name} can access neither {candidates}")
 
 
-def _clear_left(far: Path) -> None:
-    """Remove what homes left here that lay in the temporary folder, as in tests, and are gone.
+def _remove_orphaned_data(parent: Path) -> None:
+    """Delete the data of temporary homes, such as those of tests, that no longer exist.
 
-    Other homes' data stays, even when its home is not to be seen: that may only be unmounted.
+    Any other missing home keeps its data, because it may only be unmounted.
     """
     temporary = Path(tempfile.gettempdir())
-    for mark in far.glob("*/home"):
-        home = Path(mark.read_text("utf-8").strip())
+    for marker in parent.glob("*/home"):
+        home = Path(marker.read_text("utf-8").strip())
         if temporary in home.parents and not home.exists():
-            data = mark.with_name("postgres")
+            data = marker.with_name("postgres")
             if not liveness.workers_of(data):
-                shutil.rmtree(mark.parent, ignore_errors=True)
+                shutil.rmtree(marker.parent, ignore_errors=True)
 
 
 def _make_trusted(folder: Path) -> None:
-    """Make a folder that only we can change; one that somebody else laid there is refused."""
+    """Create a folder that only this user can modify. Reject one that another user controls."""
     with contextlib.suppress(FileExistsError):
         folder.mkdir(mode=0o755)
     status = folder.lstat()
@@ -122,7 +127,7 @@ def _make_trusted(folder: Path) -> None:
 
 
 def _sockets(root: Path, account: Account) -> Path:
-    """Make the folder of PostgreSQL's socket: in the root, or a short one when that is too long."""
+    """Create PostgreSQL's socket folder in the root, or elsewhere if that path is too long."""
     folder = root / "sockets"
     too_long = len(os.fsencode(folder)) + len(LONGEST_SOCKET_NAME) > SOCKET_PATH_LIMIT
     if too_long or "," in str(folder):  # PostgreSQL reads a comma as a list separator

@@ -1,4 +1,4 @@
-"""Loopback ports that belong to a home: the same ones after every restart, while they are free."""
+"""Assign loopback ports to a home. It keeps them across restarts while they are free."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ from pathlib import Path
 from sarvex.dev.private import write_private
 from sarvex.dev.refusals import Refused
 
-# Below the range from which systems lend ports to outgoing connections (from 32768 on Linux),
-# above what is commonly taken: a port chosen here is still free after a restart.
+# Above the commonly used ports and below the ephemeral range (from 32768 on Linux), so that a port
+# is likely to be free after a restart.
 FIRST, LAST = 20_000, 29_999
 
 
 def is_free(port: int) -> bool:
-    """Say whether a server could listen on this loopback port now."""
+    """Whether a server could listen on this loopback port now."""
     with socket.socket(socket.AF_INET, socket.SOCK_STREAM) as probe:
         probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
@@ -27,14 +27,14 @@ def is_free(port: int) -> bool:
 
 
 def reserve(port: int) -> socket.socket:
-    """Keep a port for a web process of ours, as long as the returned socket is open.
+    """Reserve a port for the web server while the returned socket is open.
 
-    The web server shares its port with whoever else asks to share it: two stacks would both
-    start, and each would get some of the other's requests. A socket that is bound and does not
-    listen takes no connection, and makes the next `reserve` refuse.
+    The web server sets SO_REUSEPORT, so two stacks could start on one port and get each other's
+    requests. A bound socket that does not listen accepts no connections, but makes the next
+    `reserve` fail.
 
     Raises:
-        Refused: somebody has the port.
+        Refused: the port is unavailable.
     """
     if not is_free(port):
         raise Refused(f"port {port} is in use: set PORT to another one")

@@ -1,4 +1,4 @@
-"""One embedded PostgreSQL: made, started, asked and stopped under the lock of its home."""
+"""Initialise, start and stop the embedded PostgreSQL. The caller holds the home's lock."""
 
 from __future__ import annotations
 
@@ -21,21 +21,21 @@ from sarvex.dev.ports import port_for
 from sarvex.dev.programs import postgres_programs
 from sarvex.dev.refusals import Refused
 
-START_PATIENCE = 300.0  # a crash recovery with fsync on a slow disk takes its time
-OWNER = "postgres"  # the superuser, who only makes the role and the database below
+START_PATIENCE = 300.0  # seconds; crash recovery can be slow
+OWNER = "postgres"  # the superuser, used only to create the role and database below
 ROLE = DATABASE = "sarvex"
 
 SETTINGS = {
     "listen_addresses": "127.0.0.1",
-    "max_connections": "200",  # web threads, worker, tests on two cores and people with psql
+    "max_connections": "200",  # for web threads, workers, parallel tests and psql
     "shared_buffers": "128MB",
-    "fsync": "on",  # said aloud: an answer that was given must survive the power cut
+    "fsync": "on",  # the default; a stored response must survive a power failure
     "timezone": "UTC",
     "log_timezone": "UTC",
     "log_line_prefix": "%m [%p] ",
     "log_checkpoints": "off",
-    "log_min_duration_statement": "500ms",  # on one machine nothing of ours takes that long
-    # Rows, statements and parameters hold buyers and secrets: an error is logged without them.
+    "log_min_duration_statement": "500ms",  # no normal statement takes this long
+    # Log errors without rows, statements and parameters, which contain personal data and secrets.
     "log_error_verbosity": "terse",
     "log_min_error_statement": "panic",
     "log_parameter_max_length": "0",
@@ -44,14 +44,12 @@ SETTINGS = {
 
 @dataclass(frozen=True)
 class RunningPostgres:
-    """A postmaster that lives, and its port."""
-
     pid: int
     port: int
 
 
 def running(places: Places) -> RunningPostgres | None:
-    """Return the postmaster of this data folder, if one lives; a pid file alone proves nothing."""
+    """Return the data folder's running postmaster, if any. The pid file may be stale."""
     lines = _pid_file(places)
     if len(lines) < 4 or not lines[0].isdigit() or not lines[3].isdigit():
         return None
@@ -60,10 +58,10 @@ def running(places: Places) -> RunningPostgres | None:
 
 
 def start(places: Places, *, tethered: bool) -> RunningPostgres:
-    """Start the server of these places, made first if need be, and wait until it answers.
+    """Start the server, initialising it if necessary, and wait until it accepts connections.
 
     Raises:
-        Refused: it does not start; the line carries PostgreSQL's own reason.
+        Refused: the server did not start. The message has PostgreSQL's reason.
     """
     programs = postgres_programs(places)
     if not places.postgres_data.exists():
@@ -79,7 +77,7 @@ def start(places: Places, *, tethered: bool) -> RunningPostgres:
 
 
 def stop(places: Places) -> None:
-    """Stop the server in its fast way: sessions are ended, what was committed is on disk."""
+    """Stop the server with a fast shutdown, which ends sessions and keeps all commits."""
     server = running(places)
     if server is None:
         return
@@ -98,9 +96,9 @@ def url(places: Places, server: RunningPostgres) -> str:
 
 
 def _initialise(places: Places, programs: Path) -> None:
-    """Make the data folder beside its place and move it there whole: half of one is never found."""
+    """Run initdb in a temporary folder and rename it, so that the data is never incomplete."""
     for leftover in places.root.glob("postgres.new-*"):
-        shutil.rmtree(leftover)  # of a start that was interrupted; we hold the lock
+        shutil.rmtree(leftover)  # from an interrupted start; the lock rules out a current one
     draft = places.root / f"postgres.new-{secrets.token_hex(4)}"
     draft.mkdir(mode=0o700)
     passwords = {OWNER: secrets.token_urlsafe(24), ROLE: secrets.token_urlsafe(24)}
@@ -131,7 +129,7 @@ def _initialise(places: Places, programs: Path) -> None:
 
 
 def _start_postmaster(places: Places, programs: Path, *, tethered: bool) -> RunningPostgres:
-    """Start a postmaster, trying again while the end of the last one is not yet complete."""
+    """Start a postmaster, retrying while the previous one is still shutting down."""
     deadline = time.monotonic() + START_PATIENCE
     while True:
         _clear_stale_pid_file(places, deadline)
@@ -154,22 +152,22 @@ def _start_postmaster(places: Places, programs: Path, *, tethered: bool) -> Runn
                 raise Refused(f"PostgreSQL did not become ready: see {_log(places)}")
             time.sleep(0.02)
         log_text = _log(places).read_bytes()[log_size:].decode("utf-8", "replace")
-        if not _may_pass(log_text) or time.monotonic() > deadline:
+        if not _is_transient(log_text) or time.monotonic() > deadline:
             raise Refused(f"PostgreSQL failed to start: {_reason(log_text)} (see {_log(places)})")
         time.sleep(0.2)
 
 
-def _may_pass(log_text: str) -> bool:
-    """Whether the reason given is one that time removes: a predecessor's remains, a lost port."""
-    passing = ("lock file", "is still in use", "could not bind", "could not create any TCP/IP")
-    return any(phrase in log_text for phrase in passing)
+def _is_transient(log_text: str) -> bool:
+    """Whether startup failed because of a previous server's resources or a port conflict."""
+    phrases = ("lock file", "is still in use", "could not bind", "could not create any TCP/IP")
+    return any(phrase in log_text for phrase in phrases)
 
 
 def _clear_stale_pid_file(places: Places, deadline: float) -> None:
-    """Remove a pid file whose process id now belongs to somebody else, or to the dead.
+    """Remove a pid file whose process has exited, even if its id has been reused.
 
-    PostgreSQL itself believes any process with that id, as after a reboot. The file may only go
-    when nothing works in the data folder any more: backends of a killed postmaster still do.
+    PostgreSQL trusts any process with that id, for example after a reboot. Wait until no process
+    uses the data folder, because backends can outlive a killed postmaster.
     """
     if not _pid_file(places):
         return
@@ -190,8 +188,8 @@ def _pid_file(places: Places) -> list[str]:
 
 
 def _is_ready(places: Places, programs: Path, server: RunningPostgres) -> bool:
-    """Ask over the socket in our own folder, which no other home's server can answer."""
-    answer = subprocess.run(
+    """Check over this home's Unix socket, since another server could have taken the port."""
+    result = subprocess.run(
         [
             programs / "pg_isready",
             *("--quiet", "--timeout=2", f"--host={places.sockets}", f"--port={server.port}"),
@@ -201,11 +199,11 @@ def _is_ready(places: Places, programs: Path, server: RunningPostgres) -> bool:
         check=False,
         **places.account.spawn_arguments(),
     )
-    return answer.returncode == 0
+    return result.returncode == 0
 
 
 def _make_role_and_database(places: Places, server: RunningPostgres) -> None:
-    """Have the application's role, which is no superuser, and its database."""
+    """Create the application's unprivileged role and its database, if they are missing."""
     passwords = _passwords(places)
     with psycopg.connect(
         host=str(places.sockets),

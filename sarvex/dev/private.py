@@ -8,9 +8,9 @@ from pathlib import Path
 
 
 def write_private(path: Path, text: str) -> None:
-    """Write `text` so that a reader sees the old or the new file, never half of one.
+    """Replace a file's content atomically.
 
-    Root writing into somebody's folder leaves a file that this somebody can still read.
+    If root writes into another user's folder, that user can still read the file.
     """
     draft = path.with_name(f".{path.name}.{secrets.token_hex(4)}")
     descriptor = os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)

@@ -1,4 +1,4 @@
-"""A Procfile: one `name: command` on each line, `$NAME` out of the environment, no shell."""
+"""Parse a Procfile of `name: command` lines. `$NAME` is expanded without a shell."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def development_commands(environment: Mapping[str, str]) -> dict[str, list[str]]
 
 
 def commands_of(path: Path, environment: Mapping[str, str]) -> dict[str, list[str]]:
-    """Return the words of each process's command. `python` means the running interpreter.
+    """Return each process's argument list. `python` means the running interpreter.
 
     Raises:
         Refused: the file is missing, a line is not understood, or it names an unset variable.

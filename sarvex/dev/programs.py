@@ -1,4 +1,4 @@
-"""The servers' programs, out of their wheels, at a place where their account can run them."""
+"""Locate the servers' binaries in their wheels, or copy them to where their user can run them."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from sarvex.installation import extra_hint
 
 
 def postgres_programs(places: Places) -> Path:
-    """Return the folder of initdb, postgres and pg_isready; SARVEX_POSTGRES_BIN names another."""
+    """Return the folder of initdb, postgres and pg_isready. SARVEX_POSTGRES_BIN overrides it."""
     if folder := os.environ.get("SARVEX_POSTGRES_BIN"):
         if not _runs(Path(folder) / "postgres", places.account):
             raise Refused(
@@ -53,7 +53,7 @@ def _reachable(name: str, program: Path, places: Places, *, instead: str) -> Pat
 
 
 def _package(name: str, *, instead: str) -> Path:
-    """Find an installed package without importing it: its import has effects of its own."""
+    """Find an installed package without importing it, because the import has side effects."""
     spec = importlib.util.find_spec(name)
     if spec is None or spec.origin is None:
         raise Refused(
@@ -64,20 +64,20 @@ def _package(name: str, *, instead: str) -> Path:
 
 
 def _runs(program: Path, account: Account) -> bool:
-    """Say whether the account can execute the program: reachable, allowed, and right for us."""
+    """Whether the user can execute the program on this platform."""
     if not account.can("-x", program):
         return False
     try:
-        answer = subprocess.run(
+        result = subprocess.run(
             [program, "--version"], capture_output=True, check=False, **account.spawn_arguments()
         )
     except OSError:
         return False
-    return answer.returncode == 0
+    return result.returncode == 0
 
 
 def _copied(package: Path, root: Path) -> Path:
-    """Copy a package, and the libraries that lie beside it, into the root; once a version."""
+    """Copy a package and its bundled libraries into the root, once per installed version."""
     libraries = package.with_name(f"{package.name}.libs")
     mark = f"{package}\0{package.stat().st_mtime_ns}"
     copy = root / f"{package.name}-{hashlib.sha256(mark.encode()).hexdigest()[:12]}"

@@ -1,7 +1,7 @@
-"""Why a development command cannot go on, said in one line."""
+"""The error that stops a development command."""
 
 from __future__ import annotations
 
 
 class Refused(Exception):
-    """One clear line for the person at the terminal; never shown as a traceback."""
+    """An expected failure, shown as one line without a traceback."""

@@ -59,21 +59,21 @@ def run_stack(argv: list[str], *, prog: str) -> None:
     arguments = parser.parse_args(argv)
     ending, impatient = threading.Event(), threading.Event()
     hangup = () if signal.getsignal(signal.SIGHUP) == signal.SIG_IGN else (signal.SIGHUP,)  # nohup
-    # The first signal asks everything to end; the second one does not wait for it.
+    # The first signal starts a graceful shutdown, and the second forces it.
     set_on_signals(ending, impatient, signals=(signal.SIGINT, signal.SIGTERM, *hangup))
     try:
         variables.load_file()
         home = servers.default_home()
-        with _only_stack_of(home):
+        with _lock_home(home):
             Stack(
                 home, _port(), arguments.procfile, ending, impatient, verbose=arguments.verbose
             ).run()
-    except (Refused, ImproperlyConfigured) as refusal:
-        sys.exit(f"sarvex: {refusal}")
+    except (Refused, ImproperlyConfigured) as error:
+        sys.exit(f"sarvex: {error}")
 
 
 class Stack:
-    """One home's servers and processes, from nothing to serving and back to nothing."""
+    """Starts, supervises and stops one home's servers and processes."""
 
     def __init__(
         self,
@@ -129,7 +129,7 @@ class Stack:
                 self._end()
 
     def _environment(self) -> dict[str, str]:
-        """What every process is given; an address that was set from outside stands."""
+        """Return the processes' environment. URLs that the user has set take precedence."""
         inherited = dict(os.environ)
         sandbox_port = str(ports.port_for(self.home, "sandbox"))
         mailbox_port = str(ports.port_for(self.home, "mailbox"))
@@ -184,7 +184,7 @@ class Stack:
                 self.environment[setting] = self.sandbox_url + prefix
 
     def _clear(self) -> None:
-        """End what a supervisor that was killed left running; its lock is ours now."""
+        """Stop the processes of an earlier run that was killed, and reserve the port."""
         with progress("stopping an earlier run's processes", announce=False):
             left = end_marked(str(self.home))
         if left:
@@ -229,10 +229,10 @@ class Stack:
             self.supervisor.start({"mailbox": mailbox}, prints=True)
         if any(process.name == "sandbox" for process in self.supervisor.processes):
             self._await("the sandbox", int(self.environment["SANDBOX_PORT"]), "/healthz")
-            self._tell_where_the_sandbox_is()
+            self._save_sandbox_urls()
 
-    def _tell_where_the_sandbox_is(self) -> None:
-        """Have commands that are run beside this stack use the same providers."""
+    def _save_sandbox_urls(self) -> None:
+        """Let management commands use the same simulators as this stack."""
         url, database_url = self.environment["STRIPE_API_BASE"], self.environment["DATABASE_URL"]
         bases = {name: self.environment[name] for name in self.api_base_settings.values()}
         endpoints.write_sandbox(self.home, url=url, database_url=database_url, api_bases=bases)
@@ -288,7 +288,7 @@ class Stack:
             return
         with progress(activity):
             command = [sys.executable, "-m", f"sarvex.dev.{module}"]
-            code = self.supervisor.run(command, meanwhile=self._tend)
+            code = self.supervisor.run(command, meanwhile=self._supervise)
         if code == burst.BROKEN:
             raise Refused("the demonstration failed: see the lines above")
         if code != 0 and not self.ending.is_set():
@@ -329,21 +329,23 @@ class Stack:
         command, log = [sys.executable, "-m", "sarvex.dev.samples"], self.home / "logs/samples.log"
         with os.fdopen(logs.opened(log), "ab") as errors:
             for _ in range(demo.ATTEMPTS):
-                code = self.supervisor.run(command, errors=errors.fileno(), meanwhile=self._tend)
+                code = self.supervisor.run(
+                    command, errors=errors.fileno(), meanwhile=self._supervise
+                )
                 if code == 0 or self.ending.is_set():
                     return
         say(f"some samples are missing until the next start: see {log}")
 
     def _serve(self) -> None:
         while not self.ending.wait(0.5):
-            self._tend()
+            self._supervise()
 
-    def _tend(self) -> None:
+    def _supervise(self) -> None:
         self.supervisor.tend()
-        self._tend_servers()
+        self._restart_servers()
 
-    def _tend_servers(self) -> None:
-        """Start an embedded server again that died; web and worker come back to it."""
+    def _restart_servers(self) -> None:
+        """Restart an embedded server that has exited. Its clients reconnect by themselves."""
         addresses = endpoints.read(self.home)
         pids = {"PostgreSQL": self.wants_database and addresses and addresses.postgres_pid}
         pids["Valkey"] = self.wants_redis and addresses and addresses.valkey_pid
@@ -358,8 +360,8 @@ class Stack:
         """Wait for a 200 for as long as the processes stay up."""
         hint_at = time.monotonic() + READY_PATIENCE
         with progress(f"waiting for {name}", announce=False):
-            while not self.ending.wait(0.05) and not _answers(port, path):
-                self._tend()
+            while not self.ending.wait(0.05) and not _is_ready(port, path):
+                self._supervise()
                 if self.supervisor.crashes() >= HOPELESS:
                     raise Refused("a process keeps exiting: see the lines above")
                 if time.monotonic() > hint_at:
@@ -367,7 +369,7 @@ class Stack:
                     hint_at += READY_PATIENCE
 
     def _end(self) -> None:
-        """End the processes, then the servers, unless somebody wanted those to stay."""
+        """Stop the processes, then the servers, unless those were started to keep running."""
         endpoints.forget_sandbox(self.home)
         self.supervisor.stop(self.impatient)
         addresses = endpoints.read(self.home)
@@ -378,8 +380,8 @@ class Stack:
 
 
 @contextmanager
-def _only_stack_of(home: Path) -> Iterator[None]:
-    """Hold the home while we run; the system gives it back when we die, however we die."""
+def _lock_home(home: Path) -> Iterator[None]:
+    """Lock the home for this run. The kernel releases the lock if the process dies."""
     places_of(home)
     descriptor = os.open(home / "run.lock", os.O_RDWR | os.O_CREAT, 0o600)
     try:
@@ -399,7 +401,7 @@ def _port() -> int:
     return whole("PORT", 8000) if os.environ.get("PORT") else 8000
 
 
-def _answers(port: int, path: str) -> bool:
+def _is_ready(port: int, path: str) -> bool:
     connection = http.client.HTTPConnection("127.0.0.1", port, timeout=5)
     try:
         connection.request("GET", path)

@@ -43,7 +43,7 @@ CONTACT_DETAILS = {
 
 
 def main() -> None:
-    """Create the merchant, its members and the staff; exit 1 with one line when one is refused."""
+    """Create the merchants and users. On an error, print one line and exit with status 1."""
     execute(demo.MIGRATE)
     # A full hash takes half a second for each user. These passwords are random, and Django
     # strengthens a hash at the first sign-in.
@@ -71,7 +71,7 @@ def _seed(home: Path) -> None:
         if not demonstration.complete:
             demonstration.api_keys = _merchant_keys(MERCHANT, "Demo shop", demonstration)
             demo.write(home, demonstration)
-            _create_people(demonstration)
+            _create_users(demonstration)
             demonstration.complete = True
             demo.write(home, demonstration)
         _connect(demonstration, sys.argv[1:])
@@ -196,30 +196,32 @@ def _merchant_keys(
     return keys
 
 
-def _create_people(demonstration: Demo) -> None:
-    for person, role in MEMBERS.items():
+def _create_users(demonstration: Demo) -> None:
+    for username, role in MEMBERS.items():
         _create(
-            "create_member", [MERCHANT, person, f"--role={role}"], demonstration.passwords[person]
+            "create_member",
+            [MERCHANT, username, f"--role={role}"],
+            demonstration.passwords[username],
         )
-    for person, group in STAFF.items():
-        _create("create_staff", [person, f"--group={group}"], demonstration.passwords[person])
+    for username, group in STAFF.items():
+        _create("create_staff", [username, f"--group={group}"], demonstration.passwords[username])
 
 
-def _create(command: str, words: list[str], password: str) -> None:
+def _create(command: str, arguments: list[str], password: str) -> None:
     try:
-        address = f"--email={words[-2]}@example.com"
-        call_command(command, *words, address, f"--password={password}", stdout=StringIO())
+        address = f"--email={arguments[-2]}@example.com"
+        call_command(command, *arguments, address, f"--password={password}", stdout=StringIO())
     except CommandError as refusal:
         if "already" not in str(refusal):  # of an interrupted seeding, with this password
             raise
 
 
-def _json(command: str, *words: str) -> dict[str, Any]:
+def _json(command: str, *arguments: str) -> dict[str, Any]:
     """Run a command and return what it printed."""
     output = StringIO()
-    call_command(command, *words, "--json", stdout=output)
-    answer: dict[str, Any] = json.loads(output.getvalue())
-    return answer
+    call_command(command, *arguments, "--json", stdout=output)
+    result: dict[str, Any] = json.loads(output.getvalue())
+    return result
 
 
 if __name__ == "__main__":

@@ -23,10 +23,10 @@ CHECKOUT = IMPORT_ROOT
 
 
 def start(home: Path, *, kept: bool, database: bool = True, redis: bool = True) -> Endpoints:
-    """Have the wanted servers of this home up and return where they listen.
+    """Start the requested servers if they are not running, and return their endpoints.
 
-    Two starts at once agree. Servers that are not `kept` die with this process on Linux, however
-    it ends.
+    Concurrent callers get the same servers. On Linux, servers that are not `kept` exit with this
+    process, even if it is killed.
 
     Raises:
         Refused: one of them cannot be started.
@@ -36,7 +36,7 @@ def start(home: Path, *, kept: bool, database: bool = True, redis: bool = True) 
         addresses = endpoints.read(home) or Endpoints()
         if database:
             server = postgres.start(places, tethered=not kept)
-            # Whoever asked to keep a server that still runs is not overruled by a later starter.
+            # A running server that was started as `kept` stays so.
             kept = kept or (addresses.kept and addresses.postgres_pid == server.pid)
             address = postgres.url(places, server)
             addresses = replace(addresses, database_url=address, postgres_pid=server.pid)
@@ -50,7 +50,7 @@ def start(home: Path, *, kept: bool, database: bool = True, redis: bool = True) 
 
 
 def stop(home: Path) -> None:
-    """Stop both servers of this home, whoever started them."""
+    """Stop both servers of this home, even if another process started them."""
     places = places_of(home)
     with _locked(home):
         valkey.stop(places)
@@ -60,13 +60,12 @@ def stop(home: Path) -> None:
 
 
 def are_up(home: Path) -> bool:
-    """Say whether both servers live and answer."""
     places = places_of(home)
     return postgres.running(places) is not None and valkey.running(places) is not None
 
 
 def where_the_data_lies(places: Places) -> str | None:
-    """A line for the person at the terminal when the data could not be put into the home."""
+    """Return a notice if the servers' data is outside the home."""
     if not places.is_far:
         return None
     return (
@@ -77,7 +76,7 @@ def where_the_data_lies(places: Places) -> str | None:
 
 @contextmanager
 def _locked(home: Path) -> Iterator[None]:
-    """Hold the lock of the home's servers; the system takes it back if we die."""
+    """Lock the home's servers. The kernel releases the lock if the process dies."""
     descriptor = os.open(home / "servers.lock", os.O_RDWR | os.O_CREAT, 0o600)
     try:
         fcntl.flock(descriptor, fcntl.LOCK_EX)
@@ -93,7 +92,6 @@ def default_home() -> Path:
 
 
 def main() -> None:
-    """Start, stop or show the embedded servers, for a shell."""
     parser = argparse.ArgumentParser(prog="python -m sarvex.dev.servers", description=__doc__)
     parser.add_argument("verb", choices=["start", "stop", "status"])
     parser.add_argument("--home", type=Path, default=default_home(), help="default: SARVEX_HOME")
@@ -112,8 +110,8 @@ def main() -> None:
             print(f"the servers of {home} are up")
         else:
             sys.exit(f"the servers of {home} are not running")
-    except Refused as refusal:
-        sys.exit(f"servers: {refusal}")
+    except Refused as error:
+        sys.exit(f"servers: {error}")
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
-"""The demo merchant's shop at `make run`: it hands out buyer links and prints webhooks.
+"""The demo shop of `make run`, which hands out buyer links and prints webhooks.
 
-`python -m sarvex.dev.shop PORT`. At each start it has events sent to itself, and to none of its
-former addresses. docs/merchants/webhooks.md says how a real shop does it.
+Run it as `python -m sarvex.dev.shop PORT`. Each start replaces the previous webhook endpoint. For a
+real shop, see docs/merchants/webhooks.md.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ class Shop(BaseHTTPRequestHandler):
         if self.path.rstrip("/") == demo.BUY_PATH:
             self._open_cart()
         else:
-            self._answer(200)
+            self._respond(200)
 
     def do_POST(self) -> None:
         body = self.rfile.read(int(self.headers["Content-Length"]))
@@ -45,10 +45,10 @@ class Shop(BaseHTTPRequestHandler):
             event = Webhook(self.secret).verify(body, dict(self.headers.items()))
         except WebhookVerificationError as error:
             show(f"shop: refused a webhook: {error}")
-            self._answer(400)
+            self._respond(400)
         else:
             show(f"shop: verified {line_of(event)}")
-            self._answer(204)
+            self._respond(204)
 
     def _open_cart(self) -> None:
         """Create a cart as the demo agent, and redirect to its buyer's page."""
@@ -61,23 +61,23 @@ class Shop(BaseHTTPRequestHandler):
         self.send_header("Location", checkout["buyer_url"])
         self.end_headers()
 
-    def _answer(self, status: int) -> None:
+    def _respond(self, status: int) -> None:
         self.send_response(status)
         self.end_headers()
 
     def log_message(self, *_: object) -> None:
-        """Print nothing else."""
+        """Suppress the access log."""
 
 
 def line_of(event: dict[str, Any]) -> str:
-    """Say in one line what an event tells."""
+    """Summarise an event in one line."""
     subject = event["data"]
-    what = [subject["object"], subject.get("order_id") or subject["id"], subject.get("status", "")]
-    return f"{event['type']}, sequence {subject['sequence']}, {' '.join(what)}".strip()
+    parts = [subject["object"], subject.get("order_id") or subject["id"], subject.get("status", "")]
+    return f"{event['type']}, sequence {subject['sequence']}, {' '.join(parts)}".strip()
 
 
 def register(api: Api, url: str) -> str:
-    """Have events sent to this URL, and return the secret that signs them. Raises `Failed`."""
+    """Register the webhook endpoint, and return its signing secret. Raises `Failed`."""
     for endpoint in api.read("GET", ENDPOINTS)["data"]:
         if endpoint["url"].endswith(PATH):
             api.send("DELETE", f"{ENDPOINTS}/{endpoint['id']}")
@@ -86,7 +86,6 @@ def register(api: Api, url: str) -> str:
 
 
 def main(port: int) -> None:
-    """Serve until ended."""
     demonstration = demo.read(Path(os.environ["SARVEX_HOME"]))
     assert demonstration is not None, "the demo merchant is there"
     api = Api(f"http://127.0.0.1:{os.environ['PORT']}", demonstration.api_keys["merchant"])

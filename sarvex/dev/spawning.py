@@ -1,4 +1,4 @@
-"""Starting the servers' programs: as their account, output into a file, nothing inherited."""
+"""Run the servers' programs as their system user, with a log file and a clean environment."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ from sarvex.dev.account import Account
 from sarvex.dev.refusals import Refused
 from sarvex.dev.tether import tethered
 
-# Ours until they end: a child that nobody holds is reported as leaked.
+# Keep references, because Python warns when a running child's `Popen` is garbage-collected.
 _children: list[subprocess.Popen[bytes]] = []
 
 
 def environment() -> dict[str, str]:
-    """What the servers may know: no PGPORT or PGDATA of the caller turns them astray."""
+    """Return a minimal environment, so that the caller's PGPORT or PGDATA has no effect."""
     return {"PATH": os.environ.get("PATH", os.defpath), "LC_ALL": "C", "TZ": "UTC"}
 
 
@@ -29,7 +29,7 @@ def start(
     *,
     dies_with_us: signal.Signals | None,
 ) -> subprocess.Popen[bytes]:
-    """Start a server in its own session, so that Ctrl-C at the terminal is not meant for it."""
+    """Start a server in its own session, so that it does not receive the terminal's Ctrl-C."""
     output = logs.opened(log)
     try:
         child = subprocess.Popen(
@@ -50,10 +50,10 @@ def start(
 
 
 def run(command: Sequence[str | Path], account: Account, log: Path, *, failure: str) -> None:
-    """Run a program to its end.
+    """Run a program and wait for it to exit.
 
     Raises:
-        Refused: it failed; the line has its last words.
+        Refused: the program failed. The message has the end of its output.
     """
     result = subprocess.run(
         command,
@@ -74,7 +74,7 @@ def run(command: Sequence[str | Path], account: Account, log: Path, *, failure: 
 
 
 def forget_ended() -> None:
-    """Collect our servers that have ended."""
+    """Reap the servers that have exited."""
     for child in _children:
         child.poll()
     _children[:] = [process for process in _children if process.returncode is None]

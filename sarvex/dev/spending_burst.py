@@ -66,17 +66,17 @@ class Spender:
             lambda: pay_by_card,
         )
         spends = [preparers[number % len(KINDS)]() for number in range(REQUESTS)]
-        answers: list[list[Answer]] = [[] for _ in KINDS]
+        responses: list[list[Answer]] = [[] for _ in KINDS]
 
         def send(number: int) -> Answer:
-            answer = spends[number]()
-            answers[number % len(KINDS)].append(answer)
-            return answer
+            response = spends[number]()
+            responses[number % len(KINDS)].append(response)
+            return response
 
         before = self._movements()
         with self._long_card_deadline():
             at_once(send)
-            purchases, payouts, card_payments = answers
+            purchases, payouts, card_payments = responses
             cards = self._capture_approved(card["id"], card_payments)
             if count := cards.pop(UNAVAILABLE, 0):
                 say(f"cards: repeating {count} declined with {UNAVAILABLE}")
@@ -119,7 +119,7 @@ class Spender:
             retry_if=lambda response: is_retryable(response) or response.status == 409,
         )
 
-    def _capture_approved(self, card: str, answers: list[Answer]) -> Counter[str]:
+    def _capture_approved(self, card: str, responses: list[Answer]) -> Counter[str]:
         """Capture what was approved, as a seller does, and return each payment's outcome."""
         recorded = self.merchant.read("GET", f"{BASE}/cards/{card}/authorizations?limit=100")
         reasons = {
@@ -127,8 +127,10 @@ class Spender:
             for authorization in recorded["data"]
             for request in authorization["requests"]
         }
-        outcomes = Counter(_outcome(answer) for answer in answers if answer.status != 200)
-        for payment in (json.loads(answer.body) for answer in answers if answer.status == 200):
+        outcomes = Counter(_outcome(response) for response in responses if response.status != 200)
+        for payment in (
+            json.loads(response.body) for response in responses if response.status == 200
+        ):
             reason = payment["request_history"][0]["reason"]
             if payment["approved"]:
                 self.sandbox.issuing(self.account).capture(payment["id"])
@@ -147,8 +149,8 @@ class Spender:
         ]
 
 
-def _outcome(answer: Answer) -> str:
-    return SPENT if answer.status == 200 else answer.code or f"HTTP {answer.status}"
+def _outcome(response: Answer) -> str:
+    return SPENT if response.status == 200 else response.code or f"HTTP {response.status}"
 
 
 def table(outcomes: list[Counter[str]], movements: list[int]) -> list[str]:
@@ -167,23 +169,23 @@ def table(outcomes: list[Counter[str]], movements: list[int]) -> list[str]:
 
 def main() -> None:
     """Print the table and the demo's ids; fail only if more moved than the mandate allows."""
-    known = demo.read(default_home())
-    assert known is not None, "the demo merchant has been seeded"
+    demo_state = demo.read(default_home())
+    assert demo_state is not None, "the demo merchant has been seeded"
     service = f"http://127.0.0.1:{os.environ['PORT']}"
     spender = Spender(
-        Api(service, known.api_keys["merchant"]),
-        Api(service, known.api_keys["agent"]),
+        Api(service, demo_state.api_keys["merchant"]),
+        Api(service, demo_state.api_keys["agent"]),
         SandboxControl(f"http://127.0.0.1:{os.environ['SANDBOX_PORT']}"),
-        known.stripe_secret_key,
+        demo_state.stripe_secret_key,
     )
-    recipients = {"stripe": known.connected_account, "paypal": demo.PAYPAL_RECIPIENT}
+    recipients = {"stripe": demo_state.connected_account, "paypal": demo.PAYPAL_RECIPIENT}
     try:
         beneficiaries = {
             handler: spender.beneficiary(handler, f"Demo supplier ({handler})", destination)
             for handler, destination in recipients.items()
-            if handler in known.handlers
+            if handler in demo_state.handlers
         }
-        outcomes, movements = spender.burst(beneficiaries["stripe"], known.cardholder)
+        outcomes, movements = spender.burst(beneficiaries["stripe"], demo_state.cardholder)
     except (Failed, SandboxRefused) as failure:
         say(f"skipping the mandate demo: {getattr(failure, 'code', '') or failure}")
         return
@@ -192,7 +194,7 @@ def main() -> None:
         for outcome in sorted(counts.keys() - {SPENT, LIMIT_EXCEEDED}):
             say(f"{kind}: {counts[outcome]} ended with {outcome}")
     show(f"  spending guide {service}/admin/docs/merchants/spending.md")
-    show(f"    cardholder   {known.cardholder}")
+    show(f"    cardholder   {demo_state.cardholder}")
     for handler, beneficiary in beneficiaries.items():
         show(f"    beneficiary  {beneficiary}   ({handler}: {recipients[handler]})")
     if sum(movements) > ALLOWED:

@@ -1,4 +1,4 @@
-"""The processes of one stack under one parent: started, watched, restarted, ended together."""
+"""Start, restart and stop the development stack's processes."""
 
 from __future__ import annotations
 
@@ -18,16 +18,16 @@ from sarvex.dev.console import say, show
 from sarvex.dev.refusals import Refused
 from sarvex.dev.tether import tethered
 
-# In the environment of every process of a stack, so that what a killed supervisor left is found.
+# Set in every child's environment, so that a killed supervisor's orphans can be found.
 MARK = "SARVEX_STACK"
-END_PATIENCE = 15.0  # seconds for requests and tasks under way, before SIGKILL
+END_PATIENCE = 15.0  # seconds for running requests and tasks to finish, before SIGKILL
 FIRST_PAUSE, LONGEST_PAUSE = 0.5, 30.0  # seconds before a crashed process is started again
-STEADY = 30.0  # seconds after which a process counts as well again
+STEADY = 30.0  # seconds of uptime after which the crash count resets
 
 
 @dataclass
 class Process:
-    """One line of the Procfile, and the child that runs it at present."""
+    """A Procfile entry and its current child process."""
 
     name: str
     command: list[str]
@@ -42,23 +42,21 @@ class Process:
 
 @dataclass
 class Supervisor:
-    """Starts processes, keeps them running and ends every one of them."""
-
     environment: Mapping[str, str]
-    folder: Path  # where the processes work
+    folder: Path  # the working directory
     logs: Path
     ending: threading.Event  # set by a signal
     processes: list[Process] = field(default_factory=list)
 
     def start(self, commands: Mapping[str, list[str]], *, prints: bool = False) -> None:
-        """Start one process for each command; what it `prints` goes to the terminal."""
+        """Start a process for each command. With `prints`, its output goes to the terminal."""
         for name, command in commands.items():
             process = Process(name, command, self.logs / f"{name}.log", prints)
             self.processes.append(process)
             self._spawn(process)
 
     def tend(self) -> None:
-        """Restart what has ended, with a line that says so; to be called again and again."""
+        """Report and restart processes that have exited. Call this periodically."""
         for process in self.processes:
             logs.trim(process.log)
             if process.child is None:
@@ -68,11 +66,11 @@ class Supervisor:
                 self._report_crash(process, process.child)
 
     def crashes(self) -> int:
-        """How often the worst process ended by itself, in a row."""
+        """Return the highest number of consecutive crashes of any process."""
         return max((process.crashes for process in self.processes), default=0)
 
     def stop(self, impatient: threading.Event) -> None:
-        """End every process and its children: asked first, killed when the patience is over."""
+        """Stop every process and its children: SIGTERM first, and SIGKILL after a timeout."""
         children = [process.child for process in self.processes if process.child is not None]
         for child in children:
             _send(child, signal.SIGTERM)
@@ -93,10 +91,10 @@ class Supervisor:
         errors: int | None = None,
         meanwhile: Callable[[], None] = lambda: None,
     ) -> int:
-        """Run a command to its end, and return its exit code.
+        """Run a command, and return its exit code.
 
         It prints to the terminal, or to the descriptors `output` and `errors`. `meanwhile` is
-        called repeatedly while it runs. A signal to us ends it first.
+        called repeatedly while it runs. A shutdown signal terminates it.
         """
         child = subprocess.Popen(
             command,
@@ -121,7 +119,7 @@ class Supervisor:
         """Run a command and return what it printed.
 
         Raises:
-            Refused: it failed; the line, or the lines above it, have its own words.
+            Refused: the command failed. Its output is in the message, or has been printed.
         """
         log = self.logs / "setup.log"
         errors = logs.opened(log)
@@ -164,20 +162,20 @@ class Supervisor:
         process.started = time.monotonic()
 
     def _report_crash(self, process: Process, child: subprocess.Popen[bytes]) -> None:
-        """Say how a process ended, and when it starts again."""
-        _kill_group(child)  # what it started must not hold its port
+        """Report a process's exit, and schedule its restart."""
+        _kill_group(child)  # its children must not keep its port
         if time.monotonic() - process.started > STEADY:
             process.crashes = 0
-        pause = min(FIRST_PAUSE * 2**process.crashes, LONGEST_PAUSE)
+        delay = min(FIRST_PAUSE * 2**process.crashes, LONGEST_PAUSE)
         process.crashes += 1
-        process.child, process.due = None, time.monotonic() + pause
-        say(f"{process.name} ended ({_how(child.returncode)}); it starts again in {pause:g} s")
+        process.child, process.due = None, time.monotonic() + delay
+        say(f"{process.name} ended ({_cause(child.returncode)}); it starts again in {delay:g} s")
         for line in logs.last_lines(process.log, since=process.log_began, count=10):
             show(f"    {process.name}: {line}")
 
 
 def end_marked(stack: str) -> list[int]:
-    """End every process that carries the stack's mark; return those that were found."""
+    """Stop every process that has the stack's `MARK`, and return their ids."""
     pids = liveness.marked(MARK, stack)
     for pid in pids:
         _signal(pid, signal.SIGTERM)
@@ -186,7 +184,7 @@ def end_marked(stack: str) -> list[int]:
     return pids
 
 
-def _how(code: int) -> str:
+def _cause(code: int) -> str:
     return f"exit code {code}" if code >= 0 else f"killed by {signal.Signals(-code).name}"
 
 
@@ -195,16 +193,16 @@ def _send(child: subprocess.Popen[bytes], number: signal.Signals) -> None:
         child.send_signal(number)
 
 
-def _wait(child: subprocess.Popen[bytes], patience: float) -> None:
+def _wait(child: subprocess.Popen[bytes], timeout: float) -> None:
     try:
-        child.wait(patience)
+        child.wait(timeout)
     except subprocess.TimeoutExpired:
         child.kill()
 
 
 def _kill_group(child: subprocess.Popen[bytes]) -> None:
-    """Kill what is left of a child's group, its leader included, and collect the leader."""
-    # Nobody is left, says Linux the first way and macOS the second.
+    """Kill a child's process group, and reap the child."""
+    # For an empty group, Linux raises the first error and macOS the second.
     with contextlib.suppress(ProcessLookupError, PermissionError):
         os.killpg(child.pid, signal.SIGKILL)
     child.wait()

@@ -13,24 +13,24 @@ _libc = ctypes.CDLL(None) if sys.platform == "linux" else None
 
 
 def tethered(number: signal.Signals) -> Callable[[], None]:
-    """Return what a child calls before it becomes its program, so that it dies with us.
+    """Return a `preexec_fn` that signals the child when this process dies.
 
-    Linux only; elsewhere the next start finds and ends what was left. To be called in the main
-    thread: the kernel speaks of the thread that forked, not of its process.
+    It works only on Linux. Elsewhere, the next start stops any orphans. Use it in the main thread,
+    because the kernel tracks the thread that forked and not its process.
     """
     parent = os.getpid()
 
     def in_child() -> None:
         if _libc is not None:
             _libc.prctl(_PR_SET_PDEATHSIG, int(number), 0, 0, 0)
-            if os.getppid() != parent:  # it died before the kernel was told
+            if os.getppid() != parent:  # the parent died before `prctl`
                 os._exit(1)
 
     return in_child
 
 
 def follow_parent(number: signal.Signals) -> None:
-    """Have the kernel send us `number` when the process that started us goes away."""
+    """Ask the kernel for the signal `number` when the parent process exits."""
     parent = os.getppid()
     if _libc is not None:
         _libc.prctl(_PR_SET_PDEATHSIG, int(number), 0, 0, 0)

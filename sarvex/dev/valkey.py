@@ -21,41 +21,39 @@ START_PATIENCE = 300.0
 
 @dataclass(frozen=True)
 class RunningValkey:
-    """A server that lives, its port and its password."""
-
     pid: int
     port: int
     password: str
 
 
 def running(places: Places) -> RunningValkey | None:
-    """Return the server that works in this folder, if one lives and answers with our password."""
+    """Return this home's running server, if it accepts the saved password."""
     settings = _settings(places)
     if not settings:
         return None
     for pid in liveness.workers_of(places.valkey_data):
         server = RunningValkey(pid, int(settings["port"]), settings["requirepass"])
-        if _answers(server):
+        if _responds(server):
             return server
     return None
 
 
 def start(places: Places, *, tethered: bool) -> RunningValkey:
-    """Start the server and wait until it answers; nothing in it outlives it, nor need it.
+    """Start the server and wait until it responds. Its data needs no persistence.
 
     Raises:
         Refused: it does not start.
     """
     if running_server := running(places):
         return running_server
-    stop(places)  # one that lives without answering
+    stop(places)  # in case one is running but unresponsive
     places.valkey_data.mkdir(mode=0o700, exist_ok=True)
     places.account.own(places.valkey_data)
     program = valkey_program(places)
     deadline = time.monotonic() + START_PATIENCE
     while time.monotonic() < deadline:
         port = port_for(places.home, "valkey")
-        # The same password after a restart: web and worker come back to it by themselves.
+        # Keep the password across restarts, so that clients can reconnect.
         password = _settings(places).get("requirepass") or secrets.token_urlsafe(24)
         child = spawning.start(
             [program, _configuration(places, port, password)],
@@ -65,15 +63,15 @@ def start(places: Places, *, tethered: bool) -> RunningValkey:
         )
         server = RunningValkey(child.pid, port, password)
         while child.poll() is None and time.monotonic() < deadline:
-            if _answers(server):
+            if _responds(server):
                 return server
             time.sleep(0.02)
-        time.sleep(0.1)  # it ended, most likely since another took the port: try the next one
+        time.sleep(0.1)  # it exited, probably because of a port conflict
     raise Refused(f"Valkey failed to start: see {_log(places)}")
 
 
 def stop(places: Places) -> None:
-    """End every server that works in this folder."""
+    """Stop every server that uses this home's folder."""
     for pid in liveness.workers_of(places.valkey_data):
         liveness.end(pid, (signal.SIGTERM, 5.0), (signal.SIGKILL, 5.0))
 
@@ -84,7 +82,7 @@ def url(server: RunningValkey) -> str:
 
 
 def _configuration(places: Places, port: int, password: str) -> Path:
-    """Write the settings into a file: on a command line everybody could read the password."""
+    """Write a private configuration file. A command line would expose the password."""
     path = places.valkey_data / "valkey.conf"
     settings = {
         "dir": json.dumps(str(places.valkey_data), ensure_ascii=False),  # quoted, for spaces
@@ -92,11 +90,11 @@ def _configuration(places: Places, port: int, password: str) -> Path:
         "port": str(port),
         "requirepass": password,
         "databases": "64",  # one for each parallel test process
-        "maxmemory-policy": "noeviction",  # it is the broker: a full one must say so
+        "maxmemory-policy": "noeviction",  # a full broker must fail, and not drop tasks
         "save": '""',
         "appendonly": "no",
         "daemonize": "no",
-        "hz": "1",  # how often it looks after itself: little to do, and mostly nothing
+        "hz": "1",  # less housekeeping, since the server is mostly idle
     }
     path.unlink(missing_ok=True)
     path.touch(mode=0o600)
@@ -107,7 +105,7 @@ def _configuration(places: Places, port: int, password: str) -> Path:
 
 
 def _settings(places: Places) -> dict[str, str]:
-    """Read back what the last start wrote."""
+    """Read the configuration file of the last start."""
     try:
         lines = (places.valkey_data / "valkey.conf").read_text("utf-8").splitlines()
     except FileNotFoundError:
@@ -115,8 +113,8 @@ def _settings(places: Places) -> dict[str, str]:
     return dict(line.split(" ", 1) for line in lines)
 
 
-def _answers(server: RunningValkey) -> bool:
-    """Say whether our own server answers PING; another home's would refuse our password."""
+def _responds(server: RunningValkey) -> bool:
+    """Whether the server responds to PING. Another home's server would reject the password."""
     try:
         with socket.create_connection(("127.0.0.1", server.port), timeout=2.0) as connection:
             connection.sendall(f"AUTH {server.password}\r\nPING\r\n".encode("ascii"))

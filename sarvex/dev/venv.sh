@@ -1,7 +1,7 @@
 #!/bin/sh
-# Have .venv with the locked requirements of one kind: venv.sh PYTHON run|test
-# Does nothing when they are there. A stamp is written last, so that an install which failed or was
-# interrupted is never taken for a good one; a .venv that was begun and not finished is made anew.
+# Install the locked requirements into .venv, unless they are current: venv.sh PYTHON run|test
+# The stamp file is written last, so a failed or interrupted install never counts as complete.
+# A partly created .venv is recreated.
 set -eu
 python=$1
 kind=$2
@@ -9,32 +9,32 @@ lock=requirements/$kind.txt
 stamp=.venv/installed-$kind
 
 say() { printf '%s\n' "sarvex: $*"; }
-refuse() { printf '%s\n' "sarvex: $*" >&2; exit 1; }
+fail() { printf '%s\n' "sarvex: $*" >&2; exit 1; }
 
-# What the stamp says: the locks' content, and the interpreter that it was installed for.
-wanted() { cat requirements/pip.txt "${1:-$lock}" | cksum; .venv/bin/python -c 'import sys; print(sys.version, sys.prefix)' 2>/dev/null; }
-is_installed() { [ -f "$1" ] && [ "$(wanted)" = "$(cat "$1")" ]; }
+# The stamp identifies the lock files' content and the interpreter.
+expected_stamp() { cat requirements/pip.txt "${1:-$lock}" | cksum; .venv/bin/python -c 'import sys; print(sys.version, sys.prefix)' 2>/dev/null; }
+is_installed() { [ -f "$1" ] && [ "$(expected_stamp)" = "$(cat "$1")" ]; }
 
-# Exactly these versions and files, nothing compiled here, no other source of surprises.
+# Install only the pinned, hash-checked wheels, and build nothing from source.
 install_lock() {
     .venv/bin/python -m pip install -qq --disable-pip-version-check --no-input --require-hashes \
-        --no-deps --only-binary=:all: "$2" -r "$1" || refuse "installing $1 failed: see pip's lines above; try again with the same command"
+        --no-deps --only-binary=:all: "$2" -r "$1" || fail "installing $1 failed: see pip's lines above; try again with the same command"
 }
 
 is_installed "$stamp" && exit 0
 
-# Two commands at once do not install over one another. The lock is a folder: that works everywhere.
+# Serialise concurrent installs. The lock is a folder, because mkdir is atomic and portable.
 waited=0
 mkdir -p .sarvex
 until mkdir .sarvex/venv.lock 2>/dev/null; do
     holder=$(cat .sarvex/venv.lock/pid 2>/dev/null || true)
     if [ -n "$holder" ] && ! kill -0 "$holder" 2>/dev/null; then
-        rm -rf .sarvex/venv.lock # of an install that was killed
+        rm -rf .sarvex/venv.lock # left by an install that was killed
         continue
     fi
     [ $waited -ne 0 ] || say "waiting for another install in this checkout to end"
     waited=$((waited + 1))
-    [ $waited -lt 600 ] || refuse "another install does not end: remove .sarvex/venv.lock and try again"
+    [ $waited -lt 600 ] || fail "another install does not end: remove .sarvex/venv.lock and try again"
     sleep 1
 done
 trap 'rm -rf .sarvex/venv.lock' EXIT
@@ -44,17 +44,17 @@ echo $$ >.sarvex/venv.lock/pid
 is_installed "$stamp" && exit 0
 
 if [ ! -f .venv/created ] || ! .venv/bin/python -c '' 2>/dev/null; then
-    command -v "$python" >/dev/null 2>&1 || refuse "$python not found: install Python 3.11 to 3.14, or say make PYTHON=..."
-    version=$("$python" -c 'import sys; print("%d.%d" % sys.version_info[:2])') || refuse "$python does not run"
+    command -v "$python" >/dev/null 2>&1 || fail "$python not found: install Python 3.11 to 3.14, or say make PYTHON=..."
+    version=$("$python" -c 'import sys; print("%d.%d" % sys.version_info[:2])') || fail "$python does not run"
     case $version in
     3.11 | 3.12 | 3.13 | 3.14) ;;
-    *) refuse "$python is Python $version; needed is 3.11 to 3.14: make PYTHON=python3.11 ..." ;;
+    *) fail "$python is Python $version; needed is 3.11 to 3.14: make PYTHON=python3.11 ..." ;;
     esac
     "$python" -c 'import venv, ensurepip' 2>/dev/null ||
-        refuse "$python has no venv module: install it (Debian, Ubuntu: apt install python3-venv)"
+        fail "$python has no venv module: install it (Debian, Ubuntu: apt install python3-venv)"
     say "creating .venv with Python $version"
     rm -rf .venv
-    "$python" -m venv .venv || refuse "$python -m venv .venv failed"
+    "$python" -m venv .venv || fail "$python -m venv .venv failed"
     # The checkout is importable from every program of the environment.
     pwd >"$(.venv/bin/python -c 'import sysconfig; print(sysconfig.get_path("purelib"))')/sarvex-checkout.pth"
     : >.venv/created
@@ -68,7 +68,7 @@ rm .venv/created # an interrupted upgrade can leave no pip
 install_lock requirements/pip.txt --no-compile
 : >.venv/created
 install_lock "$lock" "$bytecode"
-wanted >"$stamp.draft"
+expected_stamp >"$stamp.draft"
 mv "$stamp.draft" "$stamp"
-# The lock for the tests holds all that running needs.
-[ "$kind" != test ] || wanted requirements/run.txt >.venv/installed-run
+# The test requirements include the runtime ones.
+[ "$kind" != test ] || expected_stamp requirements/run.txt >.venv/installed-run

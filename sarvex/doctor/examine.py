@@ -10,6 +10,7 @@ from django.core.checks import run_checks
 from django.db import Error, connection
 
 from audit.masking import error_line
+from orders.models import UnreadPeriod
 from orders.reconciliation.after_restore import closed_merchants
 from orders.revocations.replay import pending
 from sarvex import checks, health
@@ -128,10 +129,15 @@ def _check_restore() -> list[Finding]:
     fix = (
         "Run `sarvex after_restore` to see why (docs/operators/backups.md#access-after-a-restore)."
     )
-    return [
+    unread = [
+        warning(f"{period} was skipped after a restore, so lost payments can be repeated", fix)
+        for period in UnreadPeriod.objects.order_by("id")
+    ]
+    waiting = [
         warning(f"{entry.merchant_id or 'users'}: {entry} was lost, and waits to be repeated", fix)
         for entry in pending()
-    ] or [ok("no merchant is paused")]
+    ]
+    return [*unread, *waiting] or [ok("no merchant is paused")]
 
 
 def _check_backlog() -> list[Finding]:

@@ -1,4 +1,4 @@
-"""GET /metrics: all of it in Prometheus' text format, for whoever has the token."""
+"""GET /metrics: all metrics in Prometheus' text format, behind a bearer token."""
 
 from __future__ import annotations
 
@@ -14,26 +14,26 @@ from orders.api.problems import refusal_response
 from sarvex.metrics import installation, processes, workers
 
 
-class _Everything(Collector):
+class _AllMetrics(Collector):
     def collect(self) -> Iterator[Metric]:
-        """Yield what this host's processes have counted, and how things stand everywhere."""
+        """Yield this host's counters and the installation-wide gauges."""
         yield from processes.read()
         yield from installation.read()
         yield from workers.read()
 
 
 def metrics(request: HttpRequest) -> HttpResponse:
-    """Answer a scrape; without a token of its own the installation is open in development only."""
+    """Serve a scrape. If no token is configured, allow it only in development."""
     if not _may_read(request):
         return refusal_response(
             "unauthenticated", "Send SARVEX_METRICS_TOKEN as a bearer token.", request
         )
-    return HttpResponse(generate_latest(_Everything()), content_type=CONTENT_TYPE_LATEST)
+    return HttpResponse(generate_latest(_AllMetrics()), content_type=CONTENT_TYPE_LATEST)
 
 
 def _may_read(request: HttpRequest) -> bool:
     token = settings.SARVEX_METRICS_TOKEN
     if not token:
         return bool(settings.SARVEX_INSECURE_HTTP or settings.DEBUG)
-    given = request.META.get("HTTP_AUTHORIZATION", "")
-    return hmac.compare_digest(given.encode(), f"Bearer {token}".encode())
+    authorization = request.META.get("HTTP_AUTHORIZATION", "")
+    return hmac.compare_digest(authorization.encode(), f"Bearer {token}".encode())

@@ -1,4 +1,4 @@
-"""The files in which a process counts, which no trouble with the disk can end it for."""
+"""Per-process metrics files that cannot crash the process when the disk is full."""
 
 from __future__ import annotations
 
@@ -13,31 +13,31 @@ Count = tuple[float, float]  # the value, and a time that only gauges have
 
 
 class CountsFile(MmapedDict):
-    """A file of counts that has its room on the disk before anything is written to it.
+    """A memory-mapped metrics file whose disk space is allocated in advance.
 
-    It is written as memory, and where a full disk has no room for that, the process is killed.
+    On a full disk, writing to an unallocated page would kill the process.
     """
 
     def __init__(self, path: Path) -> None:
         with path.open("ab") as file:
-            _take_room(file.fileno(), max(file.tell(), SMALLEST))
+            _allocate(file.fileno(), max(file.tell(), SMALLEST))
         super().__init__(str(path))  # type: ignore[no-untyped-call]
 
     def _init_value(self, key: str) -> None:
         if self._used + len(key.encode()) + 32 > self._capacity:
-            _take_room(self._f.fileno(), 2 * self._capacity)
+            _allocate(self._f.fileno(), 2 * self._capacity)
         super()._init_value(key)  # type: ignore[no-untyped-call]
 
 
 class OwnCounts:
-    """What this process counts. What the disk does not take is told once it does."""
+    """This process's metrics file. Disk errors are ignored, and a later write catches up."""
 
     def __init__(self, path: str) -> None:
         self._path = Path(path)
         self._file: CountsFile | None = None
 
     def read_value(self, key: str) -> Count:
-        """Return what an ended process of the same number has left, or nothing."""
+        """Return the value left by an earlier process with the same pid, or zero."""
         try:
             count: Count = self._open().read_value(key)
         except OSError:
@@ -45,14 +45,14 @@ class OwnCounts:
         return count
 
     def write_value(self, key: str, value: float, timestamp: float) -> None:
-        """Write all that was counted until now."""
+        """Write the running total."""
         try:
             self._open().write_value(key, value, timestamp)
         except OSError:
             return
 
     def close(self) -> None:
-        """Close the file; another process goes on with another one."""
+        """Close the file. A forked process opens its own."""
         if self._file:
             self._file.close()
 
@@ -62,14 +62,14 @@ class OwnCounts:
 
 
 def count_in(folder: Path) -> None:
-    """Have this process, and those that it forks, count in files of this folder."""
+    """Store the metrics of this process and its forks in this folder."""
     os.environ["PROMETHEUS_MULTIPROC_DIR"] = str(folder)
     values.MmapedDict = OwnCounts  # type: ignore[assignment, attr-defined]
     values.ValueClass = values.MultiProcessValue()
 
 
-def _take_room(descriptor: int, size: int) -> None:
-    """Take room on the disk for so many bytes. Raises `OSError` where there is none."""
+def _allocate(descriptor: int, size: int) -> None:
+    """Allocate `size` bytes on disk. Raises `OSError` if the disk is full."""
     if hasattr(os, "posix_fallocate"):  # not on macOS
         os.posix_fallocate(descriptor, 0, size)
     else:

@@ -1,6 +1,6 @@
-"""How things stand in the whole installation, read when it is asked for: every host says the same.
+"""Installation-wide gauges. They are read from the database, so all hosts report the same.
 
-A new queue is a line in `QUEUES`, and what is no queue a reader in `READERS`.
+Add a new queue to `QUEUES`, and any other gauge to `READERS`.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ from sarvex.health import database_state
 
 log = structlog.get_logger(__name__)
 
-# Several scrapers at once, or one that is impatient, cost the database no more than one.
+# Results are cached, so that concurrent or frequent scrapes add no database load.
 FRESH = 5.0  # seconds
 DEADLINE = 10.0  # seconds: Prometheus' default scrape timeout
 STATEMENT_TIMEOUT = "2s"
@@ -65,7 +65,7 @@ def _webhooks(status: WebhookDelivery.Status) -> QuerySet[Any]:
     )
 
 
-# What waits, and the column that says since when. Each has an index that holds little else.
+# Each queue's rows, and the column that gives their age. Each has a selective index.
 QUEUES: dict[str, tuple[QuerySet[Any], str]] = {
     "accepted_operations": (_operations(Operation.Status.ACCEPTED), "created_at"),
     "submitting_operations": (_operations(Operation.Status.SUBMITTING), "submitted_at"),
@@ -78,14 +78,14 @@ QUEUES: dict[str, tuple[QuerySet[Any], str]] = {
         OutboxEvent.objects.filter(~Q(FOR_MERCHANTS), delivered_at=None, parked_at=None),
         "due_at",
     ),
-    # Before they have their numbers there is no webhook that could be late.
+    # Unnumbered events have no webhook deliveries yet, so `webhooks` does not cover them.
     "merchant_events": (
         OutboxEvent.objects.filter(FOR_MERCHANTS, delivered_at=None),
         "created_at",
     ),
     "parked_outbox": (OutboxEvent.objects.filter(parked_at__isnull=False), "parked_at"),
     "provider_events": (ProviderEvent.objects.filter(processed_at=None), "due_at"),
-    # To endpoints that take them: what others have missed is not late by our fault.
+    # Only healthy endpoints: a failing endpoint's backlog is not a fault in Sarvex.
     "webhooks": (
         _webhooks(WebhookDelivery.Status.PENDING).filter(endpoint__failing_since=None),
         "due_at",
@@ -107,7 +107,7 @@ QUEUES: dict[str, tuple[QuerySet[Any], str]] = {
 
 
 def read() -> list[Metric]:
-    """Return what the database knows, at most some seconds old, and whether it answers."""
+    """Return the gauges and the database's availability, cached for `FRESH` seconds."""
     global _last_read
     with Deadline(DEADLINE), _reading:
         read_at, metrics = _last_read
@@ -122,16 +122,16 @@ def _read_now() -> list[Metric]:
     try:
         now = database_now()
         for reader in READERS:
-            metrics += _in_time(reader, now)
+            metrics += _read_with_timeout(reader, now)
     except Error as error:
         log.warning("metrics_not_read", error=type(error).__name__)
         metrics = []
-    # A standby tells all of this, and takes no purchase.
+    # A standby can serve these reads, but no purchases.
     is_up = bool(metrics) and database_state() == "ok"
     return [_gauge("sarvex_database_up", "Whether requests can be served.", is_up), *metrics]
 
 
-def _in_time(reader: Reader, now: datetime) -> list[Metric]:
+def _read_with_timeout(reader: Reader, now: datetime) -> list[Metric]:
     with transaction.atomic(), connection.cursor() as cursor:
         cursor.execute(f"SET LOCAL statement_timeout = '{STATEMENT_TIMEOUT}'")
         return list(reader(now))
@@ -173,7 +173,7 @@ def _findings(now: datetime) -> Iterator[Metric]:
     yield found
 
 
-def _comparisons(now: datetime) -> Iterator[Metric]:
+def _reconciliations(now: datetime) -> Iterator[Metric]:
     compared = ProviderComparison.objects.filter(for_configured_handler())
     oldest = dict(compared.values_list("handler").annotate(Min("compared_until")))
     lags = GaugeMetricFamily(
@@ -240,7 +240,7 @@ READERS: tuple[Reader, ...] = (
     _queues,
     _unknown_operations,
     _findings,
-    _comparisons,
+    _reconciliations,
     _stores,
     _audit_log,
 )

@@ -1,7 +1,7 @@
-"""What each process counts, in files of its own, read together.
+"""Aggregate the metrics files of this host's processes.
 
-A counter that goes down looks as if it had begun anew, and all that is left of it like new events.
-So what a process has counted outlives it: the files of those that have ended are added up in one.
+Prometheus treats a decrease as a counter reset, and the remaining value as new events. Counts must
+therefore outlive their process, so the files of exited processes are merged into one.
 """
 
 from __future__ import annotations
@@ -20,25 +20,25 @@ from sarvex.metrics.files import CountsFile
 
 
 def read() -> list[Metric]:
-    """Return what the processes of this home have counted, also those that have ended."""
+    """Return the metrics of all processes that share SARVEX_HOME, including exited ones."""
     with _locked_folder() as folder:
         return list(MultiProcessCollector(None, path=str(folder)).collect())
 
 
 def tidy_up() -> None:
-    """Keep the files from becoming more with every process, where nobody scrapes them."""
+    """Merge the files of exited processes, which would otherwise pile up without scrapes."""
     with _locked_folder():
         pass
 
 
 @contextmanager
 def _locked_folder() -> Iterator[Path]:
-    """Keep other readers away, who would find a count twice or not at all."""
+    """Lock out other readers, which could miss or double-count a file during a merge."""
     folder = Path(os.environ["PROMETHEUS_MULTIPROC_DIR"])
     lock = os.open(folder, os.O_RDONLY)
     try:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        with suppress(OSError):  # a disk that takes nothing now: they are read as they are
+        with suppress(OSError):  # on a full disk, read the files unmerged
             _retire_ended_processes(folder)
         yield folder
     finally:
@@ -51,7 +51,7 @@ def _retire_ended_processes(folder: Path) -> None:
         for path in folder.glob("*_[0-9]*.db")
         if not _is_alive(int(path.stem.rpartition("_")[2]))
     ]
-    for kind in ("counter", "histogram"):  # the rest are gauges: who has ended holds nothing
+    for kind in ("counter", "histogram"):  # an exited process's gauges are dropped
         if paths := [path for path in ended if path.name.startswith(kind)]:
             _add_up(paths, to=folder / f"{kind}_ended.db")
     for path in ended:
@@ -59,7 +59,7 @@ def _retire_ended_processes(folder: Path) -> None:
 
 
 def _add_up(paths: list[Path], *, to: Path) -> None:
-    """Add files to another one, all of them or none: charges and orders must stay equal."""
+    """Merge files into `to` atomically, so that the counts of charges and orders stay equal."""
     totals: dict[str, float] = {}
     for path in (to, *paths) if to.exists() else paths:
         for series, value, _, _ in MmapedDict.read_all_values_from_file(str(path)):
@@ -79,5 +79,5 @@ def _is_alive(pid: int) -> bool:
     except ProcessLookupError:
         return False
     except PermissionError:
-        return True  # somebody else's
+        return True  # another user's process
     return True

@@ -1,4 +1,4 @@
-"""Requests, counted and timed by what bounds the labels: routes, not paths."""
+"""Request counts and durations. Labels use routes instead of paths, to bound cardinality."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from django.http import HttpRequest, HttpResponseBase
 from prometheus_client import Counter, Histogram
 
 METHODS = frozenset({"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"})
-# Refusals that say how an Idempotency-Key stands.
+# The `idempotency` label for each error code about an Idempotency-Key.
 KEY_REFUSALS = {
     "idempotency_key_reused": "reused",
     "idempotency_request_in_progress": "in_progress",
@@ -27,7 +27,7 @@ DENIALS = Counter(
 def count_request(
     request: HttpRequest, response: HttpResponseBase, *, route: str, key: str, seconds: float
 ) -> None:
-    """Count an answered request; `key` is its valid Idempotency-Key, if it had one."""
+    """Count a finished request. `key` is its valid Idempotency-Key, if any."""
     method = request.method if request.method in METHODS else "other"
     REQUESTS.labels(method, route, response.status_code, _idempotency(response, key)).observe(
         seconds

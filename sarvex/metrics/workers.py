@@ -1,4 +1,4 @@
-"""Whether beat and the workers are at work, on whatever host."""
+"""Heartbeat metrics of the scheduler and the workers, across all hosts."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from sarvex import heartbeats
 
 
 def read() -> Iterator[Metric]:
-    """Yield when each was last seen: 0 for never, and nothing where Redis does not answer."""
+    """Yield each last heartbeat, or 0 for never. They are omitted if Redis is unavailable."""
     last_runs = heartbeats.last_runs()
     is_up = last_runs is not None
     yield GaugeMetricFamily("sarvex_redis_up", "Whether Redis answers.", value=is_up)

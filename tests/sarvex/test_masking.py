@@ -81,7 +81,7 @@ def test_an_error_is_named_where_the_ending_process_has_no_logger_any_more(
         def __del__(self) -> None:
             raise ValueError(SECRET)
 
-    monkeypatch.setattr(sys, "unraisablehook", logging._log_what_nobody_could_catch)
+    monkeypatch.setattr(sys, "unraisablehook", logging._log_unraisable_exception)
     monkeypatch.setattr(logging, "log", None)
 
     Odd()

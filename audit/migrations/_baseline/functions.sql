@@ -16,7 +16,7 @@ CREATE TRIGGER audit_trail_is_append_only
     BEFORE UPDATE OR DELETE ON audit_mutationattempt
     FOR EACH ROW EXECUTE FUNCTION audit_trail_is_append_only();
 
--- A TRUNCATE passes row triggers by.
+-- TRUNCATE bypasses row triggers.
 CREATE FUNCTION audit_trail_is_never_truncated() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     RAISE EXCEPTION 'audit_trail_is_append_only: TRUNCATE on %', TG_TABLE_NAME

@@ -1,4 +1,4 @@
-"""GET /merchants/{m}/anomalies: what should not be."""
+"""GET /merchants/{m}/anomalies: inconsistencies that need review."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from orders.api.rest.orders import one_of
 
 
 class ListAnomalies(Endpoint):
-    """Find what should not be."""
+    """List anomalies."""
 
     roles = {"GET": frozenset({MERCHANT, OPERATOR})}
     filters = frozenset({"kind"})

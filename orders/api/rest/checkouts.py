@@ -76,14 +76,14 @@ class CreateCheckout(DirectEndpoint):
         base_url = optional_public_url(request._request)
         if is_store_priced:
             with slow_request(claim.merchant):
-                answer = create_store_checkout(
+                result = create_store_checkout(
                     claim=claim, fields=fields, base_url=base_url, now=now
                 )
         else:
             expires_in = timedelta(seconds=fields.pop("expires_in"))
             basket = Basket(expires_in=expires_in, **fields)
-            answer = create_checkout(claim=claim, basket=basket, base_url=base_url, now=now)
-        return _checkout_reply(answer, claim, base_url=base_url)
+            result = create_checkout(claim=claim, basket=basket, base_url=base_url, now=now)
+        return _checkout_reply(result, claim, base_url=base_url)
 
 
 class ReadCheckout(DirectEndpoint):
@@ -117,8 +117,8 @@ class ReadCheckout(DirectEndpoint):
         )
         base_url = optional_public_url(request._request)
         with slow_request(claim.merchant):
-            answer = update_checkout(claim=claim, changes=changes, base_url=base_url, now=now)
-        return _checkout_reply(answer, claim, base_url=base_url)
+            result = update_checkout(claim=claim, changes=changes, base_url=base_url, now=now)
+        return _checkout_reply(result, claim, base_url=base_url)
 
 
 class CompleteCheckout(DirectEndpoint):
@@ -128,7 +128,7 @@ class CompleteCheckout(DirectEndpoint):
 
     @extend_schema(**schemas.COMPLETE_CHECKOUT)
     def post(self, request: Request, checkout_id: str) -> HttpResponse:
-        """Charge the checkout and make its order, at most once, however often this is sent."""
+        """Charges the checkout and creates its order. Retries never charge twice."""
         try:
             response = self._complete(request, checkout_id)
         except (Invalid, ValidationError, MandateError, RepeatedPurchase) as error:
@@ -165,18 +165,18 @@ class CompleteCheckout(DirectEndpoint):
                 body=body,
             )
         except Invalid:
-            validated(CompleteInput, body)  # which can name the member that is wrong
+            validated(CompleteInput, body)  # its error names the invalid field
             raise
         alias = f"checkout:{checkout_id}"
         if key == alias:
             claim = resolve_alias(claim)
-        # An equal request was valid when it was first answered: look for its answer first.
-        cached_answer = keys.cached_answer(claim, now=now) if key else None
-        if cached_answer is not None:
-            return reply(cached_answer, key=key)
+        # A retry with a cached response has already passed validation.
+        cached = keys.cached_answer(claim, now=now) if key else None
+        if cached is not None:
+            return reply(cached, key=key)
         fields = validated(CompleteInput, body)
         respond_async = prefers_async(request._request)
-        answer = pay(
+        result = pay(
             request._request,
             principal,
             claim,
@@ -185,7 +185,7 @@ class CompleteCheckout(DirectEndpoint):
             respond_async=respond_async,
             now=now,
         )
-        return reply(answer, key=key or alias, respond_async=respond_async)
+        return reply(result, key=key or alias, respond_async=respond_async)
 
 
 class CancelCheckout(DirectEndpoint):
@@ -208,13 +208,13 @@ class CancelCheckout(DirectEndpoint):
             body=body,
         )
         base_url = optional_public_url(request._request)
-        answer = cancel_checkout(claim=claim, base_url=base_url, now=now)
-        return _checkout_reply(answer, claim, base_url=base_url)
+        result = cancel_checkout(claim=claim, base_url=base_url, now=now)
+        return _checkout_reply(result, claim, base_url=base_url)
 
 
-def _checkout_reply(answer: Answer, claim: Claim, *, base_url: str) -> HttpResponse:
+def _checkout_reply(result: Answer, claim: Claim, *, base_url: str) -> HttpResponse:
     """Add the link to a replay after its window, whose body the core has rebuilt without one."""
-    if answer.replayed and answer.expires_at and answer.expires_at <= timezone.now():
-        document = with_buyer_url(orjson.loads(answer.body), actor=claim.actor, base_url=base_url)
-        answer = replace(answer, body=orjson.dumps(document))
-    return reply(answer, key=claim.key)
+    if result.replayed and result.expires_at and result.expires_at <= timezone.now():
+        document = with_buyer_url(orjson.loads(result.body), actor=claim.actor, base_url=base_url)
+        result = replace(result, body=orjson.dumps(document))
+    return reply(result, key=claim.key)

@@ -1,4 +1,4 @@
-"""What every route of the API does first: who asks, may they, and whose is it."""
+"""Base views of the REST API: authentication, roles and merchant isolation."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from orders.core.rules.restore_rules import refuse_after_restore
 from orders.errors import Invalid, NotFound
 from orders.models import ApiKey, Merchant
 
-# Filters that name a purchase. A list that has none of that name may only have lost it.
+# Filters that identify a purchase. After a restore, an empty result may mean that it was lost.
 NAMES = frozenset({"idempotency_key", "checkout_session_id", "order_id", "email", "q"})
 
 
@@ -31,11 +31,11 @@ class Endpoint(APIView):
     filters: ClassVar[frozenset[str]] = frozenset()
 
     def initial(self, request: Request, *args: Any, **kwargs: Any) -> None:
-        """Refuse strangers, other merchants' addresses (404), wrong roles and unknown filters."""
+        """Check the API key, the path's merchant (404), the role and the query parameters."""
         super().initial(request, *args, **kwargs)
-        # HEAD is GET without its body, and tells as much by its headers.
+        # HEAD needs GET's role, because its headers reveal the same resource.
         self._authorize("GET" if request.method == "HEAD" else request.method or "")
-        self._refuse_odd_parameters(request)
+        self._validate_query(request)
 
     def _authorize(self, method: str) -> None:
         principal = self.principal
@@ -51,24 +51,24 @@ class Endpoint(APIView):
             )
 
     def handle_exception(self, exc: Exception) -> Response:
-        """Answer an error; what is not found may only be lost, which is no 404."""
-        if isinstance(exc, NotFound) and self._is_at_home:
+        """Do not return a 404 for a resource that a database restore may have lost."""
+        if isinstance(exc, NotFound) and self._is_own_merchant:
             exc = lost_in_restore(self.principal.merchant_id, self.kwargs.values()) or exc
         return super().handle_exception(exc)
 
     def listed(self, page: dict[str, Any]) -> Response:
-        """Return a list; one without what was asked for by name is like an address without it."""
+        """Return a page. After a restore, an empty search for a purchase is an error instead."""
         if not page["data"] and NAMES & set(self.request.query_params):
             refuse_after_restore(Merchant.objects.get(id=self.principal.merchant_id))
         return Response(page)
 
     @property
-    def _is_at_home(self) -> bool:
-        """Whether the address is of the caller's own merchant, or of none."""
+    def _is_own_merchant(self) -> bool:
+        """Whether the path names the caller's merchant, or no merchant."""
         own = self.principal.merchant_id
         return bool(self.kwargs.get("merchant_id", own) == own)
 
-    def _refuse_odd_parameters(self, request: Request) -> None:
+    def _validate_query(self, request: Request) -> None:
         errors = {}
         for name, values in request.query_params.lists():
             if name not in self.filters | {"limit", "cursor"}:
@@ -76,7 +76,7 @@ class Endpoint(APIView):
             elif len(values) > 1:
                 errors[name] = ["Must not be repeated."]
             elif not values[0] or "\0" in values[0]:
-                # An empty filter would list everything, which is hardly what was meant.
+                # An empty filter would list everything, which is probably a mistake.
                 errors[name] = ["Must not be empty or contain NUL characters."]
         if errors:
             raise Invalid(
@@ -85,20 +85,19 @@ class Endpoint(APIView):
 
     @cached_property
     def body(self) -> Any:
-        """The request's JSON body, read strictly. Raises what `read_body` raises.
+        """The request's JSON body. Raises the errors of `read_body`.
 
-        Not DRF's `request.data`, which takes a chunked body for an empty one.
+        DRF's `request.data` would treat a chunked body as empty.
         """
         return read_body(self.request._request)
 
     @cached_property
     def optional_body(self) -> Any:
-        """The same where a request needs none: then it is an empty object."""
+        """Like `body`, but an empty object if the request has no body."""
         return read_optional_body(self.request._request)
 
     @property
     def principal(self) -> Principal:
-        """Who asks."""
         principal: Principal = self.request.user  # type: ignore[assignment]
         return principal
 
@@ -120,7 +119,7 @@ class DirectEndpoint(Endpoint):
             self.request.user = principal_of(request)  # type: ignore[assignment]
             self._authorize("POST")
             response = self.post(self.request, *args, **kwargs)
-        except Exception as error:  # noqa: BLE001 (answered as a problem document)
+        except Exception as error:  # noqa: BLE001 (returned as a problem document)
             response = self.handle_exception(error)
         response.headers["Allow"] = ", ".join(self.allowed_methods)
         return response

@@ -15,7 +15,7 @@ from orders.reports.give_evidence import give_evidence
 
 
 class ReadEvidence(Endpoint):
-    """Take the evidence of a purchase away."""
+    """Download an order's dispute evidence."""
 
     roles = {"GET": frozenset({MERCHANT, OPERATOR})}
 

@@ -28,7 +28,7 @@ class ReadIdempotencyKey(Endpoint):
         if len(key) > 255 or "\0" in key:
             raise NotFound("No request with this idempotency key has been processed.")
         request_log.flush_and_wait()
-        # A key may end in slashes of its own; at other addresses they mean nothing.
+        # Trailing slashes are part of a key, although other routes ignore them.
         path = request._request.path
         as_sent = key + "/" * (len(path) - len(path.rstrip("/")))
         try:

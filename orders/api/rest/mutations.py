@@ -1,4 +1,4 @@
-"""GET /merchants/{m}/mutations: the audit trail, oldest first."""
+"""GET /merchants/{m}/mutations: the audit log, oldest first."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from orders.core.paging import page
 
 
 class ListMutations(Endpoint):
-    """Read the trail."""
+    """List the audit log."""
 
     roles = {"GET": frozenset({MERCHANT, OPERATOR})}
     filters = frozenset({"order_id", "idempotency_key", "mutation_type"})

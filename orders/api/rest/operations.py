@@ -71,7 +71,7 @@ class ReadOperation(Endpoint):
 
 
 class CancelOperation(Endpoint):
-    """Take back an operation that has not been sent."""
+    """Cancel an operation that has not been submitted."""
 
     roles = {"POST": frozenset({MERCHANT})}
 

@@ -48,7 +48,7 @@ from orders.refunds.refund_order import refund_order
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class VerbRequest:
-    """A request for a verb: `fields` is the validated body, `order` was read without a lock."""
+    """An action's input. `fields` is the validated body. `order` was read without a lock."""
 
     claim: Claim
     order: Order
@@ -58,7 +58,7 @@ class VerbRequest:
 
 
 class OrderVerb(DirectEndpoint):
-    """Something that is asked of an order, under a key. `route` names it in the fingerprint."""
+    """An idempotent action on an order. `route` identifies it in the request fingerprint."""
 
     roles = {"POST": frozenset({MERCHANT})}
     route: ClassVar[str]
@@ -67,7 +67,7 @@ class OrderVerb(DirectEndpoint):
     requires_body: ClassVar[bool] = False
 
     def post(self, request: Request, merchant_id: str, order_id: str) -> HttpResponse:
-        """Carry out the verb, or return the cached answer of an equal request."""
+        """Run the action, or replay the cached response for a retry."""
         is_omitted = not self.requires_body and announces_no_body(request._request)
         body, now = {} if is_omitted else self.body, timezone.now()
         key = required_key(request._request)
@@ -82,34 +82,33 @@ class OrderVerb(DirectEndpoint):
                 body=body,
             )
         except Invalid:
-            validated(self.form, body)  # which can name the member that is wrong
+            validated(self.form, body)  # its error names the invalid field
             raise
-        cached_answer = keys.cached_answer(claim, now=now)
-        if cached_answer is not None:
-            return reply(cached_answer, key=key)
+        cached = keys.cached_answer(claim, now=now)
+        if cached is not None:
+            return reply(cached, key=key)
         fields = validated(self.form, body)
         order = access.order(self.principal, order_id)
         respond_async = self.may_be_async and prefers_async(request._request)
-        verb_request = VerbRequest(
+        action_request = VerbRequest(
             claim=claim, order=order, fields=fields, respond_async=respond_async, now=now
         )
         with slow_request(self.principal.merchant_id, claim):
-            answer = self.do(verb_request)
-        return reply(answer, key=key, respond_async=respond_async)
+            result = self.do(action_request)
+        return reply(result, key=key, respond_async=respond_async)
 
     @abstractmethod
     def do(self, request: VerbRequest) -> Answer:
-        """Carry out the verb."""
+        """Run the action."""
 
 
 @extend_schema_view(post=extend_schema(**schemas.CONFIRM_ORDER))
 class ConfirmOrder(OrderVerb):
-    """Stand by an order whose money is captured; 200 with the order."""
+    """Confirm an order whose payment is captured; 200 with the order."""
 
     route, form = "confirm_order", ConfirmInput
 
     def do(self, request: VerbRequest) -> Answer:
-        """Confirm it."""
         in_stock = request.fields.get("stock_available")
         return confirm_order(claim=request.claim, stock_available=in_stock, now=request.now)
 
@@ -121,7 +120,6 @@ class ShipOrder(OrderVerb):
     route, form = "ship_order", ShipInput
 
     def do(self, request: VerbRequest) -> Answer:
-        """Ship it."""
         items = request.fields.get("line_items")
         return ship_order(
             claim=request.claim,
@@ -156,11 +154,10 @@ class CaptureOrder(OrderVerb):
     route, form, may_be_async = "capture_order", CaptureInput, True
 
     def do(self, request: VerbRequest) -> Answer:
-        """Capture it."""
         fields, items = request.fields, None
         if "line_items" in fields:
-            everything = {"shipping_amount": request.order.amount_total, "restock": True}
-            items = _items(everything | fields)
+            defaults = {"shipping_amount": request.order.amount_total, "restock": True}
+            items = _items(defaults | fields)
         elif fields.keys() & {"shipping_amount", "restock"}:
             message = "Name the items to capture, or omit shipping_amount and restock."
             raise Invalid(message, errors={"line_items": [message]})
@@ -175,24 +172,22 @@ class CaptureOrder(OrderVerb):
 
 @extend_schema_view(post=extend_schema(**schemas.VOID_ORDER))
 class VoidOrder(OrderVerb):
-    """Release the reserved money, and cancel the order; 200 with the operation."""
+    """Void the authorisation and cancel the order; 200 with the operation."""
 
     route, may_be_async = "void_order", True
 
     def do(self, request: VerbRequest) -> Answer:
-        """Void it."""
         return void_order(claim=request.claim, respond_async=request.respond_async, now=request.now)
 
 
 @extend_schema_view(post=extend_schema(**schemas.REFUND_ORDER))
 class RefundOrder(OrderVerb):
-    """Send captured money back; 200 with the operation."""
+    """Refund all or part of the captured payment; 200 with the operation."""
 
     route, form, may_be_async = "refund_order", RefundInput, True
     requires_body = True  # a forgotten body must not become a full refund
 
     def do(self, request: VerbRequest) -> Answer:
-        """Refund it, in the order's own currency."""
         fields, currency = request.fields, request.order.currency
         if fields.get("currency", currency) != currency:
             message = f"The refund currency must match the order's currency, {currency}."

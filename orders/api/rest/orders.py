@@ -26,11 +26,11 @@ from orders.search.unindexed import is_index_behind
 
 
 def moment_of(name: str, text: str) -> datetime:
-    """Return an RFC 3339 time as it is in UTC. Raises `Invalid`."""
+    """Parse an RFC 3339 timestamp and convert it to UTC. Raises `Invalid`."""
     try:
         moment = parse_datetime(text)
         if moment is not None and moment.tzinfo is not None:
-            # PostgreSQL knows no offsets beyond sixteen hours; RFC 3339 has them up to a day.
+            # PostgreSQL rejects offsets beyond 16 hours, while RFC 3339 allows up to 24.
             return moment.astimezone(UTC)
     except (ValueError, OverflowError):
         pass
@@ -38,11 +38,11 @@ def moment_of(name: str, text: str) -> datetime:
     raise Invalid(f"{name}: {message}", errors={name: [message]})
 
 
-def _edge(parameters: dict[str, str], name: str, *, last: bool = False) -> datetime | None:
-    """Return the first or the last microsecond of the millisecond that a parameter names, if any.
+def _time_bound(parameters: dict[str, str], name: str, *, last: bool = False) -> datetime | None:
+    """Return the first or last microsecond of a time parameter's millisecond, if it is given.
 
-    Answers give times to the millisecond, the database stores them finer: an order that shows this
-    time is neither after nor before it.
+    Responses show milliseconds, but the database stores microseconds. An order that shows exactly
+    this time must count as neither before nor after it.
     """
     if name not in parameters:
         return None
@@ -88,14 +88,14 @@ class ListOrders(Endpoint):
         if livemode := parameters.get("livemode"):
             rows = rows.filter(livemode=one_of("livemode", livemode, ["true", "false"]) == "true")
         status = parameters.get("status")
-        # Asked first: the indexer may catch up while the list is read.
+        # Checked first, because the indexer may catch up while the list is read.
         is_incomplete = bool(parameters.get("q")) and is_index_behind([merchant_id])
         rows = filtered_orders(
             rows,
             merchant_id=self.principal.merchant_id,
             status=status and one_of("status", status, Order.Status.values),
-            created_after=_edge(parameters, "created_after", last=True),
-            created_before=_edge(parameters, "created_before"),
+            created_after=_time_bound(parameters, "created_after", last=True),
+            created_before=_time_bound(parameters, "created_before"),
             email=parameters.get("email"),
             text=parameters.get("q"),
         )

@@ -28,7 +28,7 @@ log = structlog.get_logger(__name__)
 
 
 class ReceiveProviderEvent(APIView):
-    """Take a payment provider's event."""
+    """Receive a payment provider's webhook."""
 
     authentication_classes = []
 

@@ -1,4 +1,4 @@
-"""GET /merchants/{m}/purchases/{id}: what a person would be told of a purchase."""
+"""GET /merchants/{m}/purchases/{id}: a purchase's status as the UI shows it."""
 
 from __future__ import annotations
 

@@ -104,7 +104,7 @@ class OneWebhookEndpoint(Endpoint):
 
 
 class SendTestEvent(Endpoint):
-    """Try an endpoint."""
+    """Send a test event."""
 
     roles = {"POST": ONLY_MERCHANTS}
 

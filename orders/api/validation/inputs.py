@@ -1,4 +1,4 @@
-"""What bodies may say. Strict: no coercion, no unknown members, integers only."""
+"""Strict request serializers: no type coercion, no unknown fields, and no floats."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ NO_OBJECT = {"non_field_errors": ["Must be an object."]}
 
 
 class Messages:
-    """What is said of a wrong value, whichever member it is."""
+    """The error messages that all fields share."""
 
     default_error_messages: ClassVar[dict[str, Any]] = {
         "required": "This field is required.",
@@ -55,7 +55,7 @@ OF_LISTS = {
 
 
 class Integer(Messages, serializers.IntegerField):
-    """An integer; neither text, nor a float, nor true."""
+    """A JSON integer. Strings, floats and booleans are rejected."""
 
     expected = "Must be an integer."
 
@@ -63,7 +63,6 @@ class Integer(Messages, serializers.IntegerField):
         super().__init__(min_value=least, max_value=most, **options)
 
     def to_internal_value(self, data: Any) -> int:
-        """Return the integer, or refuse what is not one."""
         if type(data) is not int:
             raise serializers.ValidationError(self.expected)
         return super().to_internal_value(data)
@@ -79,57 +78,50 @@ class Amount(Integer):
 
 
 class Seconds(Integer):
-    """A span of time."""
-
     expected = "Must be an integer, in seconds."
 
 
 class Choice(Messages, serializers.ChoiceField):
-    """One of a few texts."""
-
     def __init__(self, choices: Sequence[str], **options: Any) -> None:
         message = f"Must be one of: {', '.join(choices)}."
         super().__init__(choices, error_messages={"invalid_choice": message}, **options)
 
 
 class Truth(Messages, serializers.BooleanField):
-    """True or false; neither text nor a number in their place."""
+    """A JSON boolean. Strings and numbers are rejected."""
 
     def to_internal_value(self, data: Any) -> bool:
-        """Return the truth value, or refuse what is not one."""
         if not isinstance(data, bool):
             raise serializers.ValidationError("Must be true or false.")
         return data
 
 
 class Text(Messages, serializers.CharField):
-    """Text as it was sent: not trimmed, and no number or truth value in its place."""
+    """A JSON string, which is not trimmed. Numbers and booleans are rejected."""
 
     def __init__(self, *, most: int = 500, **options: Any) -> None:
         super().__init__(max_length=most, trim_whitespace=False, **options)
-        self._most = most
+        self._max_length = most
 
     def run_validators(self, value: str) -> None:
-        """They check only the length, NUL and surrogates, the last in a slow loop."""
-        if len(value) > self._most or not value.isprintable():
+        """Skip DRF's slow checks for length, NUL and surrogates if they cannot fail."""
+        if len(value) > self._max_length or not value.isprintable():
             super().run_validators(value)
 
     def to_internal_value(self, data: Any) -> str:
-        """Return the text, or refuse what is not text."""
         if not isinstance(data, str):
             raise serializers.ValidationError("Must be a string.")
         return super().to_internal_value(data)
 
 
 class Matching(Text):
-    """Text of a given pattern."""
+    """A string that matches a pattern."""
 
     def __init__(self, pattern: str, message: str, **options: Any) -> None:
         self._pattern, self._message = re.compile(pattern), message
         super().__init__(**options)
 
     def to_internal_value(self, data: Any) -> str:
-        """Return the text, or refuse what does not match."""
         text = super().to_internal_value(data)
         if not self._pattern.fullmatch(text):
             raise serializers.ValidationError(self._message)
@@ -141,7 +133,6 @@ class Currency(Text):
     """A lower-case ISO 4217 code."""
 
     def to_internal_value(self, data: Any) -> str:
-        """Return the code, or refuse what is none."""
         code = super().to_internal_value(data)
         if not is_currency(code):
             raise serializers.ValidationError("Must be a lower-case ISO 4217 code, such as usd.")
@@ -150,12 +141,11 @@ class Currency(Text):
 
 @extend_schema_field({"type": "object", "additionalProperties": {"type": "string"}})
 class Metadata(Messages, serializers.Field[Any, Any, Any, Any]):
-    """Up to 50 names of up to 40 characters with values of up to 500, as Stripe takes them."""
+    """Stripe's limits: 50 keys of up to 40 characters, with values of up to 500."""
 
     max_key_length = 40
 
     def to_internal_value(self, data: Any) -> dict[str, str]:
-        """Return the metadata, or refuse what is not text by name."""
         if not isinstance(data, dict):
             raise serializers.ValidationError("Must be an object.")
         if len(data) > MOST_METADATA:
@@ -170,7 +160,6 @@ class Metadata(Messages, serializers.Field[Any, Any, Any, Any]):
         return data
 
     def to_representation(self, value: Any) -> Any:
-        """Return the metadata as it is."""
         return value
 
 
@@ -244,37 +233,36 @@ class Time(Text):
 
 
 class Members(Messages, serializers.Serializer[Any]):
-    """An object whose members are all known."""
+    """An object that rejects unknown fields."""
 
     def to_internal_value(self, data: Any) -> Any:
-        """Return the validated members, refusing those that nobody knows."""
         if not isinstance(data, dict):
             raise serializers.ValidationError(NO_OBJECT)
-        known = self._known
+        known = self._input_fields
         if unknown := [name for name in data if name not in known]:
             raise serializers.ValidationError({name: ["Unknown field."] for name in unknown})
-        members: dict[str, Any] = {}
+        values: dict[str, Any] = {}
         errors: dict[str, Any] = {}
         for name, (field, is_optional, check) in known.items():
             if is_optional and name not in data:  # DRF's own loop raises an exception for each
                 continue
             try:
                 value = field.run_validation(data.get(name, empty))
-                members[field.source] = check(value) if check else value
+                values[field.source] = check(value) if check else value
             except serializers.ValidationError as error:
                 errors[name] = error.detail
             except ValidationError as error:
                 errors[name] = get_error_detail(error)
         if errors:
             raise serializers.ValidationError(errors)
-        return members
+        return values
 
     def run_validators(self, value: Any) -> None:
         if self.validators:  # DRF would first collect the defaults of read-only fields
             super().run_validators(value)
 
     @cached_property
-    def _known(self) -> dict[str, tuple[Any, bool, Callable[[Any], Any] | None]]:
+    def _input_fields(self) -> dict[str, tuple[Any, bool, Callable[[Any], Any] | None]]:
         """Each writable field, whether it stays absent if it is not sent, and its own check."""
         return {
             name: (
@@ -437,14 +425,14 @@ class NothingInput(Members):
 
 
 def validated(form: type[Members], body: Any) -> dict[str, Any]:
-    """Return the body's members. Raises DRF's `ValidationError`, an `invalid_request`."""
-    if body is None:  # what a member may be allowed to be
+    """Return the body's validated fields. Raises DRF's `ValidationError` (`invalid_request`)."""
+    if body is None:  # DRF would treat it as a null field
         raise serializers.ValidationError(NO_OBJECT)
-    members: dict[str, Any] = _checker(form).run_validation(body)
-    return members
+    values: dict[str, Any] = _serializer(form).run_validation(body)
+    return values
 
 
 @lru_cache
-def _checker(form: type[Members]) -> Members:
-    """Return the form without a body, for all requests: making one copies each of its fields."""
+def _serializer(form: type[Members]) -> Members:
+    """Share one serializer among all requests, because creating one copies all its fields."""
     return form()

@@ -1,4 +1,4 @@
-"""after_restore: compare the lost time with the providers' lists before money moves again."""
+"""after_restore: reconcile the lost period with the providers before payments resume."""
 
 from __future__ import annotations
 
@@ -33,8 +33,6 @@ Handlers = defaultdict[str, set[str]]
 
 
 class Command(BaseCommand):
-    """Close every merchant, compare each one's payments, and open it again."""
-
     help = (
         "Reconcile with the payment providers after a database restore or a failover that lost"
         " commits. Charges, captures, refunds and voids return 503 for each merchant until its"
@@ -46,7 +44,6 @@ class Command(BaseCommand):
     stealth_options = ("is_secured",)  # by `restore`, before it let the services in
 
     def add_arguments(self, parser: CommandParser) -> None:
-        """Take the time from which on commits may be lost."""
         parser.add_argument(
             "--since",
             help=(
@@ -75,7 +72,6 @@ class Command(BaseCommand):
         add_access_options(parser)
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Print how far each merchant has come, what was found, and who stays closed."""
         skip = _handlers(options["skip"], "--skip")
         given_up = _handlers(options["give_up"], "--give-up")
         if not options.get("is_secured"):
@@ -88,24 +84,24 @@ class Command(BaseCommand):
         if left := time_to_wait().total_seconds():
             self.stdout.write(f"waiting {left:.0f} s for requests that are still on their way")
             time.sleep(left)
-        differences: Counter[str] = Counter()
+        discrepancies: Counter[str] = Counter()
         stay_closed = [
             merchant.id
             for merchant in closed_merchants()
-            if not self._compare(
+            if not self._reconcile(
                 merchant,
-                differences,
+                discrepancies,
                 skip=skip[merchant.id],
                 suspend_mandates=options["suspend_mandates"],
             )
         ]
-        if active := differences.pop(ACTIVE, 0):
+        if active := discrepancies.pop(ACTIVE, 0):
             self.stdout.write(f"{active} mandates are active and may allow too much: review them")
-        if suspended := differences.pop(SUSPENDED, 0):
+        if suspended := discrepancies.pop(SUSPENDED, 0):
             self.stdout.write(f"{suspended} mandates are suspended until their owners resume them")
         self.stdout.write(
-            f"{differences['orphan_charge']} charges without an operation hold their checkouts;"
-            f" {differences.total()} differences in all"
+            f"{discrepancies['orphan_charge']} charges without an operation hold their checkouts;"
+            f" {discrepancies.total()} differences in all"
         )
         for lines in apply_pending():
             self._write(lines)
@@ -155,21 +151,21 @@ class Command(BaseCommand):
             self.stdout.write(line)
         self.stdout.flush()
 
-    def _compare(
+    def _reconcile(
         self,
         merchant: Merchant,
-        differences: Counter[str],
+        discrepancies: Counter[str],
         *,
         skip: set[str],
         suspend_mandates: bool,
     ) -> bool:
-        """Compare one merchant; whether it may move money again."""
+        """Reconcile one merchant, and return whether its payments can resume."""
         try:
             for progress in compare_merchant(
                 merchant, actor=ACTOR, skip=skip, suspend_mandates=suspend_mandates
             ):
                 for finding in progress.findings:
-                    differences[finding.kind] += 1
+                    discrepancies[finding.kind] += 1
                     self.stdout.write(f"{merchant.id}: {finding.line()}")
                 until = progress.until.isoformat(timespec="minutes")
                 self.stdout.write(f"{merchant.id}: {progress.read} payments read, until {until}")

@@ -16,8 +16,6 @@ ROW = "{step:45} {follow_up:9} {answer:32} {charges:>7} {orders:>6}  {verdict}"
 
 
 class Command(BaseCommand):
-    """Hurt a staging stack at every step that can be told apart from outside, and print a table."""
-
     help = (
         "Test lost responses and killed processes against a running installation that uses the"
         " sandbox. Never run this against an installation that processes real payments."
@@ -25,7 +23,6 @@ class Command(BaseCommand):
     requires_system_checks: list[str] = []
 
     def add_arguments(self, parser: CommandParser) -> None:
-        """Take where the stack is, who acts at it, and how its processes are killed."""
         parser.add_argument("url", metavar="URL", help="base URL of the Sarvex API")
         parser.add_argument("--merchant", default="demo", help="merchant id (default: demo)")
         parser.add_argument("--merchant-key", required=True, help="API key with the merchant role")
@@ -45,7 +42,6 @@ class Command(BaseCommand):
         )
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Run the matrix; fail when a cell does not hold."""
         stack = self._stack(options)
         total = 3 * len(steps(stack))
         self.stdout.write(HEAD + f"({total} cells)")

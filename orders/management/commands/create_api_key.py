@@ -13,15 +13,12 @@ from orders.merchants.merchants import NameReserved, NoSuchMerchant, create_api_
 
 
 class Command(BaseCommand):
-    """Create an API key and show it, once."""
-
     help = (
         "Create an API key. Keys with the same name act as the same client. To replace a key,"
         " reuse its name. By default, each key gets a unique name."
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
-        """Take what the contract names."""
         parser.add_argument("merchant_id", metavar="MERCHANT", help="merchant id, such as acme")
         parser.add_argument(
             "--role",
@@ -40,7 +37,6 @@ class Command(BaseCommand):
         )
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Create the key, or say in one line why not."""
         try:
             full_key, key = create_api_key(
                 merchant_id=options["merchant_id"],

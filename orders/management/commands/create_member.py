@@ -13,12 +13,9 @@ from orders.models import Member
 
 
 class Command(BaseCommand):
-    """Create a person who may use a merchant's order pages."""
-
     help = "Create a user for a merchant's order pages."
 
     def add_arguments(self, parser: CommandParser) -> None:
-        """Take what the contract names."""
         parser.add_argument("merchant_id", metavar="MERCHANT", help="merchant id, such as acme")
         parser.add_argument("username", metavar="USERNAME", help="sign-in name")
         parser.add_argument("--password", default="", help="generated and shown once if omitted")
@@ -31,7 +28,6 @@ class Command(BaseCommand):
         )
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Create the member, or say in one line why not."""
         try:
             password = create_member(
                 merchant_id=options["merchant_id"],

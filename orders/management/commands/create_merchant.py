@@ -16,15 +16,12 @@ from orders.platforms.page_keys import set_page_key
 
 
 class Command(BaseCommand):
-    """Create a merchant and show its API keys, once."""
-
     help = (
         "Create a merchant with one API key for each role. Secrets are shown once. Add payment"
         " providers with set_provider."
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
-        """Take what the contract names."""
         parser.add_argument("merchant_id", metavar="ID", help="merchant id, such as acme")
         parser.add_argument("--name", required=True, help="display name")
         parser.add_argument(
@@ -70,7 +67,6 @@ class Command(BaseCommand):
         )
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Create the merchant, or say in one line why not."""
         try:
             keys = create_merchant(
                 merchant_id=options["merchant_id"],
@@ -114,6 +110,6 @@ class Command(BaseCommand):
 
 
 def in_one_line(error: ValidationError) -> str:
-    """Return which values are wrong, and why."""
-    wrong = [f"{name}: {' '.join(messages)}" for name, messages in error.message_dict.items()]
-    return " ".join(text.removeprefix(f"{NON_FIELD_ERRORS}: ") for text in wrong)
+    """Join a validation error's messages, each with its field name."""
+    problems = [f"{name}: {' '.join(messages)}" for name, messages in error.message_dict.items()]
+    return " ".join(text.removeprefix(f"{NON_FIELD_ERRORS}: ") for text in problems)

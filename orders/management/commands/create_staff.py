@@ -11,12 +11,9 @@ from orders.merchants.users import STAFF_GROUPS, UsernameTaken, UsernameUnusable
 
 
 class Command(BaseCommand):
-    """Create a staff user for the back office."""
-
     help = "Create a staff user for the back office."
 
     def add_arguments(self, parser: CommandParser) -> None:
-        """Take what the contract names."""
         parser.add_argument("username", metavar="USERNAME", help="sign-in name")
         parser.add_argument("--password", default="", help="generated and shown once if omitted")
         parser.add_argument("--email", default="", help="email address for notifications")
@@ -28,7 +25,6 @@ class Command(BaseCommand):
         )
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Create the person, or say in one line why not."""
         try:
             password = create_staff(
                 username=options["username"],

@@ -26,26 +26,23 @@ HEARTBEAT_INTERVAL = 2.0  # seconds
 
 
 class Command(BaseCommand):
-    """Send what is due: all that is due now with --once, else until it is stopped."""
-
     help = "Deliver webhooks and email, and sync stores, until stopped."
 
     def add_arguments(self, parser: CommandParser) -> None:
-        """Take --once."""
         parser.add_argument(
             "--once", action="store_true", help="deliver everything that is due, then exit"
         )
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Send; when asked to stop, finish what is answered soon."""
+        """On a stop signal, wait briefly for the deliveries in progress."""
         stop = Event()
         stores = _StoreThread(stop)
         if options["once"]:
             sync_due()
         else:
             set_on_signals(stop, signals=(signal.SIGTERM, signal.SIGINT))
-        sender, postman = Sender(), Postman(stop, once=options["once"])
-        postman.start()
+        sender, mailer = Sender(), Postman(stop, once=options["once"])
+        mailer.start()
         heartbeat, next_heartbeat = import_string(settings.WEBHOOK_HEARTBEAT), 0.0
 
         def each_round() -> None:
@@ -57,7 +54,7 @@ class Command(BaseCommand):
 
         once = options["once"]
         sent = sender.run(stop, once=once, each_round=None if once else each_round)
-        postman.finish()
+        mailer.finish()
         if stores.is_alive():
             stores.join(STORE_GRACE)
         self.stdout.write(f"{sent} webhooks sent")

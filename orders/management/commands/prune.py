@@ -1,4 +1,4 @@
-"""prune: delete what has been kept for as long as it must be."""
+"""prune: delete records after their retention period."""
 
 from __future__ import annotations
 
@@ -10,8 +10,6 @@ from orders.tasks import prune_what_is_old
 
 
 class Command(BaseCommand):
-    """Delete trail lines, arrivals, delivered events and keys that are old enough."""
-
     help = (
         "Delete records older than SARVEX_AUDIT_RETENTION. Payment records and unfinished work"
         " are kept."
@@ -25,18 +23,16 @@ class Command(BaseCommand):
         )
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Prune, and print how much was deleted.
-
-        As the task, so that `/metrics` counts it as a successful prune.
-        """
+        """Run the Celery task in this process, so that `/metrics` counts a successful prune."""
         arguments = {"legacy_guest_carts": options["legacy_guest_carts"]}
-        gone = prune_what_is_old.apply(kwargs=arguments, throw=True).get()
+        pruned = prune_what_is_old.apply(kwargs=arguments, throw=True).get()
         self.stdout.write(
-            f"{gone.lines} lines of the trail, {gone.rest.arrivals} arrivals, {gone.rest.events}"
-            f" events, {gone.merchant_events} merchants' events and {gone.rest.keys} keys deleted;"
-            f" {gone.rest.answers} answers forgotten"
+            f"{pruned.lines} lines of the trail, {pruned.rest.arrivals} arrivals,"
+            f" {pruned.rest.events} events, {pruned.merchant_events} merchants' events and"
+            f" {pruned.rest.keys} keys deleted;"
+            f" {pruned.rest.answers} answers forgotten"
         )
-        if gone.guest_carts or gone.sessions:
+        if pruned.guest_carts or pruned.sessions:
             self.stdout.write(
-                f"{gone.guest_carts} guest carts and {gone.sessions} sessions deleted"
+                f"{pruned.guest_carts} guest carts and {pruned.sessions} sessions deleted"
             )

@@ -1,4 +1,4 @@
-"""reconcile_operations: look up every operation that is due for it, and settle what is known."""
+"""reconcile_operations: look up due operations at their providers. Never moves money."""
 
 from __future__ import annotations
 
@@ -18,15 +18,12 @@ A_DAY = timedelta(days=1)
 
 
 class Command(BaseCommand):
-    """Look up operations whose outcome is not known, and sync cards. Never moves money."""
-
     help = (
         "Resolve operations with an unknown outcome by checking with their providers, and sync"
         " cards that are due. Never resubmits an operation with an unknown outcome."
     )
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Look each one up, and print its status."""
         count = 0
         for operation_id, status in look_up.look_up_what_is_due(actor=ACTOR, at_most=A_DAY):
             count += 1

@@ -1,4 +1,4 @@
-"""reconcile_provider: compare a merchant's day at its provider with ours, beginning at its list."""
+"""reconcile_provider: compare a day of the providers' payments with Sarvex's records."""
 
 from __future__ import annotations
 
@@ -19,8 +19,6 @@ ACTOR = "system:reconcile-provider"
 
 
 class Command(BaseCommand):
-    """Tell and mend what differs; ends with an error while something needs a person."""
-
     help = (
         "Reconcile one day of a merchant's payments with its providers. Syncs changes made at the"
         " provider and reports discrepancies that need review. Never submits a payment. An"
@@ -28,7 +26,6 @@ class Command(BaseCommand):
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
-        """Take the merchant and the day."""
         parser.add_argument("merchant", help="merchant id, such as acme")
         parser.add_argument("--date", help="YYYY-MM-DD, in UTC (default: yesterday)")
         parser.add_argument(
@@ -38,7 +35,6 @@ class Command(BaseCommand):
         )
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Print each finding and the counts."""
         merchant = Merchant.objects.filter(id=options["merchant"]).first()
         if merchant is None:
             raise CommandError(f"merchant {options['merchant']} does not exist")
@@ -46,7 +42,7 @@ class Command(BaseCommand):
         handlers = [options["handler"]] if options["handler"] else configured_handlers(merchant.id)
         if not handlers:
             raise CommandError(f"{merchant.id} has no payment provider; add one with set_provider")
-        errors, for_a_person = [], 0
+        errors, review_count = [], 0
         for handler in handlers:
             run = run_of(merchant=merchant, handler=handler, begin=begin)
             # A single provider's lines have no prefix, as in earlier releases.
@@ -58,14 +54,14 @@ class Command(BaseCommand):
             except ProviderUnreadable as error:
                 errors.append(f"{prefix}{error}; stopped after reading {run.read} payments")
                 continue
-            for_a_person += run.for_a_person
+            review_count += run.for_a_person
             self.stdout.write(
                 f"{prefix}{run.read} payments read, {run.ours} of them made through Sarvex;"
                 f" {run.for_a_person} for a person to look at"
             )
         watch_anomalies()
-        if for_a_person:
-            errors.append(f"{for_a_person} discrepancies need review")
+        if review_count:
+            errors.append(f"{review_count} discrepancies need review")
         if errors:
             raise CommandError("; ".join(errors))
 

@@ -1,7 +1,4 @@
-"""redeliver EVENT…, --topic TOPIC, --all or --list: what was given up is delivered after all.
-
---endpoint ID --since TIME: a merchant's webhook endpoint is sent all events again.
-"""
+"""redeliver: retry outbox events, or resend a webhook endpoint's events."""
 
 from __future__ import annotations
 
@@ -21,7 +18,7 @@ ACTOR = "system:command"
 
 
 def a_time(text: str) -> datetime:
-    """Return a time that names its offset. Raises `ValueError`."""
+    """Parse a timestamp, which must have an offset. Raises `ValueError`."""
     moment = parse_datetime(text)
     if moment is None or moment.tzinfo is None:
         raise ValueError("expected a timestamp with an offset")
@@ -29,15 +26,12 @@ def a_time(text: str) -> datetime:
 
 
 class Command(BaseCommand):
-    """Make events due again that could not be delivered."""
-
     help = (
         "Redeliver events by id, or redeliver dead-lettered (parked) events, whose delivery"
         " failed for three days. Event ids stay the same."
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
-        """Take which events."""
         parser.add_argument("event_ids", metavar="EVENT", nargs="*", help="an event id (evt_…)")
         parser.add_argument(
             "--topic", default="", help=("redeliver dead-lettered events of this topic")
@@ -57,15 +51,14 @@ class Command(BaseCommand):
         )
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Make them due, or say in one line why not."""
         event_ids, topic = options["event_ids"], options["topic"]
         endpoint_id, since = options["endpoint"], options["since"]
-        ways = [event_ids, options["all"], endpoint_id or since]
-        if options["list"] and not any(ways):
+        selectors = [event_ids, options["all"], endpoint_id or since]
+        if options["list"] and not any(selectors):
             self._list(topic)
         elif (
             options["list"]
-            or sum(map(bool, [topic, *ways])) != 1
+            or sum(map(bool, [topic, *selectors])) != 1
             or bool(endpoint_id) != bool(since)
         ):
             raise CommandError(

@@ -14,11 +14,9 @@ class Command(BaseCommand):
     help = "Revoke an API key. All processes reject the key within 5 seconds."
 
     def add_arguments(self, parser: CommandParser) -> None:
-        """Take the prefix."""
         parser.add_argument("prefix", metavar="PREFIX", help="the key's prefix (svx_ROLE_XXXXXXXX)")
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Revoke the key, or say in one line why not."""
         try:
             revoke_api_key(prefix=options["prefix"], actor="system:command", now=timezone.now())
         except NoSuchKey as error:

@@ -11,15 +11,12 @@ from orders.merchants.end_access import NoSuchPerson, end_access
 
 
 class Command(BaseCommand):
-    """End what a person may do, at once."""
-
     help = (
         "Revoke a user's access immediately: sessions, password, second factor and the API keys"
         " that the user created."
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
-        """Take the name under which the person signs in."""
         parser.add_argument("username", metavar="USERNAME", help="sign-in name")
         parser.add_argument(
             "--keep-api-keys",
@@ -28,7 +25,6 @@ class Command(BaseCommand):
         )
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """End it, and name the keys that may need somebody."""
         try:
             ended_access = end_access(
                 username=options["username"],

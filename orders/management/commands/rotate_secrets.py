@@ -1,4 +1,4 @@
-"""rotate_secrets: after a new SECRET_KEY or encryption key, make the former ones unnecessary."""
+"""rotate_secrets: move stored data to a new SECRET_KEY or encryption key."""
 
 from __future__ import annotations
 
@@ -14,8 +14,6 @@ ACTOR = "system:rotate-secrets"
 
 
 class Command(BaseCommand):
-    """Seal everything anew; ends with an error while something still needs a former key."""
-
     help = (
         "Re-encrypt merchants' secrets with the newest key, sign the audit log with the current"
         " SECRET_KEY, and report whether the old keys can be removed. Run this after every"
@@ -23,7 +21,6 @@ class Command(BaseCommand):
     )
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Print what was done, and what still needs a former key."""
         rotation = rotate_secrets(actor=ACTOR, now=timezone.now())
         self.stdout.write(f"secrets of {rotation.merchants} merchants sealed with the newest key")
         for name in rotation.unreadable:

@@ -1,4 +1,4 @@
-"""seed_orders N: as many invented orders as a real shop has, to try lists and search with."""
+"""seed_orders N: generate synthetic purchases, to test lists and search at scale."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from orders.models import Merchant
 from orders.reports import attempt_rollups, rollups
 
 SEEDED = "seeded"
-AT_ONCE = 2_500  # purchases in one transaction: seconds of work, and memory for a small machine
+AT_ONCE = 2_500  # purchases per transaction; a batch takes seconds and little memory
 MOST = 100_000_000
 WIDTH = 30
 
@@ -35,15 +35,12 @@ def number(text: str) -> int:
 
 
 class Command(BaseCommand):
-    """Write invented purchases with their keys, operations, orders, trail and events."""
-
     help = (
         "Generate N sample purchases with past dates, most of them with orders. Calls no provider"
         " and queues no background work. The rows cannot be deleted."
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
-        """Take how many, whose, and over how long a time."""
         parser.add_argument("count", metavar="N", type=number, help="number of purchases")
         parser.add_argument(
             "--merchant",
@@ -69,7 +66,6 @@ class Command(BaseCommand):
         parser.add_argument("--yes", action="store_true", help="required if DATABASE_URL is set")
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Write them, showing how far it has come, or say in one line why not."""
         if settings.DATABASE_URL_IS_GIVEN and not options["yes"]:
             raise CommandError(
                 "DATABASE_URL is set, so this may be a production database. Seeded orders cannot"
@@ -81,20 +77,20 @@ class Command(BaseCommand):
         since, run = until - timedelta(days=options["days"]), f"seed-{secrets.token_hex(4)}"
         began, jobs = time.monotonic(), options["jobs"]
         if new_merchants := options["new_merchants"]:
-            merchants, whose = _new_merchants(new_merchants, run), f"{new_merchants:,} merchants"
+            merchants, target = _new_merchants(new_merchants, run), f"{new_merchants:,} merchants"
             self._write(_spread(count, merchants, since=since, until=until), count, jobs)
         else:
             merchant = self._merchant(options["merchant"])
-            whose, first = merchant.id, FIRST_NUMBER + merchant.checkouts.count()
-            inventor = Inventor(
+            target, first = merchant.id, FIRST_NUMBER + merchant.checkouts.count()
+            generator = Inventor(
                 merchant=merchant.id, currency=merchant.currency, run=run, first_number=first
             )
-            self._write(inventor.purchases(count, since=since, until=until), count, jobs)
+            self._write(generator.purchases(count, since=since, until=until), count, jobs)
             self._summarise(merchant, run=run, since=since)
         self.stdout.write("refreshing the planner's statistics …")
         writing.refresh_statistics()
         took = time.monotonic() - began
-        self.stdout.write(f"{count:,} purchases written for {whose} in {took:.0f} s")
+        self.stdout.write(f"{count:,} purchases written for {target} in {took:.0f} s")
 
     def _write(self, purchases: Iterator[Purchase], count: int, jobs: int) -> None:
         began, written = time.monotonic(), 0
@@ -129,12 +125,12 @@ class Command(BaseCommand):
         return merchant
 
     def _show(self, written: int, count: int, *, took: float) -> None:
-        """Draw the bar: over itself on a terminal, and at every tenth elsewhere."""
+        """Show a progress bar: in place on a terminal, and otherwise at every tenth."""
         left = took / written * (count - written)
         full = WIDTH * written // count
         line = (
             f"[{'#' * full}{'.' * (WIDTH - full)}] {written:,} of {count:,},"
-            f" {written / took:,.0f}/s, {_spelt(left)} left"
+            f" {written / took:,.0f}/s, {_format_duration(left)} left"
         )
         if self.stdout.isatty():
             self.stdout.write(f"\r{line:<79}", ending="" if written < count else "\n")
@@ -156,10 +152,10 @@ def _spread(
 ) -> Iterator[Purchase]:
     each, rest = divmod(count, len(merchants))
     for index, merchant in enumerate(merchants):
-        inventor = Inventor(merchant=merchant.id, currency=merchant.currency, run=merchant.id)
-        yield from inventor.purchases(each + (index < rest), since=since, until=until)
+        generator = Inventor(merchant=merchant.id, currency=merchant.currency, run=merchant.id)
+        yield from generator.purchases(each + (index < rest), since=since, until=until)
 
 
-def _spelt(seconds: float) -> str:
+def _format_duration(seconds: float) -> str:
     minutes, rest = divmod(round(seconds), 60)
     return f"{minutes} min {rest:02} s" if minutes else f"{rest} s"

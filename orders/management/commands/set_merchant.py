@@ -41,8 +41,6 @@ also has a different webhook signing secret. Set it with --stripe-webhook-secret
 
 
 class Command(BaseCommand):
-    """Change what a merchant was created with."""
-
     help = (
         "Update a merchant's settings and Stripe secrets. Applies all changes or none."
         " Prompts for secrets, or reads them from standard input, one per line. For any"
@@ -50,7 +48,7 @@ class Command(BaseCommand):
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
-        """Take what create_merchant takes, but no secret."""
+        """Take no secret: arguments are visible in the process list."""
         parser.add_argument("merchant_id", metavar="MERCHANT", help="merchant id, such as acme")
         parser.add_argument("--name", help="display name")
         parser.add_argument("--currency", help="lower-case ISO 4217 code, such as usd")
@@ -151,7 +149,6 @@ class Command(BaseCommand):
         )
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Change it, or say in one line why not."""
         merchant_id = options["merchant_id"]
         changes = {name: options[name] for name in SETTINGS if options[name] is not None}
         changes |= {name: _read(prompt) for name, prompt in PROMPTS.items() if options[name]}
@@ -164,7 +161,7 @@ class Command(BaseCommand):
             raise CommandError(in_one_line(error)) from error
         except (NoSuchMerchant, CredentialsRefused, KeyReplacedMeanwhile, Invalid) as error:
             raise CommandError(f"{error}; nothing was changed") from error
-        names = [*map(_words, changes), *(["refund limit"] if limits else [])]
+        names = [*map(_label, changes), *(["refund limit"] if limits else [])]
         self.stdout.write(f"{merchant_id} has a new {', '.join(names)}")
         if accounts:
             self.stdout.write(f"  it charges through {accounts.next or 'an account not known'}")
@@ -186,21 +183,21 @@ class Command(BaseCommand):
         )
         try:
             accounts = change(requires_usable_key=True)
-        except MayBeAnotherAccount as doubt:
+        except MayBeAnotherAccount as error:
             present, following = (
                 account or "an unknown account"
-                for account in (doubt.accounts.present, doubt.accounts.next)
+                for account in (error.accounts.present, error.accounts.next)
             )
             self.stdout.write(WARNING.format(merchant=merchant_id, present=present, next=following))
-            if doubt.accounts.spending_warning:
-                self.stdout.write(doubt.accounts.spending_warning)
-            self._warn(doubt.accounts)
+            if error.accounts.spending_warning:
+                self.stdout.write(error.accounts.spending_warning)
+            self._warn(error.accounts)
         except KeyUnusable as error:
             self._warn(error.accounts)
         else:
             self._warn(accounts)
             return accounts
-        if not is_sure and not _agrees():
+        if not is_sure and not _confirm():
             raise CommandError("nothing was changed; pass --yes to set the key anyway")
         return change(takes_other_account=True)
 
@@ -223,11 +220,11 @@ def _read(prompt: str) -> str:
     return (getpass(prompt) if sys.stdin.isatty() else sys.stdin.readline()).strip()
 
 
-def _agrees() -> bool:
+def _confirm() -> bool:
     return sys.stdin.isatty() and input("Set the key anyway? [y/N] ").lower() in {"y", "yes"}
 
 
-def _words(name: str) -> str:
+def _label(name: str) -> str:
     labels = {
         CONFIRMATIONS: "confirmation setting",
         RECEIPTS: "receipt setting",

@@ -117,9 +117,9 @@ class Command(BaseCommand):
                 self._set(options["merchant_id"], handler, options)
         except ValidationError as error:
             raise CommandError(f"{in_one_line(error)} Nothing was changed.") from None
-        except NeedsConfirmation as doubt:
+        except NeedsConfirmation as error:
             advice = "Nothing was changed; pass --yes to store the credentials anyway."
-            raise CommandError(" ".join([*warnings_of(doubt, handler), advice])) from None
+            raise CommandError(" ".join([*warnings_of(error, handler), advice])) from None
         except ERRORS as error:
             raise CommandError(f"{str(error).rstrip('.')}; nothing was changed") from None
 

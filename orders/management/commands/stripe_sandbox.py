@@ -16,8 +16,6 @@ from orders.sandbox.webhooks import Endpoint
 
 
 class Command(BaseCommand):
-    """Serves until it is told to end; needs neither database nor Redis."""
-
     help = "Run the payment provider simulators. See docs/start/sandbox.md."
     requires_system_checks = []
 

@@ -1,4 +1,4 @@
-"""verify_evidence: whether an evidence file is as it was made; needs no database."""
+"""verify_evidence: check that an evidence archive is unchanged, without a database."""
 
 from __future__ import annotations
 
@@ -14,8 +14,6 @@ from audit.witness import NoWitness, read_witness
 
 
 class Command(BaseCommand):
-    """Verify the signature, and the proof of every line of the trail."""
-
     help = (
         "Verify a purchase's evidence archive: check its signature and the proofs for its audit"
         " log entries. Does not require a database."
@@ -23,7 +21,6 @@ class Command(BaseCommand):
     requires_system_checks = ()
 
     def add_arguments(self, parser: CommandParser) -> None:
-        """Take the file, and what is known from elsewhere."""
         parser.add_argument("file", type=Path, help="path to the evidence archive")
         parser.add_argument("--key", help="the public key that must have signed the archive")
         parser.add_argument(
@@ -34,7 +31,6 @@ class Command(BaseCommand):
         )
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Print what the file is, who signed it, and what its lines are proven by."""
         try:
             sealed = open_sealed(options["file"].read_bytes())
         except OSError as error:
@@ -50,28 +46,28 @@ class Command(BaseCommand):
             raise CommandError("; ".join(broken))
         if options["digests"]:
             self._compare(evidence["trail"]["links"], options["digests"])
-        order, lines = evidence["order"], evidence["trail"]["lines"]
-        proven = sum(line["link"] is not None for line in lines)
+        order, entries = evidence["order"], evidence["trail"]["lines"]
+        proven = sum(entry["link"] is not None for entry in entries)
         self.stdout.write(
             f"Unchanged: order {order['order_id']} of {order['merchant_id']}, made"
-            f" {evidence['made_at']}. {proven} of {len(lines)} lines of the trail are proven."
+            f" {evidence['made_at']}. {proven} of {len(entries)} lines of the trail are proven."
         )
-        self.stdout.write(f"Signed with the key {sealed.key}{self._whose(sealed.key, options)}")
+        self.stdout.write(f"Signed with the key {sealed.key}{self._key_note(sealed.key, options)}")
 
     def _compare(self, links: list[dict[str, Any]], file: Path) -> None:
-        """Raise `CommandError` unless every link was handed over as it stands here."""
-        wanted = {(link["number"], link["digest"]) for link in links}
+        """Raise `CommandError` unless every link matches its exported digest."""
+        unmatched = {(link["number"], link["digest"]) for link in links}
         try:
-            for witnessed in read_witness(file):
-                wanted.discard((witnessed.number, witnessed.digest))
+            for exported in read_witness(file):
+                unmatched.discard((exported.number, exported.digest))
         except NoWitness as error:
             raise CommandError(str(error)) from error
-        if wanted:
-            numbers = ", ".join(str(number) for number, _ in sorted(wanted))
+        if unmatched:
+            numbers = ", ".join(str(number) for number, _ in sorted(unmatched))
             raise CommandError(f"these chain links are missing or different in {file}: {numbers}")
 
-    def _whose(self, key: str, options: dict[str, Any]) -> str:
-        """Say whether that is a key that somebody knows: anybody can sign with one of his own."""
+    def _key_note(self, key: str, options: dict[str, Any]) -> str:
+        """Say whether the key is trusted. A forged archive can be validly signed by another."""
         if options["key"]:
             return ", as it must be."
         if key in own_keys():

@@ -50,6 +50,10 @@ class ProviderCheck:
             yield from self._return_real_payment(charge.outcome)
             return
         yield from self._replay_and_refund(charge, step)
+        if step.status is Status.UNCONFIRMED and charge.outcome.livemode is None:
+            # The charge may have moved real money.
+            yield from (Step(name, Status.NOT_RUN) for name in ("authorise", "void"))
+            return
         yield from self._authorize_and_void(authorization_token)
 
     def _return_real_payment(self, outcome: Outcome) -> Iterator[Step]:

@@ -1,4 +1,4 @@
-"""The provider's balance transactions for invented purchases: charges, refunds and payouts."""
+"""Balance transactions for synthetic purchases: charges, refunds and payouts."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Invented purchases: who bought what, when, and how it went on."""
+"""Generate synthetic purchases, with their buyers, items, dates and outcomes."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ GOODS = [
 STREETS = ["High Street", "Station Road", "Church Lane", "Mill Lane", "Park Avenue", "Queen Street"]
 CITIES = [("London", "N1"), ("Leeds", "LS6"), ("Bristol", "BS8"), ("Glasgow", "G12")]
 DECLINE_CODES = ["generic_decline", "insufficient_funds", "expired_card", "incorrect_cvc"]
-# How purchases go on, of a hundred. Nothing is left for a worker to do.
+# The percentage of purchases with each outcome. None leaves work for a worker.
 FATES = [
     ("shipped", 68),
     ("confirmed", 14),
@@ -51,8 +51,8 @@ FATES = [
 ]
 FIRST_NUMBER = 1001
 DAY = timedelta(days=1)
-REPEATED, MISTAKEN = 0.12, 0.01  # requests that arrive again, and keys used for something else
-BOUGHT_TWICE = 0.0005  # buyers whose agent came again under another key
+REPEATED, MISTAKEN = 0.12, 0.01  # the shares of purchases with retries, and with a key conflict
+BOUGHT_TWICE = 0.0005  # the share that an agent repeats under a new key
 WITHOUT_EMAIL, WITH_PHONE, IN_EUROS = 0.08, 0.6, 0.04
 
 
@@ -69,12 +69,12 @@ class Buyer:
 
 @dataclass(slots=True, kw_only=True)
 class Purchase:
-    """One purchase that never was; `fate` says how it went on."""
+    """A synthetic purchase. `fate` is its outcome, one of `FATES`."""
 
     merchant: str
     currency: str
     at: datetime
-    later: timedelta  # how long after it something else happened
+    later: timedelta  # the delay before its refund or void
     key: str
     order_id: str
     checkout_id: str
@@ -107,7 +107,6 @@ class Purchase:
 
     @property
     def subtotal(self) -> int:
-        """What the goods cost."""
         return self.quantity * self.goods[2]
 
     @property
@@ -120,12 +119,11 @@ class Purchase:
 
     @property
     def refunded(self) -> int:
-        """What went back."""
         return {"refunded": self.total, "partly_refunded": self.goods[2]}.get(self.fate, 0)
 
 
 class Inventor:
-    """Invents purchases of one merchant, each later than the one before."""
+    """Generates one merchant's purchases in chronological order."""
 
     def __init__(
         self, *, merchant: str, currency: str, run: str, first_number: int = FIRST_NUMBER
@@ -136,22 +134,24 @@ class Inventor:
         self.fates = [fate for fate, share in FATES for _ in range(share)]
 
     def purchases(self, count: int, *, since: datetime, until: datetime) -> Iterator[Purchase]:
-        """Yield purchases spread over a time, the oldest first."""
+        """Yield purchases spread evenly over the period, oldest first."""
         step = (until - since) / max(count, 1)
-        before: Purchase | None = None
+        previous: Purchase | None = None
         for number in range(count):
             at = since + step * (number + self.random.random() * 0.999)
-            twice = before is not None and self.random.random() < BOUGHT_TWICE
-            before = self._purchase(number, at, until, original=before if twice else None)
-            yield before
+            is_duplicate = previous is not None and self.random.random() < BOUGHT_TWICE
+            previous = self._purchase(
+                number, at, until, original=previous if is_duplicate else None
+            )
+            yield previous
 
     def _purchase(
         self, number: int, at: datetime, until: datetime, *, original: Purchase | None
     ) -> Purchase:
-        chance = self.random
+        rand = self.random
         key = f"{self.run}-{number:07d}"
         later = min(DAY, (until - at) / 2)
-        currency = "eur" if chance.random() < IN_EUROS else self.currency
+        currency = "eur" if rand.random() < IN_EUROS else self.currency
         return Purchase(
             merchant=self.merchant,
             currency=original.currency if original else currency,
@@ -159,56 +159,54 @@ class Inventor:
             later=later,
             key=key,
             order_id=derive_order_id(claimed_at=at, merchant=self.merchant, key=key, generation=0),
-            checkout_id=f"cs_{self._name(at - timedelta(minutes=2))}",
-            operation_id=f"op_{self._name(at)}",
-            follow_up_id=f"op_{self._name(at + later)}",
+            checkout_id=f"cs_{self._uuid7(at - timedelta(minutes=2))}",
+            operation_id=f"op_{self._uuid7(at)}",
+            follow_up_id=f"op_{self._uuid7(at + later)}",
             mutation_ids=(
-                f"mut_{self._name(at - timedelta(minutes=2))}",
-                f"mut_{self._name(at)}",
-                f"mut_{self._name(at + timedelta(milliseconds=1))}",
-                f"mut_{self._name(at + later)}",
+                f"mut_{self._uuid7(at - timedelta(minutes=2))}",
+                f"mut_{self._uuid7(at)}",
+                f"mut_{self._uuid7(at + timedelta(milliseconds=1))}",
+                f"mut_{self._uuid7(at + later)}",
             ),
-            request_id=f"req_{chance.getrandbits(128):032x}",
-            payment=f"pi_{chance.getrandbits(96):024x}",
-            refund=f"re_{chance.getrandbits(96):024x}",
+            request_id=f"req_{rand.getrandbits(128):032x}",
+            payment=f"pi_{rand.getrandbits(96):024x}",
+            refund=f"re_{rand.getrandbits(96):024x}",
             run=self.run,
             seeded_at=until,
             order_number=str(self.first_number + number),
-            bank_reference=f"7{chance.randrange(10**22):022}",
-            decline_code=chance.choice(DECLINE_CODES),
+            bank_reference=f"7{rand.randrange(10**22):022}",
+            decline_code=rand.choice(DECLINE_CODES),
             buyer=original.buyer if original else self._buyer(),
-            goods=original.goods if original else chance.choice(GOODS),
-            quantity=original.quantity if original else chance.randint(2, 5),
-            shipping=original.shipping if original else chance.choice([0, 390, 500]),
-            fate=chance.choice(self.fates),
-            repeats=chance.randint(1, 3) if chance.random() < REPEATED else 0,
-            is_mistaken=chance.random() < MISTAKEN,
+            goods=original.goods if original else rand.choice(GOODS),
+            quantity=original.quantity if original else rand.randint(2, 5),
+            shipping=original.shipping if original else rand.choice([0, 390, 500]),
+            fate=rand.choice(self.fates),
+            repeats=rand.randint(1, 3) if rand.random() < REPEATED else 0,
+            is_mistaken=rand.random() < MISTAKEN,
         )
 
     def _buyer(self) -> Buyer:
-        chance = self.random
-        first, last = chance.choice(FIRST), chance.choice(LAST)
-        mailbox = f"{first}.{last}{chance.randrange(900)}".replace("'", "").lower()
-        email = f"{mailbox}@{chance.choice(HOSTS)}"
-        phone = f"+44 7700 9{chance.randrange(10**5):05}"
-        city, district = chance.choice(CITIES)
+        rand = self.random
+        first, last = rand.choice(FIRST), rand.choice(LAST)
+        mailbox = f"{first}.{last}{rand.randrange(900)}".replace("'", "").lower()
+        email = f"{mailbox}@{rand.choice(HOSTS)}"
+        phone = f"+44 7700 9{rand.randrange(10**5):05}"
+        city, district = rand.choice(CITIES)
         return Buyer(
             name=f"{first} {last}",
-            email="" if chance.random() < WITHOUT_EMAIL else email,
-            phone=phone if chance.random() < WITH_PHONE else "",
+            email="" if rand.random() < WITHOUT_EMAIL else email,
+            phone=phone if rand.random() < WITH_PHONE else "",
             address={
-                "line1": f"{chance.randint(1, 400)} {chance.choice(STREETS)}",
+                "line1": f"{rand.randint(1, 400)} {rand.choice(STREETS)}",
                 "city": city,
-                "postal_code": f"{district} {chance.randint(1, 9)}AB",
+                "postal_code": f"{district} {rand.randint(1, 9)}AB",
                 "country": "GB",
             },
-            last4=f"{chance.randrange(10_000):04}",
+            last4=f"{rand.randrange(10_000):04}",
         )
 
-    def _name(self, at: datetime) -> str:
-        """Return a UUIDv7 of a given time (RFC 9562), so that names sort as the times do."""
-        chance = self.random.getrandbits(74)
+    def _uuid7(self, at: datetime) -> str:
+        """Return a UUIDv7 (RFC 9562) for the given time, so that ids sort chronologically."""
+        rand = self.random.getrandbits(74)
         milliseconds = int(at.timestamp() * 1000)
-        return (
-            f"{milliseconds:012x}7{chance & 0xFFF:03x}{0x8000_0000_0000_0000 | (chance >> 12):016x}"
-        )
+        return f"{milliseconds:012x}7{rand & 0xFFF:03x}{0x8000_0000_0000_0000 | (rand >> 12):016x}"

@@ -1,7 +1,7 @@
-"""The rows of an invented purchase, as each table takes them.
+"""Build each table's rows for a synthetic purchase.
 
-Rows begin in the statuses in which they may begin, as the triggers demand; `writing` moves them
-on from there.
+Triggers require rows to be inserted in an initial status. `writing` then updates them to their
+final status.
 """
 
 from __future__ import annotations
@@ -65,21 +65,21 @@ def _metadata(purchase: Purchase) -> str:
     return _json({"merchant_order_id": purchase.order_number})
 
 
-def _words(purchase: Purchase, *ids: str | None) -> str:
-    """What the purchase is searched by."""
+def _search_vector(purchase: Purchase, *ids: str | None) -> str:
+    """Return the purchase's search vector."""
     sku, name, _ = purchase.goods
     buyer, number = purchase.buyer, purchase.order_number
-    place = [buyer.address[part] for part in ("line1", "postal_code", "city")]
+    address = [buyer.address[part] for part in ("line1", "postal_code", "city")]
     return vector(
         merchant=purchase.merchant,
-        texts=[buyer.name, buyer.email, *place, number, sku, name, "visa"],
+        texts=[buyer.name, buyer.email, *address, number, sku, name, "visa"],
         ids=[*ids, purchase.payment, purchase.key, number, buyer.phone],
         marks=[buyer.last4, total_mark(purchase.total)],
     )
 
 
 def checkout(purchase: Purchase) -> Row:
-    """The session, still open."""
+    """Return the checkout session, in the status `open`."""
     manual = purchase.fate in {"authorized", "voided"}
     opened = purchase.at - timedelta(minutes=2)
     return (
@@ -87,13 +87,13 @@ def checkout(purchase: Purchase) -> Row:
         *(purchase.currency, "manual" if manual else "automatic"),
         *(_items(purchase), purchase.subtotal, purchase.shipping, 0),
         *(0, purchase.total, _buyer(purchase), _metadata(purchase)),
-        _words(purchase, purchase.checkout_id) if purchase.fate == "declined" else None,
+        _search_vector(purchase, purchase.checkout_id) if purchase.fate == "declined" else None,
         *(opened + DAY, opened, _json(purchase.buyer.address)),
     )
 
 
 def records(purchase: Purchase) -> Iterator[Row]:
-    """The key of the charge, and that of what followed it."""
+    """Yield the idempotency records of the charge and of any refund or void."""
     fingerprint = f"{purchase.order_id:0<64}"
     declined = purchase.fate == "declined"
     yield (
@@ -116,14 +116,14 @@ def records(purchase: Purchase) -> Iterator[Row]:
 
 
 def follow_up(purchase: Purchase) -> str:
-    """What moved the order's money after its charge, or nothing."""
+    """Return the type of the operation after the charge, or "" if there is none."""
     return {"refunded": "refund", "partly_refunded": "refund", "voided": "void"}.get(
         purchase.fate, ""
     )
 
 
 def arrivals(purchase: Purchase) -> Iterator[Row]:
-    """The requests that came after the first one."""
+    """Yield the logged retries and key conflicts."""
     outcomes = ["replayed"] * purchase.repeats + ["mismatch"] * purchase.is_mistaken
     for number, outcome in enumerate(outcomes, 1):
         yield (
@@ -134,7 +134,7 @@ def arrivals(purchase: Purchase) -> Iterator[Row]:
 
 
 def charge(purchase: Purchase, record_id: int) -> Row:
-    """The charge, being sent."""
+    """Return the charge, in the status `submitting`."""
     return _operation(
         purchase,
         "charge",
@@ -149,7 +149,7 @@ def charge(purchase: Purchase, record_id: int) -> Row:
 
 
 def follow_up_operation(purchase: Purchase, record_id: int) -> Row:
-    """The refund or void, being sent."""
+    """Return the refund or void, in the status `submitting`."""
     kind = follow_up(purchase)
     amount, reference = (
         (purchase.refunded, purchase.refund)
@@ -198,7 +198,7 @@ def _operation(
 
 
 def order(purchase: Purchase) -> Row:
-    """The order, confirmed where its money was taken."""
+    """Return the order, which is confirmed if its payment was captured."""
     payment = {
         "authorized": "authorized",
         "voided": "voided",
@@ -213,24 +213,24 @@ def order(purchase: Purchase) -> Row:
         *(purchase.total, purchase.captured),
         *(purchase.refunded, 0, True, purchase.key, 0, AGENT, "stripe", payment, purchase.payment),
         *(_items(purchase), _buyer(purchase), _metadata(purchase), *carrier),
-        _words(purchase, purchase.checkout_id, purchase.order_id, carrier[1]),
+        _search_vector(purchase, purchase.checkout_id, purchase.order_id, carrier[1]),
         *(1, purchase.at + MOMENT, purchase.at + MOMENT),
         *(_json(purchase.buyer.address), purchase.order_number),
     )
 
 
 def trail(purchase: Purchase) -> Iterator[Row]:
-    """The lines of the charge, of the order's first step and of the refund or void."""
+    """Yield the audit entries of the charge, the confirmation and any refund or void."""
     response = _json({"id": purchase.payment, "object": "payment_intent", "amount": purchase.total})
     declined = purchase.fate == "declined"
     end, to_status = ("failed", "") if declined else ("succeeded", "created")
     done = purchase.at + MOMENT
-    about = (purchase.mutation_ids[1], purchase.operation_id, purchase.key, AGENT, purchase.at)
-    yield _line(purchase, "attempted", "create", about, None, "submitting", "", "", "{}")
-    yield _line(purchase, "completed", "create", about, done, end, "", to_status, response)
+    attempt = (purchase.mutation_ids[1], purchase.operation_id, purchase.key, AGENT, purchase.at)
+    yield _entry(purchase, "attempted", "create", attempt, None, "submitting", "", "", "{}")
+    yield _entry(purchase, "completed", "create", attempt, done, end, "", to_status, response)
     if purchase.captured:
         step = (purchase.mutation_ids[2], "", purchase.key, "system:auto-confirm", done)
-        yield _line(
+        yield _entry(
             purchase,
             "completed",
             "transition",
@@ -243,29 +243,31 @@ def trail(purchase: Purchase) -> Iterator[Row]:
         )
     if kind := follow_up(purchase):
         at = purchase.at + purchase.later
-        about = (
+        attempt = (
             purchase.mutation_ids[3],
             purchase.follow_up_id,
             f"{purchase.key}-{kind}",
             MERCHANT,
             at,
         )
-        yield _line(purchase, "attempted", kind, about, None, "submitting", "", "", "{}")
-        yield _line(purchase, "completed", kind, about, at + MOMENT, "succeeded", "", "", response)
+        yield _entry(purchase, "attempted", kind, attempt, None, "submitting", "", "", "{}")
+        yield _entry(
+            purchase, "completed", kind, attempt, at + MOMENT, "succeeded", "", "", response
+        )
 
 
-def _line(
+def _entry(
     purchase: Purchase,
     phase: str,
     kind: str,
-    about: tuple[str, str, str, str, datetime],
+    attempt: tuple[str, str, str, str, datetime],
     completed_at: datetime | None,
     status: str,
     before: str,
     after: str,
     response: str,
 ) -> Row:
-    mutation_id, operation_id, key, actor, at = about
+    mutation_id, operation_id, key, actor, at = attempt
     return (
         *(mutation_id, phase, kind, purchase.merchant),
         *(purchase.checkout_id, purchase.order_id, operation_id),
@@ -275,7 +277,7 @@ def _line(
 
 
 def event(purchase: Purchase) -> Row:
-    """The news of the order, delivered."""
+    """Return the order's creation event, marked as delivered."""
     payload = _json({"order_id": purchase.order_id, "status": "created", "sequence": 1})
     return (
         *(f"evt_{purchase.operation_id[3:]}", "sync.order.created", purchase.merchant),

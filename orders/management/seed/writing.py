@@ -1,4 +1,4 @@
-"""Write invented purchases, thousands at a time, with COPY and under every rule there is."""
+"""Bulk-load synthetic purchases with COPY, with all constraints and triggers enabled."""
 
 from __future__ import annotations
 
@@ -53,9 +53,9 @@ def _write_in_thread(purchases: Sequence[Purchase]) -> int:
 
 @transaction.atomic(durable=True)
 def write(purchases: Sequence[Purchase]) -> None:
-    """Write purchases with everything that belongs to them, in one transaction."""
+    """Write purchases and their related rows in one transaction."""
     charged = [purchase for purchase in purchases if purchase.fate != "declined"]
-    moved_on = [purchase for purchase in charged if tables.follow_up(purchase)]
+    with_follow_up = [purchase for purchase in charged if tables.follow_up(purchase)]
     keys = [
         (purchase.merchant, key)
         for purchase in purchases
@@ -81,10 +81,10 @@ def write(purchases: Sequence[Purchase]) -> None:
             tables.follow_up_operation(
                 purchase, ids[f"{purchase.key}-{tables.follow_up(purchase)}"]
             )
-            for purchase in moved_on
+            for purchase in with_follow_up
         ),
     )
-    _move_on(purchases)
+    _set_final_statuses(purchases)
     note_names(purchase.buyer.name for purchase in purchases)
     _copy(
         "idempotency_arrival",
@@ -105,7 +105,7 @@ def write(purchases: Sequence[Purchase]) -> None:
 
 
 def refresh_statistics() -> None:
-    """Tell the planner what the tables hold now."""
+    """Vacuum the seeded tables and update the query planner's statistics."""
     with connection.cursor() as cursor:
         cursor.execute("SET statement_timeout = 0")
         try:
@@ -114,53 +114,53 @@ def refresh_statistics() -> None:
             cursor.execute("RESET statement_timeout")
 
 
-def _move_on(purchases: Sequence[Purchase]) -> None:
-    """Take every row from the status in which it may begin to the one in which it is."""
+def _set_final_statuses(purchases: Sequence[Purchase]) -> None:
+    """Update each row from its initial status to its final one."""
     charged = [purchase for purchase in purchases if purchase.fate != "declined"]
     sold = [purchase.checkout_id for purchase in charged]
     checkouts = "UPDATE orders_checkoutsession SET status = %s WHERE id = ANY(%s)"
-    _do(checkouts, "completing", [purchase.checkout_id for purchase in purchases])
-    _do(checkouts, "completed", sold)
-    _do(
+    _execute(checkouts, "completing", [purchase.checkout_id for purchase in purchases])
+    _execute(checkouts, "completed", sold)
+    _execute(
         checkouts,
         "open",
         [purchase.checkout_id for purchase in purchases if purchase.fate == "declined"],
     )
-    _do(
+    _execute(
         f"{ENDED}, order_id = planned_order_id WHERE id = ANY(%s)",
         "succeeded",
         tables.MOMENT,
         [purchase.operation_id for purchase in charged],
     )
-    _do(
+    _execute(
         f"{ENDED} WHERE id = ANY(%s)",
         "succeeded",
         tables.MOMENT,
         [purchase.follow_up_id for purchase in charged if tables.follow_up(purchase)],
     )
-    _do(
+    _execute(
         f"{ENDED} WHERE id = ANY(%s)",
         "failed",
         tables.MOMENT,
         [purchase.operation_id for purchase in purchases if purchase.fate == "declined"],
     )
-    _do(
+    _execute(
         "UPDATE orders_operation SET released_at = settled_at + %s WHERE id = ANY(%s)",
         tables.MOMENT,
         [purchase.operation_id for purchase in charged if purchase.fate == "voided"],
     )
     orders = "UPDATE orders_order SET status = %s, updated_at = updated_at + %s"
-    ends = {
+    final_statuses = {
         "shipped": {"shipped", "partly_refunded"},
         "refunded": {"refunded"},
         "cancelled": {"voided"},
     }
-    for status, fates in ends.items():
-        ids = [purchase.order_id for purchase in charged if purchase.fate in fates]
-        _do(f"{orders} WHERE order_id = ANY(%s)", status, tables.MOMENT, ids)
+    for status, outcomes in final_statuses.items():
+        ids = [purchase.order_id for purchase in charged if purchase.fate in outcomes]
+        _execute(f"{orders} WHERE order_id = ANY(%s)", status, tables.MOMENT, ids)
 
 
-def _do(statement: str, *values: Any) -> None:
+def _execute(statement: str, *values: Any) -> None:
     with connection.cursor() as cursor:
         cursor.execute(statement, values)
 

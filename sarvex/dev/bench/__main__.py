@@ -1,7 +1,7 @@
-"""`python -m sarvex.dev.bench`: measure everything in one run, and print one table.
+"""Run the benchmarks and print their results.
 
-The figures of one run belong together: all of it shares the machine's cores, the database and the
-provider with the generator itself, so what counts is how the rows relate.
+The load generator shares the machine with Sarvex, the database and the simulated provider. Compare
+the rows of one run with each other, and not with those of another run.
 """
 
 from __future__ import annotations
@@ -26,7 +26,6 @@ MAX_SECONDS = 600
 
 
 def main() -> None:
-    """Measure and print; exit 1 with one line when something cannot be measured."""
     parser = argparse.ArgumentParser(prog="python -m sarvex.dev.bench", description=__doc__)
     sizes = parser.add_mutually_exclusive_group()
     sizes.add_argument("--quick", action="store_true", help="rough figures; alone, of the targets")
@@ -86,8 +85,8 @@ def main() -> None:
                 with step("preparing the purchases"):
                     scale.seed(running, purchases)
             figures = _measure(running, size, arguments)
-    except Refused as refusal:
-        sys.exit(f"sarvex: {refusal}")
+    except Refused as error:
+        sys.exit(f"sarvex: {error}")
     except KeyboardInterrupt:
         sys.exit(130)
     show("")

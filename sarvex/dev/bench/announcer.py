@@ -1,9 +1,8 @@
-"""Write the events of so many completes a second, as the service does, and nothing else of them.
+"""Write the outbox events of checkout completions at a fixed rate, without the requests.
 
-`python -m sarvex.dev.bench.announcer RATE SECONDS [MERCHANT...]`, with the settings of the stack
-that delivers. Merchants take turns.
-The cores of one machine do not give the requests themselves beside the workers and the generator;
-what the outbox makes of their events is asked for apart from them.
+Run `python -m sarvex.dev.bench.announcer RATE SECONDS [MERCHANT...]` with the stack's settings.
+Merchants take turns. One machine cannot serve that rate while it also runs the workers and the load
+generator, so this measures the outbox in isolation.
 """
 
 from __future__ import annotations
@@ -27,7 +26,7 @@ from orders.models import Merchant  # noqa: E402
 
 TOPIC = "sync.order.created"
 MERCHANT = "announcer"
-# As long as an order's document is.
+# Padded to the size of an order document.
 PAYLOAD = {
     "object": "order",
     "line_items": [{"name": "Black tee", "quantity": 2}],
@@ -36,7 +35,7 @@ PAYLOAD = {
 
 
 def main(rate: float, seconds: float, merchant_ids: list[str]) -> None:
-    """Announce at even distances, one transaction each; print how many a second it came to."""
+    """Write evenly spaced transactions, and print the rate that was reached."""
     if not merchant_ids:
         Merchant.objects.get_or_create(id=MERCHANT, defaults={"name": MERCHANT, "currency": "usd"})
         merchant_ids = [MERCHANT]
@@ -44,14 +43,14 @@ def main(rate: float, seconds: float, merchant_ids: list[str]) -> None:
     began = time.perf_counter()
     for number in range(count):
         time.sleep(max(began + number / rate - time.perf_counter(), 0))
-        _announce(merchant_ids[number % len(merchant_ids)])
+        _write_events(merchant_ids[number % len(merchant_ids)])
     print(count / (time.perf_counter() - began))
 
 
-def _announce(merchant_id: str) -> None:
-    """Write what one complete writes: its guardian, due later, and its order, due now."""
+def _write_events(merchant_id: str) -> None:
+    """Write one completion's events: a delayed recovery event and an immediate order event."""
     subject = new_event_id()
-    guarded_in: timedelta = settings.SARVEX_STALE_AFTER
+    recovery_delay: timedelta = settings.SARVEX_STALE_AFTER
     with transaction.atomic():
         write(
             [
@@ -59,7 +58,7 @@ def _announce(merchant_id: str) -> None:
                     "serving.checkout.order_intent",
                     merchant_id,
                     f"op-{subject}",
-                    due_in=guarded_in,
+                    due_in=recovery_delay,
                 ),
                 _event(TOPIC, merchant_id, subject, due_in=timedelta(0)),
             ]

@@ -1,4 +1,4 @@
-"""What a storm of duplicates of one request does to other purchases."""
+"""Measure how a retry storm affects other purchases."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What is bought: a merchant, checkouts made beforehand, and the requests that complete them."""
+"""Benchmark fixtures: a merchant, prepared checkouts, and the requests that complete them."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ WEBHOOK_SECRET = "whsec_bench"  # noqa: S105 (for the sandbox)
 AMOUNT = 3500
 LINE_ITEMS = [{"sku": "TEE-M", "name": "Black tee", "quantity": 2, "unit_amount": 1500}]
 BUYER = {"email": "buyer@example.com", "name": "A Buyer"}
-TEXTS = [*BUYER.values(), "Black tee", "TEE-M"]  # what a checkout is searched by
+TEXTS = [*BUYER.values(), "Black tee", "TEE-M"]  # a checkout's search terms
 PAYMENT = {"payment": {"handler": "stripe", "token": "pm_card_visa"}}
 PURCHASE = {"amount": AMOUNT, "currency": "usd", "token": "pm_card_visa"}
 # Every limit is set, and none is reached.
@@ -35,8 +35,8 @@ MANDATE_LIMITS = {
 }
 
 FRESH, WARM, COLD = "fresh keys", "replays, warm", "replays, cold"
-MOST_PER_SECOND = 2_000  # completes that a second may take from the stock
-REPEATS = 9  # of each request that is mixed in, where memory is measured
+MOST_PER_SECOND = 2_000  # checkouts to prepare for each second of load
+REPEATS = 9  # replays per new purchase in the memory benchmark
 
 # Each has its own buyer. With one buyer, the workers would report every order as a duplicate.
 CHECKOUTS = """
@@ -69,7 +69,7 @@ print(json.dumps(dict(api_keys=dict(keys))))
 
 
 class Goods:
-    """One merchant's open checkouts, and the keys under which the others were completed."""
+    """One merchant's open checkouts, and its completed requests for replaying."""
 
     def __init__(self, stack: Stack, merchant: str = MERCHANT, *, exists: bool = False) -> None:
         self.merchant, self.account = merchant, f"sk_test_{merchant.replace('-', '')}"
@@ -106,7 +106,7 @@ class Goods:
         return dict(json.loads(response.data))
 
     def stock(self, count: int) -> None:
-        """Have at least so many open checkouts."""
+        """Ensure that there are at least `count` open checkouts."""
         missing = count - len(self._open)
         if missing <= 0:
             return
@@ -117,13 +117,13 @@ class Goods:
         self._open.extend(ids)
 
     def vacuum(self) -> None:
-        """Let PostgreSQL do now what it would otherwise do in the middle of a measurement."""
+        """Vacuum now, so that autovacuum does not run during a measurement."""
         rows = self.database.execute("SELECT tablename FROM pg_tables WHERE schemaname = 'public'")
         tables = sql.SQL(", ").join(sql.Identifier(name) for (name,) in rows)
         self.database.execute(sql.SQL("VACUUM ANALYZE {}").format(tables))
 
     def fresh(self, mandate: str = "") -> Iterator[bytes]:
-        """Complete one open checkout after the other, each under a key of its own."""
+        """Yield a completion request for each open checkout, each with a new key."""
         body = json.dumps({**PAYMENT, "mandate": mandate} if mandate else PAYMENT).encode()
         while self._open:
             checkout_id = self._open.popleft()
@@ -136,7 +136,7 @@ class Goods:
             yield request
 
     def warm(self) -> Iterator[bytes]:
-        """Repeat requests whose answers are in the replay cache."""
+        """Repeat requests whose responses are in the replay cache."""
         while True:
             yield from self.sent[-1000:]
 

@@ -1,4 +1,4 @@
-"""What the whole stack costs while nobody asks for anything."""
+"""Measure the CPU usage of an idle stack."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from sarvex.dev.console import say
 def measure(
     stack: Stack, goods: Goods, started: dict[str, Process], size: Size
 ) -> dict[str, float]:
-    """Run the workers and beat beside what is started; return each process's share of a core."""
+    """Start the background processes too, and return each process's share of a core."""
     with (
         stack.running("worker", "worker") as worker,
         stack.running("long-worker", "long-worker") as long_worker,
@@ -22,8 +22,8 @@ def measure(
         stack.running("beat", "beat") as beat,
     ):
         wait_for_workers(stack, 2)
-        goods.vacuum()  # or PostgreSQL does it by itself meanwhile
-        time.sleep(size.idle / 4)  # what a start leaves to be done is done
+        goods.vacuum()  # otherwise autovacuum runs during the measurement
+        time.sleep(size.idle / 4)  # let the startup work finish
         workers = {
             "worker": worker,
             "long-worker": long_worker,

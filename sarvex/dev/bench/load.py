@@ -1,7 +1,7 @@
-"""A load generator that costs little: raw HTTP/1.1 over kept connections, on one asyncio loop.
+"""A lightweight load generator: raw HTTP/1.1 over keep-alive connections, on one asyncio loop.
 
-It shares its cores with what it measures, so a request is written as prepared bytes, and of an
-answer only the status, the length and one header are looked at.
+It shares the CPU with the server under test. So it sends prepared bytes, and parses only a
+response's status, length and replay header.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ FollowUp = Callable[[bytes], bytes | None]
 
 @dataclass
 class Result:
-    """What came of one pour. Latencies are in seconds; `cpu` is the generator's own, in seconds."""
+    """The result of a load run. Times are in seconds, and `cpu` is the generator's own."""
 
     seconds: float = 0.0
     cpu: float = 0.0
@@ -33,16 +33,16 @@ class Result:
 
     @property
     def answers(self) -> int:
-        """How many requests were answered, however."""
+        """The number of finished requests, with any status."""
         return len(self.latencies)
 
     def errors(self, *, replays: bool) -> int:
-        """Count the answers that are not 200, and replays where none should be, or the reverse."""
+        """Count the responses that are not 200, or whose replay header differs from `replays`."""
         expected = self.replays if replays else self.answers - self.replays
         return self.answers - min(self.statuses[200], expected)
 
     def add(self, other: Result) -> None:
-        """Take another pour's figures into this one."""
+        """Add another run's results to these."""
         self.seconds += other.seconds
         self.cpu += other.cpu
         self.latencies.extend(other.latencies)
@@ -53,12 +53,12 @@ class Result:
         return self.answers / self.seconds if self.seconds else 0.0
 
     def latency(self, share: float) -> float:
-        """The latency, in milliseconds, that this share of the answers did not exceed."""
+        """Return the latency at this quantile, in milliseconds."""
         return quantile(sorted(self.latencies), share) * 1000
 
 
 def quantile(ordered: list[float], share: float) -> float:
-    """Return the value below which this share of an ordered list lies; 0 for an empty one."""
+    """Return a quantile of a sorted list, or 0 if it is empty."""
     return ordered[min(int(len(ordered) * share), len(ordered) - 1)] if ordered else 0.0
 
 
@@ -78,13 +78,13 @@ def pour(
     rate: float | None = None,
     then: FollowUp | None = None,
 ) -> Result:
-    """Send requests until there are none left or the time is up, and return what came of them.
+    """Send requests until they run out or the time is up.
 
-    Each connection sends its next request when it has its answer; with a `rate` requests are due
-    at even distances instead, and a latency counts from the moment at which its request was due.
-    With `then`, a second request follows each response at once, and only that one is counted.
+    Each connection sends its next request when it has a response. With `rate`, requests are evenly
+    spaced instead, and latency counts from each one's scheduled time. With `then`, a second request
+    follows each response immediately, and only that one is counted.
     """
-    return asyncio.run(_Pour(port, requests, seconds, rate, then).run(connections))
+    return asyncio.run(_LoadRun(port, requests, seconds, rate, then).run(connections))
 
 
 def volley(port: int, requests: list[tuple[str, bytes]]) -> dict[str, Result]:
@@ -97,21 +97,23 @@ def volley(port: int, requests: list[tuple[str, bytes]]) -> dict[str, Result]:
 
 async def _volley(port: int, requests: list[tuple[str, bytes]]) -> dict[str, Result]:
     loop = asyncio.get_running_loop()
-    pours = {group: _Pour(port, iter(()), 0.0, None) for group in dict(requests)}
-    lanes = []
+    runs = {group: _LoadRun(port, iter(()), 0.0, None) for group in dict(requests)}
+    clients = []
     for group, _ in requests:
-        _, lane = await loop.create_connection(partial(_Lane, pours[group]), "127.0.0.1", port)
-        pours[group].open += 1
-        lanes.append(lane)
+        _, client = await loop.create_connection(
+            partial(_Connection, runs[group]), "127.0.0.1", port
+        )
+        runs[group].open += 1
+        clients.append(client)
     await asyncio.sleep(0.2)  # for the server to accept them
-    for lane, (_, request) in zip(lanes, requests, strict=True):
-        lane.send(request, time.perf_counter())
-    for each in pours.values():
-        await each.over.wait()
-    return {group: each.result for group, each in pours.items()}
+    for client, (_, request) in zip(clients, requests, strict=True):
+        client.send(request, time.perf_counter())
+    for run in runs.values():
+        await run.over.wait()
+    return {group: run.result for group, run in runs.items()}
 
 
-class _Pour:
+class _LoadRun:
     """One run of the generator."""
 
     def __init__(
@@ -127,27 +129,29 @@ class _Pour:
         self.result = Result()
         self.deadline = 0.0
         self.open = 0
-        self.idle: deque[_Lane] = deque()
-        self.somebody_idle = asyncio.Event()
+        self.idle: deque[_Connection] = deque()
+        self.has_idle = asyncio.Event()
         self.over = asyncio.Event()
 
     async def run(self, connections: int) -> Result:
         loop = asyncio.get_running_loop()
-        lanes: list[_Lane] = []
+        clients: list[_Connection] = []
         for _ in range(connections):
-            _, lane = await loop.create_connection(lambda: _Lane(self), "127.0.0.1", self.port)
-            lanes.append(lane)
-        self.open = len(lanes)
+            _, client = await loop.create_connection(
+                lambda: _Connection(self), "127.0.0.1", self.port
+            )
+            clients.append(client)
+        self.open = len(clients)
         cpu, began = time.process_time(), time.perf_counter()
         self.deadline = began + self.seconds
         if self.rate is None:
-            for lane in lanes:
-                self.ready(lane)
+            for client in clients:
+                self.ready(client)
         else:
-            self.idle.extend(lanes)
+            self.idle.extend(clients)
             await self._pace(self.rate, began)
-            for lane in list(self.idle):
-                lane.close()
+            for client in list(self.idle):
+                client.close()
         await self.over.wait()
         self.result.seconds = time.perf_counter() - began
         self.result.cpu = time.process_time() - cpu
@@ -158,44 +162,43 @@ class _Pour:
             due = began + number / rate
             await asyncio.sleep(max(due - time.perf_counter(), 0))
             while self.open and not self.idle:
-                self.somebody_idle.clear()
-                await self.somebody_idle.wait()
+                self.has_idle.clear()
+                await self.has_idle.wait()
             request = next(self.requests, None) if self.idle else None
             if request is None:
                 break
             self.idle.popleft().send(request, due)
-        self.rate, self.deadline = None, 0.0  # who comes back from now on is done
+        self.rate, self.deadline = None, 0.0  # close each connection after its current request
 
-    def ready(self, lane: _Lane) -> None:
-        """A connection has nothing under way."""
+    def ready(self, client: _Connection) -> None:
+        """Reuse or close a connection that has become idle."""
         if self.rate is not None:
-            self.idle.append(lane)
-            self.somebody_idle.set()
+            self.idle.append(client)
+            self.has_idle.set()
             return
         now = time.perf_counter()
         request = next(self.requests, None) if now < self.deadline else None
         if request is None:
-            lane.close()
+            client.close()
         else:
-            lane.send(request, now)
+            client.send(request, now)
 
     def closed(self) -> None:
-        """A connection has ended."""
         self.open -= 1
-        self.somebody_idle.set()
+        self.has_idle.set()
         if not self.open:
             self.over.set()
 
 
-class _Lane(asyncio.Protocol):
-    """One connection with at most one request under way."""
+class _Connection(asyncio.Protocol):
+    """One connection, with at most one request in flight."""
 
     transport: asyncio.Transport
 
-    def __init__(self, pour: _Pour) -> None:
-        self.pour = pour
+    def __init__(self, run: _LoadRun) -> None:
+        self.run = run
         self.sent_at = 0.0
-        self.under_way = self.is_follow_up = False
+        self.in_flight = self.is_follow_up = False
         self.received = b""
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
@@ -203,7 +206,7 @@ class _Lane(asyncio.Protocol):
         self.transport = transport
 
     def send(self, request: bytes, at: float) -> None:
-        self.sent_at, self.under_way = at, True
+        self.sent_at, self.in_flight = at, True
         self.transport.write(request)
 
     def close(self) -> None:
@@ -215,34 +218,34 @@ class _Lane(asyncio.Protocol):
         if end < 0:
             return
         head = data[:end].lower()
-        if not _is_whole(data, head, end + 4):
+        if not _is_complete(data, head, end + 4):
             return
         self.received = b""
-        if self.pour.then and not self.is_follow_up and (request := self.pour.then(data)):
+        if self.run.then and not self.is_follow_up and (request := self.run.then(data)):
             self.is_follow_up = True
             self.send(request, time.perf_counter())
             return
         self.is_follow_up = False
-        self._note(int(head[9:12]), replayed=REPLAYED in head)
-        self.pour.ready(self)
+        self._record(int(head[9:12]), replayed=REPLAYED in head)
+        self.run.ready(self)
 
     def connection_lost(self, exc: Exception | None) -> None:
-        if self.under_way:
-            self._note(LOST, replayed=False)
-        self.pour.closed()
+        if self.in_flight:
+            self._record(LOST, replayed=False)
+        self.run.closed()
 
-    def _note(self, status: int, *, replayed: bool) -> None:
-        result = self.pour.result
+    def _record(self, status: int, *, replayed: bool) -> None:
+        result = self.run.result
         result.latencies.append(time.perf_counter() - self.sent_at)
         result.statuses[status] += 1
         result.replays += replayed
-        self.under_way = False
+        self.in_flight = False
 
 
-def _is_whole(data: bytes, head: bytes, body_at: int) -> bool:
-    """Whether an answer's body is all there, going by what its lower-case head says."""
+def _is_complete(data: bytes, head: bytes, body_at: int) -> bool:
+    """Whether the response is complete, according to its lower-case headers."""
     at = head.find(b"\r\ncontent-length:")
     if at < 0:
-        return data.endswith(b"\r\n0\r\n\r\n")  # chunked: nothing follows, since nothing was asked
+        return data.endswith(b"\r\n0\r\n\r\n")  # chunked; without pipelining, nothing follows
     end = head.find(b"\r\n", at + 2)
     return len(data) >= body_at + int(head[at + 17 : end if end > 0 else None])

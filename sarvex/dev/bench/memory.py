@@ -17,7 +17,7 @@ MIB = 2**20
 
 @dataclass(frozen=True)
 class Memory:
-    """What the web processes hold after so many requests, and how many of those failed."""
+    """The web processes' memory after a number of requests, and how many of those failed."""
 
     requests: int
     mib: float

@@ -1,4 +1,4 @@
-"""What Sarvex is compared with: a view that charges and writes an order down, and no more.
+"""The benchmark's baseline: a view that only charges a card and inserts an order.
 
 The same web server, middleware, API keys, REST framework and ORM, and Stripe's SDK as its
 documentation shows it; no idempotency, no audit log, no outbox, no checkout. Where `idemkit` is
@@ -27,7 +27,7 @@ from orders.models import Merchant
 
 
 class NaiveOrder(models.Model):
-    """An order as a shop without protection writes it down; `goods` makes the table."""
+    """An order without idempotency. `goods` creates the table."""
 
     id = models.CharField(primary_key=True, max_length=40)
     merchant_id = models.CharField(max_length=64)
@@ -46,8 +46,6 @@ class NaiveOrder(models.Model):
 
 
 class PurchaseInput(serializers.Serializer[None]):
-    """What is bought, and with what it is paid."""
-
     amount = serializers.IntegerField(min_value=1)
     currency = serializers.CharField(max_length=3)
     token = serializers.CharField(max_length=255)
@@ -97,7 +95,7 @@ class Purchase(Endpoint):
 
 
 def purchase_behind_idemkit() -> type[Purchase]:
-    """Return the view as `idemkit` protects one of REST framework, its records in PostgreSQL."""
+    """Wrap the view with `idemkit`, which stores its records in PostgreSQL."""
     from idemkit import HttpConfig, PostgresBackend
     from idemkit.contrib.drf import idempotent_view
 

@@ -1,4 +1,4 @@
-"""Sarvex's settings with the one route more that the benchmark compares it with."""
+"""Sarvex's settings, with the routes of the benchmark's baseline added."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""How fast the outbox is emptied, and how long an event waits while completes come in."""
+"""Measure the outbox's throughput, and its delivery lag under load."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ from sarvex.dev.bench.stack import Server, Stack
 from sarvex.dev.console import say
 from sarvex.dev.refusals import Refused
 
-RATE = 200  # completes a second while the lag is measured
-LOOK = 0.25  # seconds between looks at what is left
+RATE = 200  # completions per second while the lag is measured
+LOOK = 0.25  # seconds between polls
 PATIENCE = 600.0  # seconds for everything to be delivered
 
 LEFT = "SELECT count(*) FROM idempotency_outboxevent WHERE delivered_at IS NULL"
@@ -53,20 +53,20 @@ class Lag:
 
 @dataclass(frozen=True)
 class Deliveries:
-    """How the outbox did: emptying a backlog, beside requests, and beside their events alone."""
+    """The results for a backlog, for real completions, and for their events alone."""
 
     drain: Drain
     completes: Result
     beside_completes: Lag
-    announced: float  # completes a second whose events were written
+    announced: float  # simulated completions per second
     beside_events: Lag
 
 
 def measure(stack: Stack, goods: Goods, web: Server, size: Size) -> Deliveries:
-    """Have a backlog emptied, then complete checkouts at a steady rate, then only announce them."""
+    """Drain a backlog, then measure the lag with real completions and with only their events."""
     goods.database.execute(DUE, ["1 hour"])
     _fill(goods, web, size)
-    goods.redis.flushdb()  # old nudges
+    goods.redis.flushdb()  # drops old wake-ups
     with (
         stack.running("worker", "worker"),
         stack.running("webhooks", "webhooks"),
@@ -75,17 +75,17 @@ def measure(stack: Stack, goods: Goods, web: Server, size: Size) -> Deliveries:
         wait_for_workers(stack, 1)
         drain = _drain(stack, goods)
         goods.stock(int(RATE * size.paced) + 1)
-        completes, beside_completes = _beside(
+        completes, beside_completes = _measure_lag(
             goods, lambda: pour(web.port, goods.fresh(), seconds=size.paced, rate=RATE)
         )
-        announced, beside_events = _beside(goods, lambda: _announce(stack, size))
+        announced, beside_events = _measure_lag(goods, lambda: _write_events(stack, size))
     say(f"lag, p99: {beside_completes.p99:.3f} s, {beside_events.p99:.3f} s beside events alone")
     return Deliveries(drain, completes, beside_completes, announced, beside_events)
 
 
 def _fill(goods: Goods, web: Server, size: Size) -> None:
-    """Have at least the backlog's size of events, two for each order."""
-    missing = size.backlog - _left(goods)
+    """Complete checkouts until the backlog is large enough. Each adds two events."""
+    missing = size.backlog - _undelivered(goods)
     if missing > 0:
         goods.stock(missing // 2 + 1)
         pour(web.port, goods.fresh())
@@ -94,20 +94,20 @@ def _fill(goods: Goods, web: Server, size: Size) -> None:
 
 def _drain(stack: Stack, goods: Goods) -> Drain:
     goods.vacuum()
-    began_with = _left(goods)
+    backlog = _undelivered(goods)
     goods.database.execute(DUE, ["0"])
     queue = Celery(broker=stack.redis_url)
     began = time.monotonic()
     for _ in range(2):
         queue.send_task("idempotency.deliver_due", ignore_result=True)
     _wait_until_delivered(goods)
-    drain = Drain(began_with, time.monotonic() - began)
-    say(f"outbox: {began_with} events in {drain.seconds:.1f} s")
+    drain = Drain(backlog, time.monotonic() - began)
+    say(f"outbox: {backlog} events in {drain.seconds:.1f} s")
     return drain
 
 
-def _beside(goods: Goods, write: Callable[[], Written]) -> tuple[Written, Lag]:
-    """Let events be written, and return what came of that with how long they waited."""
+def _measure_lag(goods: Goods, write: Callable[[], Written]) -> tuple[Written, Lag]:
+    """Call `write`, and return its result with the delivery lag of its events."""
     goods.vacuum()
     newest = goods.database.execute("SELECT max(id) FROM idempotency_outboxevent").fetchone()
     written = write()
@@ -119,13 +119,13 @@ def _beside(goods: Goods, write: Callable[[], Written]) -> tuple[Written, Lag]:
     return written, Lag(count, p50.total_seconds(), p99.total_seconds())
 
 
-def _announce(stack: Stack, size: Size) -> float:
-    """Write the events of completes at the rate; return the rate that was reached."""
-    words = ("-m", "sarvex.dev.bench.announcer", str(RATE), str(size.paced))
-    return float(stack.python(*words))
+def _write_events(stack: Stack, size: Size) -> float:
+    """Write completion events at `RATE`, and return the rate that was reached."""
+    arguments = ("-m", "sarvex.dev.bench.announcer", str(RATE), str(size.paced))
+    return float(stack.python(*arguments))
 
 
-def _left(goods: Goods, topic: str = "") -> int:
+def _undelivered(goods: Goods, topic: str = "") -> int:
     of_topic = " AND topic = %s" if topic else ""
     row = goods.database.execute(LEFT + of_topic, [topic] if topic else []).fetchone()
     return int(row[0]) if row else 0
@@ -133,17 +133,17 @@ def _left(goods: Goods, topic: str = "") -> int:
 
 def _wait_until_delivered(goods: Goods, topic: str = "") -> None:
     deadline = time.monotonic() + PATIENCE
-    while _left(goods, topic):
+    while _undelivered(goods, topic):
         if time.monotonic() > deadline:
             raise Refused("the workers do not come to an end with the outbox")
         time.sleep(LOOK)
 
 
 def wait_for_workers(stack: Stack, count: int) -> None:
-    """Return when so many workers answer."""
+    """Wait until `count` workers respond to a ping."""
     queue = Celery(broker=stack.redis_url)
     deadline = time.monotonic() + PATIENCE
     while len(queue.control.ping(timeout=1.0) or []) < count:
         if time.monotonic() > deadline:
             raise Refused("the workers do not answer")
-    pools.reset()  # Valkey may be restarted before anybody asks again
+    pools.reset()  # Valkey may restart before the next call

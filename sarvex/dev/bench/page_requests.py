@@ -1,4 +1,4 @@
-"""What the pages benchmark requests besides each route as it stands: filters, searches, details.
+"""The filters, searches and detail pages that the page benchmark adds to the plain routes.
 
 A name in braces is a column of `SAMPLE`, which describes another order in each round.
 """

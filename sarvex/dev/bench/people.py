@@ -41,7 +41,7 @@ Sample = dict[str, str]
 
 @dataclass
 class Wait:
-    """How long one page took, in seconds, each time."""
+    """One page's response times, in seconds."""
 
     name: str
     merchants: int

@@ -1,4 +1,4 @@
-"""What is measured, one after the other, each beside what it is to be compared with."""
+"""Run the benchmark's phases in order, each with its baseline."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ WHOLE_STACK = {"cpu", "latency", "idle-memory"}
 
 @dataclass(frozen=True)
 class Burst:
-    """Fifty at once for one checkout."""
+    """The result of fifty concurrent requests for one checkout."""
 
     result: Result
     charges: int
@@ -63,7 +63,7 @@ class Stores:
 
 @dataclass
 class Figures:
-    """All that was measured."""
+    """The results of all phases."""
 
     idle: dict[str, float] = field(default_factory=dict)  # each process's share of a core
     rows: list[throughput.Row] = field(default_factory=list)
@@ -183,7 +183,7 @@ def measure_protocols(stack: Stack, size: Size) -> Figures:
 
 
 def measure_without_redis(stack: Stack, size: Size) -> Figures:
-    """Measure only what it costs when Redis is stopped or hangs."""
+    """Measure only the latency while Redis is stopped or hung."""
     with _service(stack) as (goods, web, _):
         goods.stock(1_000)
         pour(web.port, islice(goods.fresh(), 1_000))
@@ -197,7 +197,7 @@ def measure_outbox(stack: Stack, size: Size) -> Figures:
 
 
 def measure_webhooks(stack: Stack, size: Size) -> Figures:
-    """Measure only how fast merchants' shops are told."""
+    """Measure only webhook delivery."""
     return Figures(webhooks=webhooks.measure(stack, Goods(stack), size))
 
 
@@ -228,7 +228,7 @@ def _stores(stack: Stack, goods: Goods, web: Server, sandbox: Server, size: Size
 
 
 def _burst(web: Server, goods: Goods, sandbox: Server) -> Burst:
-    """Send fifty equal requests at once while the provider takes its time."""
+    """Send fifty duplicate requests at once, with a slow provider."""
     goods.stock(1)
     request = next(goods.fresh())
     with provider_delay(sandbox, PROVIDER_MS) as control:

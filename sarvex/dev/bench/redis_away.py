@@ -1,8 +1,8 @@
-"""What it costs when Redis is stopped, or hangs: the same requests in one run, state by state.
+"""Measure the latency of the same requests with Redis healthy, stopped and hung.
 
-A hung Redis accepts connections and says nothing, which costs a time-out where a stopped one is
-refused at once. Both are then left alone for a while, by each web process for itself, so the
-figures have the first touches in them.
+A stopped Redis refuses connections immediately, while a hung one costs a timeout. After either
+failure, each web process skips Redis for a backoff period. The results include those first
+failures.
 """
 
 from __future__ import annotations
@@ -25,15 +25,15 @@ from sarvex.dev.places import Places, places_of
 from sarvex.dev.refusals import Refused
 
 HEALTHY, STOPPED, HUNG = "healthy", "stopped", "hung"
-# Few enough that a request seldom waits for another: what is asked is what Redis costs it.
+# Low enough that requests rarely queue, which would hide the cost of Redis.
 CONNECTIONS = 4
-LEFT_ALONE = 6.0  # seconds: longer than SARVEX_REDIS_REST, after which Redis is asked again
-MOST_PER_SECOND = 1_000  # completes that a second may take from the stock
+LEFT_ALONE = 6.0  # seconds; longer than the backoff, SARVEX_REDIS_REST
+MOST_PER_SECOND = 1_000  # checkouts to prepare for each second of load
 
 
 @dataclass
 class Row:
-    """One way of asking, with Redis in each of its states."""
+    """One workload's results for each state of Redis."""
 
     name: str
     results: dict[str, Result] = field(
@@ -42,12 +42,12 @@ class Row:
     errors: int = 0
 
     def more(self, state: str) -> float:
-        """Return by how many milliseconds the median is higher than with Redis healthy."""
+        """Return the increase in median latency over a healthy Redis, in milliseconds."""
         return self.results[state].latency(0.5) - self.results[HEALTHY].latency(0.5)
 
 
 def measure(stack: Stack, goods: Goods, web: Server, size: Size) -> list[Row]:
-    """Ask in every way in every state, in turn, so that all meet the same conditions."""
+    """Alternate the workloads and states, so that all run under the same conditions."""
     rows = [Row(name) for name in (FRESH, WARM, COLD)]
     places = places_of(stack.home)
     states: dict[str, Callable[[Places], AbstractContextManager[None]]] = {
@@ -56,35 +56,35 @@ def measure(stack: Stack, goods: Goods, web: Server, size: Size) -> list[Row]:
         HUNG: hung,
     }
     for number in range(size.rounds):
-        for state, entered in states.items():
+        for state, enter_state in states.items():
             goods.stock(int(MOST_PER_SECOND * size.away))
             goods.vacuum()
             time.sleep(LEFT_ALONE)
-            # Every answer is in the cache again, and every process is connected to it.
+            # Refill the replay cache, and reconnect every process to it.
             pour(web.port, islice(goods.warm(), 2 * min(len(goods.sent), 1000)))
-            with entered(places):
+            with enter_state(places):
                 for row in rows:
-                    _ask(row, state, goods, web, size)
+                    _run_workload(row, state, goods, web, size)
             fresh = rows[0].results[state].latency(0.5)
             say(f"round {number + 1}: Redis {state:8} p50 {fresh:.1f} ms for fresh keys")
     return rows
 
 
-def _ask(row: Row, state: str, goods: Goods, web: Server, size: Size) -> None:
-    """Ask in one way; without Redis there are no warm and cold replays, only replays."""
-    ways: dict[str, Callable[[], Iterator[bytes]]] = {
+def _run_workload(row: Row, state: str, goods: Goods, web: Server, size: Size) -> None:
+    """Run one workload. Without Redis, warm and cold replays are the same."""
+    workloads: dict[str, Callable[[], Iterator[bytes]]] = {
         FRESH: goods.fresh,
         WARM: goods.warm,
         COLD: goods.cold if state == HEALTHY else goods.warm,
     }
-    result = pour(web.port, ways[row.name](), connections=CONNECTIONS, seconds=size.away)
+    result = pour(web.port, workloads[row.name](), connections=CONNECTIONS, seconds=size.away)
     row.errors += result.errors(replays=row.name != FRESH)
     row.results[state].add(result)
 
 
 @contextmanager
 def stopped(places: Places) -> Iterator[None]:
-    """Have no Redis until the block ends."""
+    """Stop Redis until the block ends."""
     valkey.stop(places)
     try:
         yield
@@ -94,7 +94,7 @@ def stopped(places: Places) -> Iterator[None]:
 
 @contextmanager
 def hung(places: Places) -> Iterator[None]:
-    """Have a Redis that takes connections and says nothing until the block ends."""
+    """Suspend Redis until the block ends. It accepts connections, but does not respond."""
     server = valkey.running(places)
     if server is None:
         raise Refused("there is no Valkey to be hung")

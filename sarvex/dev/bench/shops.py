@@ -1,4 +1,4 @@
-"""Make merchants whose events are sent somewhere.
+"""Create merchants with webhook endpoints.
 
 `python -m sarvex.dev.bench.shops URL MERCHANT...`, with the settings of the stack that sends them.
 """
@@ -20,7 +20,7 @@ from orders.webhooks.webhook_endpoints import create_endpoint  # noqa: E402
 
 
 def main(url: str, merchant_ids: list[str]) -> None:
-    """Give each merchant, created if it is missing, one endpoint that gets everything."""
+    """Create any missing merchants, and give each an endpoint for all event types."""
     for merchant_id in merchant_ids:
         Merchant.objects.get_or_create(
             id=merchant_id, defaults={"name": merchant_id, "currency": "usd"}

@@ -1,4 +1,4 @@
-"""How much is measured: enough to trust, enough to look, or enough to see that it works."""
+"""Benchmark presets: a full run, a quick estimate and a smoke test."""
 
 from __future__ import annotations
 
@@ -7,9 +7,9 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, kw_only=True)
 class Size:
-    """How long, how often and how many."""
+    """The durations, repetitions and data volumes of a run."""
 
-    rounds: int  # each has every row of a comparison once, so that all meet the same conditions
+    rounds: int  # each round runs every workload once, so that all have the same conditions
     target_rounds: int  # the same for the speed targets, which report the median
     warm_up: float  # seconds before each row
     seconds: float  # of each row in each round
@@ -21,7 +21,7 @@ class Size:
     lead_in_rounds: int  # before latency counts; recovery events are due after 62 seconds
     duplicates: int  # a multiple of 50
     purchases: int  # in the larger database; the smaller has a tenth
-    memory_early: int  # requests before the first look at the memory
+    memory_early: int  # requests before the first memory reading
     memory_late: int  # and before the second
     away: float  # seconds of each row in each state of Redis in each round
     backlog: int  # events, at least

@@ -19,7 +19,7 @@ from sarvex.dev.bench.turns import SLICES, Cost, run_round
 from sarvex.dev.console import say
 
 CONNECTIONS = 16
-# Requests a second. None sends as fast as they are answered, so they queue for the mandate.
+# Requests a second. None sends as fast as possible, so they queue for the mandate.
 RATES = (50, None)
 MAX_PER_SECOND = 1_000
 

@@ -1,4 +1,4 @@
-"""The benchmark's own stack: servers and processes in a home and on ports of its own."""
+"""The benchmark's servers and processes, with a separate home and ports."""
 
 from __future__ import annotations
 
@@ -24,14 +24,14 @@ from sarvex.dev.supervisor import MARK, Supervisor
 
 DATABASE = "sarvex_bench"
 EMPTY = f"{DATABASE}_empty"  # migrated, to be copied
-# The comparison's web server: what the published figures of other layers were taken with.
+# The web server configuration that other idempotency layers used for their published results.
 TWO_BY_FOUR = {"--workers": "2", "--blocking-threads": "4"}
-PATIENCE = 60.0  # seconds for a process to answer
+PATIENCE = 60.0  # seconds for a process to become ready
 
 
 @dataclass
 class Stack:
-    """PostgreSQL with an empty, migrated database, Valkey, and whatever is started beside them."""
+    """A migrated PostgreSQL database, Valkey, and the processes that use them."""
 
     home: Path
     environment: dict[str, str]
@@ -45,23 +45,23 @@ class Stack:
     def logs(self) -> Path:
         return self.home / "logs"
 
-    def manage(self, *words: str) -> str:
+    def manage(self, *arguments: str) -> str:
         """Run a command of `manage.py` and return what it printed."""
-        return self.python("manage.py", *words)
+        return self.python("manage.py", *arguments)
 
-    def python(self, *words: str) -> str:
+    def python(self, *arguments: str) -> str:
         """Run Python with the stack's settings and return what it printed."""
         supervisor = self._supervisor("setup", self.environment)
-        return supervisor.ask([sys.executable, *words], purpose=words[1])
+        return supervisor.ask([sys.executable, *arguments], purpose=arguments[1])
 
     @contextmanager
     def running(
-        self, name: str, line: str, *, replaced: Mapping[str, str] | None = None, **given: str
+        self, name: str, line: str, *, replaced: Mapping[str, str] | None = None, **variables: str
     ) -> Iterator[Server]:
-        """Run a line of the Procfile until the block ends, some of its words' values replaced."""
+        """Run a Procfile entry until the block ends. `replaced` overrides its options."""
         port = ports.port_for(self.home, name)
-        ports_of_lines = dict.fromkeys(("PORT", "SANDBOX_PORT", "MAILBOX_PORT"), str(port))
-        environment = {**self.environment, **given, **ports_of_lines}
+        port_variables = dict.fromkeys(("PORT", "SANDBOX_PORT", "MAILBOX_PORT"), str(port))
+        environment = {**self.environment, **variables, **port_variables}
         command = development_commands(environment)[line]
         for option, value in (replaced or {}).items():
             command += [option, value]  # the last value wins
@@ -128,20 +128,20 @@ class Process:
     pid: int
 
     def cpu(self) -> float:
-        """CPU seconds that they have used."""
+        """Return the CPU seconds of the process tree."""
         while True:
-            # Of each the four: its own, and those of its children that have ended.
+            # The first four values are user and system time, for itself and for exited children.
             with suppress(psutil.NoSuchProcess):  # a child ended: its parent has its time now
                 return sum(sum(process.cpu_times()[:4]) for process in self._family())
             if not psutil.pid_exists(self.pid):
                 raise Refused(f"process {self.pid} has ended")
 
     def memory(self) -> int:
-        """Bytes that they hold, pages that they share counted for each."""
+        """Return the tree's RSS in bytes. A shared page counts once for each process."""
         return sum(process.memory_info().rss for process in self._family())
 
     def pss(self) -> int:
-        """Bytes that they hold, each shared page divided among the processes that use it.
+        """Return the tree's PSS in bytes, which divides shared pages among their processes.
 
         Only Linux reports that. Elsewhere, shared pages are left out.
         """
@@ -161,13 +161,12 @@ class Server(Process):
 
     @property
     def url(self) -> str:
-        """Where it listens."""
         return f"http://127.0.0.1:{self.port}"
 
     def wait(self, path: str) -> None:
-        """Return when it answers 200."""
+        """Wait until the path returns 200."""
         deadline = time.monotonic() + PATIENCE
-        while not _answers(self.port, path):
+        while not _is_ready(self.port, path):
             if time.monotonic() > deadline:
                 raise Refused(f"nothing answers 200 on port {self.port} at {path}")
             time.sleep(0.1)
@@ -175,7 +174,7 @@ class Server(Process):
 
 @contextmanager
 def stack(home: Path, *, keep_as: str = "", tree: Path = servers.CHECKOUT) -> Iterator[Stack]:
-    """Start servers in this home, make a database anew, migrate it, and stop the servers again.
+    """Run this home's servers with a new, migrated database until the block ends.
 
     With `keep_as`, the database has that suffix and is reused if it exists.
     """
@@ -222,7 +221,7 @@ def _url_of(server_url: str, database: str) -> str:
     return urlunsplit(urlsplit(server_url)._replace(path=f"/{database}"))
 
 
-def _answers(port: int, path: str) -> bool:
+def _is_ready(port: int, path: str) -> bool:
     connection = http.client.HTTPConnection("127.0.0.1", port, timeout=5)
     try:
         connection.request("GET", path)

@@ -24,7 +24,6 @@ PAGE_BUDGET = 0.3  # seconds
 
 
 def lines(figures: Figures) -> list[str]:
-    """Lay everything out."""
     return [
         *_comparison(figures.rows),
         *_idle(figures.idle),
@@ -68,7 +67,7 @@ def _comparison(rows: list[Row]) -> list[str]:
 
 
 def _idle(shares: dict[str, float]) -> list[str]:
-    """The share of a core that the whole stack takes without requests, and whose it is."""
+    """The idle stack's CPU usage, in total and by process."""
     if not shares:
         return []
     each = ", ".join(f"{name} {share:.2%}" for name, share in shares.items())
@@ -76,7 +75,7 @@ def _idle(shares: dict[str, float]) -> list[str]:
 
 
 def _without_redis(rows: list[redis_away.Row]) -> list[str]:
-    """Latencies with Redis healthy, stopped and hung; "more" is what the median is longer."""
+    """Latencies with Redis healthy, stopped and hung. "more" is the increase in the median."""
     if not rows:
         return []
     away = (redis_away.STOPPED, redis_away.HUNG)
@@ -113,7 +112,7 @@ def _bursts(bursts: list[Burst]) -> list[str]:
 
 
 def _outbox(deliveries: outbox.Deliveries) -> list[str]:
-    """How fast a backlog goes, and how long an event waits for its delivery."""
+    """The outbox's throughput and delivery lag."""
     drain, done = deliveries.drain, deliveries.completes
     backlog = (
         f"outbox, 2 worker processes: {drain.events / drain.seconds:.0f} deliveries/s"
@@ -132,7 +131,7 @@ def _outbox(deliveries: outbox.Deliveries) -> list[str]:
 
 
 def _webhooks(figures: webhooks.Webhooks) -> list[str]:
-    """How fast shops get a backlog, how long they wait for an event, and what a dead one adds."""
+    """Webhook throughput and lag, with and without an unresponsive endpoint."""
     alone, beside = figures.alone, figures.beside_a_dead_one
     backlog = (
         f"webhooks, 2 processes: {figures.backlog / figures.seconds:.0f} deliveries/s to"

@@ -19,7 +19,7 @@ ROWS = (NAIVE, IDEMKIT, FRESH, WARM, COLD)
 
 @dataclass
 class Row:
-    """One way of asking, over all rounds."""
+    """One workload's results over all rounds."""
 
     name: str
     result: Result = field(default_factory=Result)
@@ -37,27 +37,27 @@ def measure(
         stack.running("web-2x4", "web", replaced=TWO_BY_FOUR) as sarvex,
         stack.running("naive", "web", replaced=TWO_BY_FOUR, **settings) as naive,
     ):
-        ways: dict[str, tuple[Server, Callable[[], Iterator[bytes]]]] = {
+        workloads: dict[str, tuple[Server, Callable[[], Iterator[bytes]]]] = {
             NAIVE: (naive, lambda: goods.purchases("/naive")),
             IDEMKIT: (naive, lambda: goods.purchases("/idemkit")),
             FRESH: (sarvex, goods.fresh),
             WARM: (sarvex, goods.warm),
             COLD: (sarvex, goods.cold),
         }
-        ways = {name: way for name, way in ways.items() if name in names}
+        workloads = {name: workload for name, workload in workloads.items() if name in names}
         if find_spec("idemkit"):
             stack.python("-m", "idemkit.cli", "init-pg", stack.database_url)
         else:
-            del ways[IDEMKIT]
+            del workloads[IDEMKIT]
         for server in (sarvex, naive):
             server.wait("/readyz")
-        rows = {name: Row(name) for name in ways}
-        # PostgreSQL plans for a table as it was last analysed: one that was empty is read through.
-        for web, requests in ways.values():
+        rows = {name: Row(name) for name in workloads}
+        # Fill the tables first. PostgreSQL scans a table that was empty when last analysed.
+        for web, requests in workloads.values():
             goods.stock(int(MOST_PER_SECOND * size.warm_up))
             pour(web.port, requests(), seconds=size.warm_up)
         for number in range(size.target_rounds):
-            for name, (web, requests) in ways.items():
+            for name, (web, requests) in workloads.items():
                 goods.stock(int(MOST_PER_SECOND * (size.warm_up + size.seconds)))
                 goods.vacuum()
                 pour(web.port, requests(), seconds=size.warm_up)

@@ -1,4 +1,4 @@
-"""How fast merchants' shops are told, and whether a dead one delays the others."""
+"""Measure webhook delivery, and whether an unresponsive endpoint delays the others."""
 
 from __future__ import annotations
 
@@ -19,10 +19,10 @@ from sarvex.dev.refusals import Refused
 SHOPS = [f"shop-{number}" for number in range(50)]
 DEAD = "dead-shop"
 RATE = 100  # events a second while the lag is measured
-LOOK = 0.1  # seconds between looks at what is left
+LOOK = 0.1  # seconds between polls
 PATIENCE = 600.0  # seconds for everything to be delivered
 
-# As long as an order's document is.
+# Payloads are padded to the size of an order document.
 BACKLOG = """
 INSERT INTO idempotency_outboxevent
     (event_id, topic, merchant, subject, sequence, payload, traceparent, created_at, due_at,
@@ -31,14 +31,14 @@ SELECT 'backlog-' || number, 'sync.order.created', 'shop-' || number %% %s, 'bac
        jsonb_build_object('object', 'order', 'pad', repeat('x', 900)), '', now(), now(), 0, ''
 FROM generate_series(1, %s) AS number
 """
-# Events that a live shop has not taken.
+# Undelivered events, except those of the unresponsive shop.
 LEFT = """
 SELECT (SELECT count(*) FROM idempotency_outboxevent
         WHERE merchant <> %(dead)s AND topic LIKE 'sync.%%' AND delivered_at IS NULL)
      + (SELECT count(*) FROM orders_webhookdelivery
         WHERE merchant_id <> %(dead)s AND status <> 'delivered')
 """
-# From an event's transaction to the shop's answer.
+# From an event's transaction to the shop's response.
 LAGS = """
 SELECT count(*),
        percentile_cont(0.5) WITHIN GROUP (ORDER BY lag),
@@ -57,7 +57,7 @@ FROM (
 
 @dataclass(frozen=True)
 class Lag:
-    """How long shops waited for events, in seconds, at so many a second."""
+    """The delivery lag in seconds, at `rate` events per second."""
 
     events: int
     p50: float
@@ -67,7 +67,7 @@ class Lag:
 
 @dataclass(frozen=True)
 class Webhooks:
-    """A backlog sent by two processes, and lags without and with a shop that never answers."""
+    """The time for two processes to send a backlog, and the lag with and without a hung shop."""
 
     backlog: int
     seconds: float
@@ -76,7 +76,7 @@ class Webhooks:
 
 
 def measure(stack: Stack, goods: Goods, size: Size) -> Webhooks:
-    """Send a backlog to fifty shops, then events as they come, then the same beside a dead shop."""
+    """Send fifty shops a backlog, then a steady stream, then the same with a hung shop added."""
     with live_shop() as live, _dead_shop() as dead:
         stack.environment["SARVEX_WEBHOOK_ALLOW_PRIVATE"] = "1"
         stack.python("-m", "sarvex.dev.bench.shops", live, *SHOPS)
@@ -90,7 +90,7 @@ def measure(stack: Stack, goods: Goods, size: Size) -> Webhooks:
 
 
 def _drain(goods: Goods, events: int) -> float:
-    """Return the seconds from the commit of so many events until every shop has its own."""
+    """Commit a backlog of events, and return the seconds until all are delivered."""
     goods.database.execute(BACKLOG, [len(SHOPS), events])
     began = time.monotonic()
     _wait_until_delivered(goods)
@@ -103,8 +103,8 @@ def _lag(stack: Stack, goods: Goods, size: Size, merchant_ids: list[str]) -> Lag
     """Write events at a steady rate, and return how long the live shops waited for theirs."""
     goods.vacuum()
     newest = goods.database.execute("SELECT max(id) FROM idempotency_outboxevent").fetchone()
-    words = ("-m", "sarvex.dev.bench.announcer", str(RATE), str(size.paced), *merchant_ids)
-    rate = float(stack.python(*words))
+    arguments = ("-m", "sarvex.dev.bench.announcer", str(RATE), str(size.paced), *merchant_ids)
+    rate = float(stack.python(*arguments))
     _wait_until_delivered(goods)
     row = goods.database.execute(LAGS, newest).fetchone()
     if row is None or not row[0]:
@@ -122,8 +122,8 @@ def _wait_until_delivered(goods: Goods) -> None:
         time.sleep(LOOK)
 
 
-class _Answer(asyncio.Protocol):
-    """Answers 204 to every request that has come whole, and costs next to nothing."""
+class _Receiver(asyncio.Protocol):
+    """A minimal HTTP server that returns 204 for every complete request."""
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         assert isinstance(transport, asyncio.Transport)
@@ -142,7 +142,7 @@ class _Answer(asyncio.Protocol):
 def live_shop() -> Iterator[str]:
     """Serve all live shops from a thread of this process, which has nothing else to do."""
     loop = asyncio.new_event_loop()
-    server = loop.run_until_complete(loop.create_server(_Answer, "127.0.0.1", 0, backlog=512))
+    server = loop.run_until_complete(loop.create_server(_Receiver, "127.0.0.1", 0, backlog=512))
     thread = Thread(target=loop.run_forever)
     thread.start()
     try:
@@ -156,6 +156,6 @@ def live_shop() -> Iterator[str]:
 
 @contextmanager
 def _dead_shop() -> Iterator[str]:
-    """Take connections, and never answer."""
+    """Accept connections, and never respond."""
     with socket.create_server(("127.0.0.1", 0), backlog=512) as server:
         yield f"http://127.0.0.1:{server.getsockname()[1]}/"

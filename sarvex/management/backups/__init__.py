@@ -1,1 +1,1 @@
-"""What `backup` and `restore` do with PostgreSQL's own programs."""
+"""Run pg_dump, pg_restore and psql for `backup` and `restore`."""

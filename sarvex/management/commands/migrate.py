@@ -1,4 +1,4 @@
-"""Django's `migrate`, without keeping orders waiting."""
+"""Django's `migrate`, with short lock timeouts so that it does not block purchases."""
 
 from __future__ import annotations
 
@@ -26,10 +26,10 @@ from sarvex.database.table_locks import is_lock_conflict
 from sarvex.management.migration_executor import own_executor
 from sarvex.management.owner import add_grant_option, check_app_role, connect_as_owner
 
-# Whoever wants a table waits behind a migration that waits for it. A little over a second, since
-# PostgreSQL needs that second to stop an autovacuum that is in the way.
+# A migration that waits for a lock blocks later queries on that table. The timeout is just over the
+# second that PostgreSQL needs to cancel a conflicting autovacuum.
 LOCK_TIMEOUT = "SET lock_timeout = '1200ms'"
-PATIENCE, PAUSE = 120.0, 2.0  # seconds: from a migration's first conflict, and between two tries
+PATIENCE, PAUSE = 120.0, 2.0  # seconds: the retry limit for one migration, and the retry delay
 SCHEMAS = """
 SELECT current_schema(), array(
     SELECT nspname::text FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
@@ -44,9 +44,9 @@ that stay unknown, check the provider's dashboard and settle them at /admin/orde
 
 
 class Command(migrate.Command):
-    """Applies migrations; where a table is in use, lets the others go first and tries again.
+    """Applies migrations, and retries after a lock conflict.
 
-    A migration is taken again as a whole, or with `atomic = False` from the statement that failed.
+    An atomic migration is retried as a whole, and any other from the statement that failed.
     """
 
     # The checks of URLs and templates import every view, which takes as long as the baselines.
@@ -74,7 +74,7 @@ class Command(migrate.Command):
         return super().execute(*args, **options)
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Migrate, with time-outs that are for migrations instead of requests."""
+        """Replace the timeouts for requests with those for migrations, then migrate."""
         if app_role := options.get("grant_to"):
             check_app_role(app_role)
         self.give_up_at = math.inf
@@ -130,7 +130,7 @@ class Command(migrate.Command):
             return execute(sql, parameters, many, context)
         if " CONCURRENTLY " not in sql:
             return self._try_again(lambda: execute(sql, parameters, many, context))
-        # It waits for the oldest transaction, and nobody waits for it.
+        # A concurrent index build waits for older transactions, but blocks no queries.
         with connection.connection.cursor() as cursor:
             cursor.execute("SET lock_timeout = 0")
             try:

@@ -16,7 +16,7 @@ from orders.merchants.credentials import schemas
 from orders.models import Merchant, ProviderComparison, ProviderEvent
 from orders.reconciliation.compare_providers import compare_what_is_due
 from orders.search.search import search
-from sarvex.metrics.installation import _comparisons
+from sarvex.metrics.installation import _reconciliations
 from tests.orders.admin.test_provider_credentials import form_path, provider_admin
 from tests.orders.merchants.test_set_provider import row, run, shop_without_provider
 from tests.orders.ui.test_exports import lines, taken
@@ -132,7 +132,9 @@ def test_reconciliation_is_scheduled_and_its_lag_is_reported(shop, stripe):
 
     behind = now - timedelta(days=3)
     cursor.update(compared_until=behind, due_at=behind)
-    lags = {sample.labels["handler"]: sample.value for sample in next(_comparisons(now)).samples}
+    lags = {
+        sample.labels["handler"]: sample.value for sample in next(_reconciliations(now)).samples
+    }
     assert [name for name, lag in lags.items() if lag > 2 * 86400] == [shop.handler]
     assert f"{shop.id} at {label}" in staff_of("support").see(f"/admin/?merchant={shop.id}")
 

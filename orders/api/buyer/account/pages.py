@@ -1,4 +1,4 @@
-"""What the pages of a buyer's account have in common."""
+"""Code shared by the pages of a buyer's account."""
 
 from __future__ import annotations
 
