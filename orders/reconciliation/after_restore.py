@@ -193,7 +193,7 @@ def compare_merchant(
             raise NotComparable(CLOSED_ANEW)
         yield progress
         begin = until
-    last = _reconcile_unfinished(merchant, handlers, until=begin, actor=actor)
+    last = reconcile_unfinished(merchant, handlers, until=begin, actor=actor)
     last.findings.extend(check_mandates(merchant))
     last.findings.extend(review_mandates(merchant, suspend=suspend_mandates, actor=actor))
     last.findings.extend(uncounted_payments(merchant))
@@ -301,7 +301,7 @@ def compare_slice(
     return Progress(until=until, read=counts.read, findings=findings)
 
 
-def _reconcile_unfinished(
+def reconcile_unfinished(
     merchant: Merchant, handlers: list[str], *, until: datetime, actor: str
 ) -> Progress:
     """Reconcile older payments that were authorised, being refunded or disputed at the backup.

@@ -50,5 +50,8 @@ def _read(period: UnreadPeriod) -> list[str]:
     progress = after_restore.compare_slice(
         merchant, listed, period.since, period.closed_at + CLOCK_SLACK, is_last=False, actor=ACTOR
     )
-    findings = [*progress.findings, *uncounted_payments(merchant)]
+    older = after_restore.reconcile_unfinished(
+        merchant, [period.handler], until=progress.until, actor=ACTOR
+    )
+    findings = [*progress.findings, *older.findings, *uncounted_payments(merchant)]
     return [f"{merchant.id}: {finding.line()}" for finding in findings]

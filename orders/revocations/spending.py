@@ -7,7 +7,7 @@ from datetime import datetime
 
 from idempotency.rows import write
 from orders.buyers.budgets import claim_of, lock_budgets, lock_owned
-from orders.core.budget_pauses import EARLIER
+from orders.core.budget_pauses import DECLINE_PAUSES, EARLIER
 from orders.core.lost_spends import count_lost, mandate_of, predecessor_of_lost
 from orders.core.mandate_usage import read_usage
 from orders.core.revocation_log import Kind
@@ -23,6 +23,10 @@ from orders.reconciliation.restored_mandates import ACTOR
 def suspend_mandate(entry: Revocation, now: datetime) -> Iterator[str]:
     for mandate in _lock(entry) or _lock_substitute(entry):
         pauses = set(entry.details["pauses"]) if mandate.owner_id else {EARLIER}
+        if mandate.id != entry.details["mandate"]:
+            pauses -= DECLINE_PAUSES  # they concern the other budget's payment method
+            if not pauses:
+                continue
         if mandate.is_revoked:
             mandate.pauses = sorted(pauses.union(mandate.pauses))
             write([mandate])

@@ -47,6 +47,10 @@ class NotCharged(Refusal):
         self.code = problem["code"]  # type: ignore[misc]
 
 
+class _Overtaken(Exception):
+    """Another key is paying or has paid for the checkout."""
+
+
 def complete(call: Call, checkout_id: str, fields: dict[str, Any]) -> Answer:
     """Return the key's final response: completed, declined, or repriced without a charge.
 
@@ -145,7 +149,7 @@ def _translate(call: Call, claim: Claim, checkout: CheckoutSession, response: An
         return replace(_order(call, claim, checkout, response), replayed=response.replayed)
     if "detail" in document or document.get("object") == "operation":
         reason = document.get("detail") or "The payment was cancelled. Nothing was charged."
-        declined = _decline(call, claim, _refreshed(call, checkout), reason)
+        declined = _decline(call, claim, checkout, reason)
         return replace(declined, replayed=response.replayed)
     return translate_late_replay(call, response)  # stored by `_reprice`
 
@@ -163,9 +167,9 @@ def _order(call: Call, claim: Claim, checkout: CheckoutSession, response: Answer
         )
         return call.respond(session)
 
-    def render_locked(locked: CheckoutSession) -> keys.Change:
+    def render_locked(locked: CheckoutSession) -> Answer:
         key = _used_key(claim)  # an erasure may have rewritten its response
-        return keys.Change(answer=render(locked, (key.answer if key else None) or response))
+        return render(locked, (key.answer if key else None) or response)
 
     is_current = response.expires_at is None or response.expires_at > call.now
     stored = _first_rendering(call, claim, Rendering.ORDER, render_locked) if is_current else None
@@ -177,26 +181,23 @@ def _decline(call: Call, claim: Claim, checkout: CheckoutSession, reason: str) -
 
     If another key has begun to pay by then, the response is the current session and is not stored.
     """
-    is_overtaken = checkout.status in (Status.COMPLETING, Status.COMPLETED)
-    if is_overtaken:
-        try:
-            response = call.respond(read(call, checkout.id))
-        except (OperationalError, InterfaceError) as error:
-            raise _unknown(call, checkout) from error
-    else:
-        response = call.respond(call.session(checkout, payment_error=reason))
 
-    def render_locked(locked: CheckoutSession) -> keys.Change:
-        if is_overtaken:
-            return keys.Change(answer=response, is_nothing=True)
-        session = call.session(locked, status=checkout.status_at(call.now), payment_error=reason)
-        return keys.Change(answer=call.respond(session))
+    def render(current: CheckoutSession) -> Answer:
+        if current.status in (Status.COMPLETING, Status.COMPLETED):
+            raise _Overtaken
+        return call.respond(call.session(current, payment_error=reason))
 
-    return _first_rendering(call, claim, Rendering.DECLINE, render_locked) or response
+    with suppress(_Overtaken):
+        stored = _first_rendering(call, claim, Rendering.DECLINE, render)
+        return stored or render(_refreshed(call, checkout))
+    try:
+        return call.respond(read(call, checkout.id))
+    except (OperationalError, InterfaceError) as error:
+        raise _unknown(call, checkout) from error
 
 
 def _first_rendering(
-    call: Call, claim: Claim, kind: Rendering, render: Callable[[CheckoutSession], keys.Change]
+    call: Call, claim: Claim, kind: Rendering, render: Callable[[CheckoutSession], Answer]
 ) -> Answer | None:
     """Store a response, or return the one stored before. Settings can change before a retry.
 
@@ -208,7 +209,9 @@ def _first_rendering(
     )
     with suppress(keys.KeyReused, NotFound, OperationalError, InterfaceError):
         return keys.change_once(
-            storage, lambda _: render(access.locked_checkout(claim)), now=call.now
+            storage,
+            lambda _: keys.Change(answer=render(access.locked_checkout(claim))),
+            now=call.now,
         )
     return None
 

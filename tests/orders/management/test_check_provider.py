@@ -217,3 +217,14 @@ def test_a_real_payment_that_stays_pending_is_the_last_one(stripe):
     tokens = [f"--token={shop.token('pending_transaction', amount=1000)}" for _ in range(2)]
 
     assert check(shop, "--wait=0", *tokens).results == {"charge": "UNCONFIRMED", "mode": "FAILED"}
+
+
+def test_a_charge_of_unknown_outcome_and_mode_is_the_last_one(stripe):
+    shop = open_shop("acme", handlers=("shop_pay",))
+    shop.set_capture_mode("manual")
+    shop.provider().fault("drop_before", kind="charge")
+
+    results = check(shop, "--wait=0").results
+
+    assert (results["charge"], results["authorise"]) == ("UNCONFIRMED", "not run")
+    assert len(shop.provider().requests(kind="charge")) == 1

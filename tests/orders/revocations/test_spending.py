@@ -10,7 +10,9 @@ from orders import tasks
 from orders.buyers.budgets import claim_of
 from orders.cards.sync import sync_due
 from orders.checkouts.recover_charge import take_up_orphan
-from orders.models import Mandate, Merchant, Operation, OrphanCharge
+from orders.core.budget_pauses import FINAL_DECLINE, MERCHANT
+from orders.core.revocation_log import Kind, log_revocation
+from orders.models import Mandate, Merchant, Operation, Order, OrphanCharge
 from orders.payments import accept
 from orders.payments.look_up import look_up
 from orders.payments.orphans import release_orphan
@@ -18,6 +20,7 @@ from orders.reconciliation.after_restore import compare_merchant
 from orders.reconciliation.check_mandates import check_mandates
 from orders.reconciliation.differences import Comparison
 from orders.reconciliation.record_comparison import record_comparison
+from sarvex.doctor.examine import _check_restore
 from tests.budgets import Assistant, sync_consents
 from tests.cards import new_card, run_periodic_sync
 from tests.databases import take_over
@@ -30,7 +33,7 @@ from tests.orders.payments.outcomes.test_hand_offs import PAYMENT
 from tests.orders.reconciliation.test_spending import new_payee, run_outbox
 from tests.orders.revocations.conftest import Backup
 from tests.people import member_of
-from tests.restores import after_restore
+from tests.restores import after_restore, bought
 from tests.shop import new_key, open_shop
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("log_folder")]
@@ -328,10 +331,24 @@ class TestAnUnreadProvider:
         skip(backup)
 
         assert after_restore()[1] == ""
+        assert f"{acme.id}:stripe" in str(_check_restore())
         stripe.clear_faults()
         tasks.finish_restore()
 
         assert acme.complete(checkout, new_key()).status == 409
+
+    def test_has_its_older_authorisations_read_too(self, acme, stripe, skip):
+        stripe.shift_clock(-24 * 3600)
+        _, _, order = bought(acme, capture="manual")
+        stripe.right_clock()
+        backup = Backup()
+        stripe.expire(order["payment"]["reference"])
+        skip(backup)
+        stripe.clear_faults()
+
+        tasks.finish_restore()
+
+        assert Order.objects.get().payment_status != "authorized"
 
 
 def test_a_late_log_restricts_the_successor_of_a_revoked_budget(
@@ -340,6 +357,7 @@ def test_a_late_log_restricts_the_successor_of_a_revoked_budget(
     budget, backup = grant(assistant), Backup()
     set_limits(acme, budget, max_per_day=2000)
     change_mandate(acme, budget, "suspend")
+    log_revocation(Kind.SUSPEND_MANDATE, acme.id, mandate=budget, pauses=[FINAL_DECLINE])
     settings.SARVEX_REVOCATION_DIR = tmp_path / "empty"
     backup.recover("--keep-sessions")
     remove(assistant, budget)
@@ -348,3 +366,4 @@ def test_a_late_log_restricts_the_successor_of_a_revoked_budget(
     assert after_restore(f"--log={log_folder}")[1] == ""
 
     assert (buy(assistant), Mandate.objects.get(id=successor).max_per_day) == (PAUSED, 2000)
+    assert Mandate.objects.get(id=successor).pauses == [MERCHANT]  # it has another card

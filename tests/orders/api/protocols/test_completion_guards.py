@@ -169,3 +169,17 @@ def test_the_key_of_an_mcp_retry_does_not_pay_another_checkout(shop):
     again = mcp.complete(mcp.create(), "retry")
 
     assert (again["error"]["code"], amounts(shop)) == ("idempotency_key_reused", [3000])
+
+
+def test_a_decline_is_not_stored_once_another_key_has_paid(shop, monkeypatch):
+    acp, store = Acp(shop), completion._first_rendering
+    session_id = acp.open()
+
+    def pay_first(*arguments):
+        monkeypatch.setattr(completion, "_first_rendering", store)
+        acp.complete(session_id)
+        return store(*arguments)
+
+    monkeypatch.setattr(completion, "_first_rendering", pay_first)
+
+    assert acp.complete(session_id, DECLINED_CARD).json()["status"] == "completed"
