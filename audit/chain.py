@@ -33,7 +33,7 @@ GRACE = timedelta(minutes=15)
 # The lock blocks every writer of the audit log, so retry later rather than wait for it.
 LOCK_PATIENCE = "200ms"
 NOT_OURS = (
-    "the newest link was changed, or signed with a secret that is not here"
+    "the newest link was changed, or signed with a key that is not configured"
     " (SECRET_KEY, SECRET_KEY_FALLBACKS)"
 )
 TRAIL = MutationAttempt._meta.db_table
@@ -116,9 +116,9 @@ def difference(link: Link, content: Content | None) -> str:
     """Describe how the entries differ from those that the link sealed; "" if they match."""
     count = content.line_count if content else 0
     if count != link.line_count:
-        return f"it was made over {link.line_count} lines, and there are {count}"
+        return f"it sealed {link.line_count} entries, but there are {count}"
     if content is None or content.digest != link.content:
-        return "a line says something else than when it was sealed"
+        return "an entry was changed after it was sealed"
     return ""
 
 
@@ -151,16 +151,16 @@ def walk(
         number += 1
         reason = ""
         if link.number != number or link.previous != previous or link.first_id <= last_id:
-            reason = "it does not follow the link before: a link is missing or changed"
+            reason = "it does not follow the previous link: a link is missing or changed"
         elif link.number > (verifiable["newest"] or 0):
             reason = (
-                "it was signed with a secret that is not here: put the former SECRET_KEY into"
+                "its signing key is not configured: add the previous SECRET_KEY to"
                 " SECRET_KEY_FALLBACKS"
             )
         elif not is_ours(link) and (
             link.key_id in known_key_ids() or link.digest != digest_of(link)
         ):
-            reason = "it was changed, or not made by this service"
+            reason = "it was changed, or not signed by this installation"
         yield link, last_id, reason
         previous, number, last_id = link.digest, link.number, link.last_id
 

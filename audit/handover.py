@@ -75,7 +75,7 @@ def _next_batch(newest: Witnessed | None) -> list[Link]:
 
 def _require_in_chain(newest: Witnessed | None) -> None:
     if newest and not Link.objects.filter(number=newest.number, digest=newest.digest).exists():
-        raise ChainMadeAnew(f"link {newest.number} is not the one that was handed over")
+        raise ChainMadeAnew(f"link {newest.number} differs from its exported digest")
 
 
 class File:
@@ -95,10 +95,10 @@ class File:
                 file.seek(max(0, size - LONGEST_LINE))
                 lines = [*map(read_line, file.read().splitlines())]
         except OSError as error:
-            raise NotHandedOver(f"{self.path}: {error.strerror}; make it once, empty") from error
+            raise NotHandedOver(f"{self.path}: {error.strerror}; create an empty file") from error
         complete = [exported for exported in lines if exported is not None]
         if size and not complete:
-            raise NotHandedOver(f"{self.path} is no file of digests")
+            raise NotHandedOver(f"{self.path} is not a digest file")
         return complete[-1] if complete else None
 
     def take(self, links: Sequence[Link]) -> None:
@@ -148,9 +148,9 @@ class Endpoint:
                 allow_redirects=False,
             )
         except requests.RequestException as error:
-            raise NotHandedOver(f"the endpoint did not answer: {type(error).__name__}") from error
+            raise NotHandedOver(f"the endpoint did not respond: {type(error).__name__}") from error
         if not 200 <= response.status_code < 300:
-            raise NotHandedOver(f"the endpoint answered {response.status_code}")
+            raise NotHandedOver(f"the endpoint returned {response.status_code}")
         Handover.objects.update_or_create(
             destination=self.name,
             defaults={

@@ -159,7 +159,7 @@ def _mismatch(seal: LegacySeal, span: Span) -> str:
     entries = MutationAttempt.objects.filter(id__gt=span[0], id__lte=span[1]).order_by("id")
     rows = list(entries.values_list(*FIELDS)[: seal.line_count + 1])
     if len(rows) != seal.line_count:
-        return f"it was made over {seal.line_count} lines, and there are {entries.count()}"
+        return f"it sealed {seal.line_count} entries, but there are {entries.count()}"
     changed = "an entry was changed after 0.1.0 sealed it"
     try:
         parts = [orjson.dumps(row, option=orjson.OPT_SORT_KEYS | orjson.OPT_UTC_Z) for row in rows]

@@ -74,12 +74,12 @@ def problems(trail: Mapping[str, Any]) -> Iterator[str]:
     links = {link["number"]: link for link in trail["links"]}
     for number, link in links.items():
         if digest_of(link) != link["digest"]:
-            yield f"link {number} of the trail was changed"
+            yield f"link {number} of the audit log was changed"
     for proof in trail["lines"]:
         if proof["link"] is not None:
             leaf = leaf_of(spelt_line(proof["line"]))
             if root_through(leaf, proof["path"]) != links[proof["link"]]["root"]:
-                yield f"line {proof['line']['id']} is not the one that was sealed"
+                yield f"entry {proof['line']['id']} was changed after it was sealed"
 
 
 def _parents(nodes: Sequence[bytes]) -> list[bytes]:

@@ -41,5 +41,5 @@ def record(lines: Iterable[MutationAttempt]) -> None:
             separately.
     """
     if not transaction.get_connection().in_atomic_block:
-        raise RecordedOutsideTransaction("open the transaction of the effect first")
+        raise RecordedOutsideTransaction("write audit entries in their change's transaction")
     MutationAttempt.objects.bulk_create(lines)

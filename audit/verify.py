@@ -174,9 +174,9 @@ def _late_link(link: Link, old: _OldChain, *, accepted: bool) -> Iterator[Findin
         times = entries.aggregate(oldest=Min("recorded_at"), newest=Max("recorded_at"))
         yield Finding(
             str(link),
-            f"its lines are of {times['oldest']:%F %T} to {times['newest']:%F %T}, which is not"
-            " when it was made: nothing sealed them meanwhile, or links were taken away, or a"
-            " line's time is false",
+            f"its entries are dated {times['oldest']:%F %T} to {times['newest']:%F %T}, too far"
+            " from its own time: sealing was delayed, links were deleted, or an"
+            " entry's timestamp is wrong",
         )
 
 
@@ -189,11 +189,9 @@ def _entries_outside_chain(
     overdue = unsealed.exclude(recorded_at__range=(now - GRACE, now + GRACE))
     overdue = overdue.exclude(_within(*old.checked))
     misplaced = {
-        "they stand before the first line that there can be": entries.filter(
-            id__lte=pruned_through
-        ),
-        "their numbers were never given out": unsealed.filter(id__gt=numbers_given_out()),
-        f"no link has taken them for more than {GRACE}": overdue.exclude(_within(old.tail)),
+        "their ids are below the first valid id": entries.filter(id__lte=pruned_through),
+        "their ids were never issued": unsealed.filter(id__gt=numbers_given_out()),
+        f"they have been unsealed for more than {GRACE}": overdue.exclude(_within(old.tail)),
     }
     for reason, rows in misplaced.items():
         yield from _summary(rows, reason)

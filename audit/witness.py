@@ -70,7 +70,7 @@ def contradictions(witness: Iterable[Witnessed]) -> Iterator[str]:
     batch: list[Witnessed] = []
     for exported in witness:
         if exported.number > newest + 1 and newest:
-            yield f"links {newest + 1} to {exported.number - 1} are missing there"
+            yield f"links {newest + 1} to {exported.number - 1} are missing from the export"
         newest = max(newest, exported.number)
         batch.append(exported)
         if len(batch) == AT_ONCE:
@@ -79,7 +79,7 @@ def contradictions(witness: Iterable[Witnessed]) -> Iterator[str]:
     yield from _mismatches(batch)
     overdue = Link.objects.filter(number__gt=newest, sealed_at__lt=Now() - GRACE)
     if count := overdue.count():
-        yield f"{count} links after link {newest} are not there, though it was time"
+        yield f"{count} links after link {newest} are overdue for export"
 
 
 def _mismatches(batch: list[Witnessed]) -> Iterator[str]:
@@ -87,4 +87,4 @@ def _mismatches(batch: list[Witnessed]) -> Iterator[str]:
     links = dict(Link.objects.filter(number__in=numbers).values_list("number", "digest"))
     for exported in batch:
         if links.get(exported.number) != exported.digest:
-            yield f"link {exported.number} was handed over with another digest: it was made anew"
+            yield f"link {exported.number} differs from its exported digest: it was rewritten"

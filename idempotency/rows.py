@@ -99,7 +99,7 @@ def write(rows: Iterable[models.Model]) -> None:
         IntegrityError: a row violates a constraint.
     """
     if not transaction.get_connection().in_atomic_block:
-        raise WrittenOutsideTransaction("open the transaction of the fact first")
+        raise WrittenOutsideTransaction("write rows in their change's transaction")
     run_write(rows)
 
 
@@ -158,7 +158,7 @@ def _as_read(row: models.Model) -> dict[str, Any]:
     try:
         saved: dict[str, Any] = row.__dict__[_AS_READ]
     except KeyError as error:
-        raise NotRead(f"{row!r} was not locked to be changed") from error
+        raise NotRead(f"{row!r} was not locked for update") from error
     return saved
 
 

@@ -260,7 +260,7 @@ def _encoder(field: models.Field[Any, Any], kind: type) -> Callable[[Any], str] 
 
 def _encode_datetime(value: datetime) -> str:
     if value.tzinfo is None:
-        raise ValueError("times have a time zone here")
+        raise ValueError("datetimes must have a time zone")
     return value.isoformat()
 
 

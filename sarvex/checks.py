@@ -110,7 +110,7 @@ def production_has_its_secrets(
         message = "SARVEX_ENCRYPTION_KEYS is not set: provider secrets depend on SECRET_KEY"
         errors.append(Caution(message, FERNET_HINT, id="sarvex.W002"))
     if tuple(settings.ALLOWED_HOSTS) == settings.LOOPBACK_HOSTS:
-        message = "ALLOWED_HOSTS is not set: the web UI answers only on localhost"
+        message = "ALLOWED_HOSTS is not set: the web UI works only on localhost"
         errors.append(Caution(message, "Set it to the host of SARVEX_URL.", id="sarvex.W003"))
     if not settings.SARVEX_METRICS_TOKEN:
         message = "SARVEX_METRICS_TOKEN is not set: /metrics is inaccessible, so no alerts can fire"

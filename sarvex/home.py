@@ -22,7 +22,7 @@ def development_secret(home: Path) -> str:
     except OSError as error:
         raise ImproperlyConfigured(
             f"SARVEX_HOME {home} cannot be used ({error.strerror}):"
-            " set it to a folder of yours, or set SECRET_KEY"
+            " set it to a writable folder, or set SECRET_KEY"
         ) from None
 
 
@@ -65,7 +65,7 @@ def metrics_folder(home: Path) -> Path:
         folder.mkdir(parents=True, exist_ok=True)
     except OSError as error:
         raise ImproperlyConfigured(
-            f"SARVEX_HOME {home} cannot be written ({error.strerror}): set it to a folder of yours"
+            f"SARVEX_HOME {home} cannot be written ({error.strerror}): set it to a writable folder"
         ) from None
     for other in home.glob("metrics-*"):
         if not other.name.startswith(boot):

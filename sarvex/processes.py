@@ -21,9 +21,13 @@ WEB_SHUTDOWN_TIMEOUT = 40  # seconds for the current requests to finish
 
 def web(arguments: list[str]) -> None:
     parser = _parser("web", "Serve the API, the order pages and the back office.", "granian")
-    parser.add_argument("--host", default="127.0.0.1", help="default: %(default)s")
-    parser.add_argument("--port", type=int, help="default: PORT, or 8000")
-    parser.add_argument("--workers", type=int, default=2, help="processes; default: %(default)s")
+    parser.add_argument(
+        "--host", default="127.0.0.1", help="IP address to listen on; default: %(default)s"
+    )
+    parser.add_argument("--port", type=int, help="port to listen on; default: PORT, or 8000")
+    parser.add_argument(
+        "--workers", type=int, default=2, help="number of processes; default: %(default)s"
+    )
     parser.add_argument(
         "--share-port", action="store_true", help="start even if another server has the port"
     )
@@ -61,9 +65,11 @@ def web(arguments: list[str]) -> None:
 
 def worker(arguments: list[str]) -> None:
     parser = _parser("worker", "Run background tasks.", "celery worker")
-    parser.add_argument("-Q", "--queues", help="celery (urgent tasks) or long; default: both")
     parser.add_argument(
-        "-c", "--concurrency", type=int, default=2, help="processes; default: %(default)s"
+        "-Q", "--queues", help="queues to serve: celery (urgent tasks) or long; default: both"
+    )
+    parser.add_argument(
+        "-c", "--concurrency", type=int, default=2, help="number of processes; default: %(default)s"
     )
     options, extra = parser.parse_known_args(arguments)
     _load_settings("DATABASE_URL", "REDIS_URL")

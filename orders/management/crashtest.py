@@ -95,7 +95,7 @@ class _TestCase:
 
     def run(self) -> Run:
         """Complete a checkout with the fault, retry, and compare charges with orders."""
-        outcome = "nobody asked"
+        outcome = "not retried"
         try:
             self.checkout_id = self._open()
             self._complete_with_fault()
@@ -161,7 +161,7 @@ class _TestCase:
                 if not document.get("retryable"):
                     return f"{response.status_code} {document.get('code', 'order')}"
             time.sleep(PAUSE)
-        raise NotAtRest("no final answer in time")
+        raise NotAtRest("no final response before the timeout")
 
     def _wait_until_settled(self) -> dict[str, Any]:
         deadline = time.monotonic() + self.stack.patience

@@ -187,12 +187,12 @@ def _missing(
     kept_since = now - settings.SARVEX_AUDIT_RETENTION
     if order.checkout.created_at < kept_since:
         yield (
-            f"Requests, events and lines of the trail from before {kept_since:%F} were deleted as"
-            " planned."
+            f"Requests, events and audit entries from before {kept_since:%F} were deleted after"
+            " their retention period."
         )
     if order.checkout.created_at < now - KEPT:
-        yield f"What the merchant's shop was sent before {now - KEPT:%F} was deleted as planned."
+        yield f"Webhooks from before {now - KEPT:%F} were deleted after their retention period."
     if left_out := sum(group.left_out for group in requests):
         yield f"{left_out} requests are left out."
     if len(audit_entries) >= MOST:
-        yield f"There may be more lines of the trail than the {len(audit_entries)} shown."
+        yield f"There may be more audit entries than the {len(audit_entries)} shown."

@@ -34,7 +34,7 @@ until mkdir .sarvex/venv.lock 2>/dev/null; do
     fi
     [ $waited -ne 0 ] || say "waiting for another install in this checkout to end"
     waited=$((waited + 1))
-    [ $waited -lt 600 ] || fail "another install does not end: remove .sarvex/venv.lock and try again"
+    [ $waited -lt 600 ] || fail "timed out waiting for another install: remove .sarvex/venv.lock and try again"
     sleep 1
 done
 trap 'rm -rf .sarvex/venv.lock' EXIT
@@ -44,11 +44,11 @@ echo $$ >.sarvex/venv.lock/pid
 is_installed "$stamp" && exit 0
 
 if [ ! -f .venv/created ] || ! .venv/bin/python -c '' 2>/dev/null; then
-    command -v "$python" >/dev/null 2>&1 || fail "$python not found: install Python 3.11 to 3.14, or say make PYTHON=..."
+    command -v "$python" >/dev/null 2>&1 || fail "$python not found: install Python 3.11 to 3.14, or run make PYTHON=..."
     version=$("$python" -c 'import sys; print("%d.%d" % sys.version_info[:2])') || fail "$python does not run"
     case $version in
     3.11 | 3.12 | 3.13 | 3.14) ;;
-    *) fail "$python is Python $version; needed is 3.11 to 3.14: make PYTHON=python3.11 ..." ;;
+    *) fail "$python is Python $version; Sarvex needs 3.11 to 3.14: make PYTHON=python3.11 ..." ;;
     esac
     "$python" -c 'import venv, ensurepip' 2>/dev/null ||
         fail "$python has no venv module: install it (Debian, Ubuntu: apt install python3-venv)"

@@ -138,10 +138,12 @@ def _read_with_timeout(reader: Reader, now: datetime) -> list[Metric]:
 
 
 def _queues(now: datetime) -> Iterator[Metric]:
-    lengths = GaugeMetricFamily("sarvex_queue_length", "What waits.", labels=["queue"])
+    lengths = GaugeMetricFamily(
+        "sarvex_queue_length", "Items waiting in each queue.", labels=["queue"]
+    )
     ages = GaugeMetricFamily(
         "sarvex_queue_oldest_age_seconds",
-        "For how long the oldest has waited, or has been due; 0 when there is none.",
+        "How long the oldest item has been waiting or due; 0 for an empty queue.",
         labels=["queue"],
     )
     for name, (rows, column) in QUEUES.items():
@@ -165,7 +167,7 @@ def _unknown_operations(now: datetime) -> Iterator[Metric]:
 
 def _findings(now: datetime) -> Iterator[Metric]:
     found = GaugeMetricFamily(
-        "sarvex_findings_open", "What should not be, and needs a person.", labels=["kind"]
+        "sarvex_findings_open", "Open anomalies that need review.", labels=["kind"]
     )
     counts = dict(Finding.still_open().values_list("kind").annotate(Count("pk")))
     for kind in KINDS:
@@ -186,7 +188,7 @@ def _reconciliations(now: datetime) -> Iterator[Metric]:
     yield lags
     yield _gauge(
         "sarvex_provider_comparison_age_seconds",
-        "Age of the newest payment up to which every merchant was compared with its provider.",
+        "Reconciliation lag of the merchant and provider that are furthest behind.",
         _age(min(oldest.values(), default=None), now),
     )
 
@@ -221,17 +223,17 @@ def _stores(now: datetime) -> Iterator[Metric]:
 def _audit_log(now: datetime) -> Iterator[Metric]:
     yield _gauge(
         "sarvex_audit_chain_valid",
-        "Whether nothing is known to be changed in the audit log since it was sealed.",
+        "Whether verification has found no change to sealed audit entries.",
         is_whole(),
     )
     yield _gauge(
         "sarvex_audit_verified_age_seconds",
-        "For how long nobody has compared all of the audit log with its chain.",
+        "Time since the start of the last complete verification of the audit log.",
         _age(whole_at(), now),
     )
     yield _gauge(
         "sarvex_audit_unsealed_age_seconds",
-        "Age of the oldest line of the audit log that no link of its chain holds.",
+        "Age of the oldest unsealed audit entry.",
         _age(unsealed_since(), now),
     )
 

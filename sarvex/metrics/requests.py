@@ -14,8 +14,8 @@ KEY_REFUSALS = {
 
 REQUESTS = Histogram(
     "sarvex_http_request_duration_seconds",
-    "Requests answered, and the time that they took. `idempotency` is none (no key), first,"
-    " replayed, in_progress or reused (the key stands for another request).",
+    "Duration of HTTP requests. `idempotency` is none (no key), first,"
+    " replayed, in_progress or reused (the key was used for a different request).",
     ["method", "route", "status", "idempotency"],
     buckets=(0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 20, 40),
 )

@@ -15,17 +15,17 @@ def read() -> Iterator[Metric]:
     """Yield each last heartbeat, or 0 for never. They are omitted if Redis is unavailable."""
     last_runs = heartbeats.last_runs()
     is_up = last_runs is not None
-    yield GaugeMetricFamily("sarvex_redis_up", "Whether Redis answers.", value=is_up)
+    yield GaugeMetricFamily("sarvex_redis_up", "Whether Redis responds.", value=is_up)
     if last_runs is None:
         return
     yield GaugeMetricFamily(
         "sarvex_beat_last_run_timestamp_seconds",
-        "When beat last sent what was due.",
+        "When beat last checked for due tasks.",
         value=last_runs.get(heartbeats.BEAT, 0),
     )
     tasks = GaugeMetricFamily(
         "sarvex_task_last_success_timestamp_seconds",
-        "When a worker last carried out a periodic task.",
+        "When a worker last completed a periodic task.",
         labels=["task"],
     )
     for task in sorted({str(entry["task"]) for entry in settings.CELERY_BEAT_SCHEDULE.values()}):

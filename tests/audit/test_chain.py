@@ -132,7 +132,7 @@ class TestTheChain:
             a_written_line()
 
             assert seal_trail() == []
-            assert "not made by this service" in verified()
+            assert "not signed by this installation" in verified()
 
     def test_tells_a_chain_that_was_made_anew_by_a_digest_from_the_logs(self) -> None:
         with undone():
@@ -140,7 +140,7 @@ class TestTheChain:
             known = Link.objects.order_by("-number")[0].digest
 
             assert "; 0 broken" in verified(digest=known)
-            assert "the chain was made anew" in verified(digest="f" * 64)
+            assert "the chain was rewritten" in verified(digest="f" * 64)
 
     def test_tells_that_its_end_was_cut_off_by_a_digest_from_the_logs(self) -> None:
         with undone():
@@ -183,7 +183,7 @@ class TestLinesThatNobodySealedInTime:
             three_sealed_lines()
             a_written_line(recorded_at=timezone.now() - timedelta(minutes=20))
 
-            assert "no link has taken them" in verified()
+            assert "they have been unsealed" in verified()
 
     def test_are_told_when_links_were_taken_away_and_made_anew_over_changed_lines(self) -> None:
         with undone():
@@ -193,7 +193,7 @@ class TestLinesThatNobodySealedInTime:
             as_owner(LINKS, f"DELETE FROM {LINKS}", rows=None)  # noqa: S608
             [made] = seal_trail()
 
-            assert "links were taken away" in verified()
+            assert "links were deleted" in verified()
             assert "; 0 broken" in verified(late_through=made.number)
 
     @pytest.mark.fast
@@ -203,7 +203,7 @@ class TestLinesThatNobodySealedInTime:
             a_written_line(recorded_at=days_ago(3))
             seal_trail()
 
-            assert "a line's time is false" in verified()
+            assert "an entry's timestamp is wrong" in verified()
 
     @pytest.mark.parametrize("number", [-5, 0])
     def test_are_told_when_they_stand_before_the_first(self, number: int) -> None:
@@ -212,7 +212,7 @@ class TestLinesThatNobodySealedInTime:
             a_written_line(id=number)
             seal_trail()
 
-            assert f"BROKEN 1 lines ({number} to {number}): they stand before" in verified()
+            assert f"BROKEN 1 lines ({number} to {number}): their ids are below" in verified()
 
     def test_are_told_and_never_sealed_when_their_numbers_were_not_given_out(self) -> None:
         with undone():
@@ -220,7 +220,7 @@ class TestLinesThatNobodySealedInTime:
             a_written_line(id=10**12)
 
             assert seal_trail() == []
-            assert "their numbers were never given out" in verified()
+            assert "their ids were never issued" in verified()
 
 
 class TestAFormerSecretKey:

@@ -81,7 +81,7 @@ class TestAFile:
     ) -> None:
         """Its volume may not be mounted, and a new file would vouch for any history."""
         monkeypatch.setattr(settings, "SARVEX_DIGESTS_TO", str(tmp_path / "digests"))
-        with pytest.raises(NotHandedOver, match="make it once"):
+        with pytest.raises(NotHandedOver, match="create an empty file"):
             hand_over(str(tmp_path / "digests"))
         with pytest.raises(Ignore):  # no success, so an alert tells if it lasts
             hand_over_digests()
@@ -97,7 +97,7 @@ class TestAFile:
             rewrite_history()
 
             assert "; 0 broken" in verified()
-            assert "it was made anew" in verified(digests=witness)
+            assert "it was rewritten" in verified(digests=witness)
             with pytest.raises(ChainMadeAnew):
                 hand_over(str(witness))
             assert witness.read_bytes() == before
@@ -111,7 +111,7 @@ class TestAFile:
             lines = witness.read_bytes().splitlines(keepends=True)
             witness.write_bytes(b"".join([*lines[:-2], lines[-1]]))
 
-            assert "are missing there" in verified(digests=witness)
+            assert "are missing from the export" in verified(digests=witness)
 
     @pytest.mark.slow
     def test_shows_that_nothing_was_handed_over_for_a_while(

@@ -52,7 +52,7 @@ class TestAPrune:
 
             prune_all()
 
-            assert "a line says something else" in verified()
+            assert "an entry was changed" in verified()
 
     def test_makes_no_room_for_lines_of_that_time(self) -> None:
         with undone():
@@ -61,7 +61,7 @@ class TestAPrune:
             a_written_line(id=lines[1].id)
             prune_all()
 
-            assert "they stand before the first line" in verified()
+            assert "their ids are below the first valid id" in verified()
 
     def test_that_somebody_takes_back_out_of_the_trail_is_missed(self) -> None:
         with undone():

@@ -78,7 +78,7 @@ class TestMake:
     def test_says_which_python_is_needed(self, checkout: Path) -> None:
         old = program(checkout / "old", "echo 3.9")
 
-        refusal = f"sarvex: {old} is Python 3.9; needed is 3.11 to 3.14"
+        refusal = f"sarvex: {old} is Python 3.9; Sarvex needs 3.11 to 3.14"
         assert venv(checkout, python=old) == (1, f"{refusal}: make PYTHON=python3.11 ...\n")
         code, printed = venv(checkout, python="no-such-python")
         assert (code, printed.count("\n")) == (1, 1)

@@ -84,7 +84,7 @@ class TestPruning:
         with undone():
             told = pruned_in(settings.SARVEX_AUDIT_RETENTION.days + 2)
 
-            assert "lines of the trail" in told
+            assert "audit entries" in told
             assert [one["mutation_type"] for one in acme.mutations()] == []
             assert not Arrival.objects.filter(merchant=acme.id).exists()
             assert Order.objects.filter(id=order_id).exists()

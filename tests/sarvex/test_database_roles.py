@@ -189,7 +189,7 @@ class TestTheAppRole:
         assert "lovelace" in Order.objects.get(id=order_id).search
 
         monkeypatch.setattr(settings, "SARVEX_ENCRYPTION_KEYS", [Fernet.generate_key().decode()])
-        assert "nothing needs a former key" in command("rotate_secrets")
+        assert "no old key is needed" in command("rotate_secrets")
         for arguments in (
             ["deliver_outbox", "--once"],
             ["deliver_webhooks", "--once"],

@@ -66,7 +66,7 @@ class TestThroughAPooler:
         assert {reply.status for reply in [*bought, *equal, *refunds]} == {200}
         assert stripe.summary(acme.account).charges == len(listed) == 24
         assert all(order in exported for order in orders)
-        assert ", 0 put off" in delivered.stdout, delivered.stderr
+        assert ", 0 postponed" in delivered.stdout, delivered.stderr
         assert walked.returncode == 0, walked.stderr
 
     def test_the_setting_is_named_when_it_is_missing(self, pooler: str) -> None:

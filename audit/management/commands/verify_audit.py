@@ -77,7 +77,7 @@ class Command(BaseCommand):
             Link.objects.filter(digest=digest).exists() or seals.filter(digest=digest).exists()
         ):
             broken += 1
-            self.stdout.write(f"BROKEN no link has the digest {digest}: the chain was made anew")
+            self.stdout.write(f"BROKEN no link has the digest {digest}: the chain was rewritten")
         elif digest and lacks_key and seals.filter(digest=digest).exists():
             # A seal's key id is unsigned, so an unknown one can hide altered entries.
             broken += 1

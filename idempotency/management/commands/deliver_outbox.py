@@ -18,11 +18,15 @@ PAUSE = 1.0  # seconds between polls of an empty outbox
 class Command(BaseCommand):
     """Deliver due events until stopped or, with --once, until none is due."""
 
-    help = "Deliver due outbox events until stopped."
+    help = (
+        "Deliver due outbox events until stopped. In production, the background processes do this."
+    )
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(
-            "--once", action="store_true", help="deliver everything that is due, then exit"
+            "--once",
+            action="store_true",
+            help="deliver the due events and run the due store syncs, then exit",
         )
 
     def handle(self, *args: Any, **options: Any) -> None:
@@ -31,7 +35,7 @@ class Command(BaseCommand):
             totals = deliver_due(at_most=timedelta(hours=1))
             if options["once"] or totals.delivered or totals.failed:
                 self.stdout.write(
-                    f"{totals.delivered} delivered, {totals.failed} put off or parked"
+                    f"{totals.delivered} delivered, {totals.failed} postponed or dead-lettered"
                 )
             if options["once"]:
                 if count := import_string(settings.OUTBOX_STORE_SYNC)():

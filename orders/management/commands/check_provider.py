@@ -52,7 +52,8 @@ class Command(BaseCommand):
         parser.add_argument(
             "--amount",
             type=int,
-            help=f"in minor units (default: {DEFAULT_AMOUNT}, or the provider's minimum if higher)",
+            help=f"amount to charge, in minor units (default: {DEFAULT_AMOUNT}, or"
+            " the provider's minimum if higher)",
         )
         parser.add_argument("--currency", help="ISO 4217 code (default: the merchant's)")
         parser.add_argument(
@@ -64,7 +65,9 @@ class Command(BaseCommand):
         )
         probes = parser.add_argument_group("probes", "Each of these options implies --probes.")
         probes.add_argument(
-            "--probes", action="store_true", help="run the probes, and store the result for Setup"
+            "--probes",
+            action="store_true",
+            help="run the probes, and store the result for the Setup page",
         )
         probes.add_argument(
             "--browser", action="store_true", help="print a link for the probes that need a person"
@@ -77,13 +80,13 @@ class Command(BaseCommand):
             action="append",
             default=[],
             metavar="PROBE",
-            help="run this probe; repeatable",
+            help="run only this probe; repeatable",
         )
         probes.add_argument(
             "--transcript",
             type=Path,
             metavar="FILE",
-            help="the redacted transcript (default: check-MERCHANT-HANDLER.json)",
+            help="file for the redacted transcript (default: check-MERCHANT-HANDLER.json)",
         )
         probes.add_argument(
             "--report",

@@ -11,7 +11,7 @@ from django.core.management.base import BaseCommand, CommandError, CommandParser
 
 from orders.management.crashtest import Run, Stack, rehearse, steps
 
-HEAD = f"{'what goes wrong':45} {'who asks':9} {'what is answered':32} charges orders  "
+HEAD = f"{'scenario':45} {'retry':9} {'response':32} charges orders  "
 ROW = "{step:45} {follow_up:9} {answer:32} {charges:>7} {orders:>6}  {verdict}"
 
 

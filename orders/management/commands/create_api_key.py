@@ -14,8 +14,8 @@ from orders.merchants.merchants import NameReserved, NoSuchMerchant, create_api_
 
 class Command(BaseCommand):
     help = (
-        "Create an API key. Keys with the same name act as the same client. To replace a key,"
-        " reuse its name. By default, each key gets a unique name."
+        "Create an API key and print it once. Keys with the same role and name act as the same"
+        " client. To replace a key, reuse its name. By default, each key gets a unique name."
     )
 
     def add_arguments(self, parser: CommandParser) -> None:

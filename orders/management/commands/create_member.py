@@ -18,7 +18,9 @@ class Command(BaseCommand):
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("merchant_id", metavar="MERCHANT", help="merchant id, such as acme")
         parser.add_argument("username", metavar="USERNAME", help="sign-in name")
-        parser.add_argument("--password", default="", help="generated and shown once if omitted")
+        parser.add_argument(
+            "--password", default="", help="password; generated and shown once if omitted"
+        )
         parser.add_argument("--email", default="", help="email address for notifications")
         parser.add_argument(
             "--role",

@@ -31,11 +31,15 @@ class Command(BaseCommand):
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
-        parser.add_argument("merchant", metavar="MERCHANT")
-        buyer = parser.add_argument_group("buyer", "Give --email or --customer, or else IDs.")
-        buyer.add_argument("--email", help="all purchases with this email address")
+        parser.add_argument("merchant", metavar="MERCHANT", help="merchant id, such as acme")
+        buyer = parser.add_argument_group(
+            "buyer", "Use --email or --customer, or else --order and --checkout."
+        )
+        buyer.add_argument("--email", help="select all purchases with this email address")
         buyer.add_argument(
-            "--customer", metavar="ID", help="all purchases with this customer ID at a provider"
+            "--customer",
+            metavar="ID",
+            help="select all purchases with this customer ID at a provider",
         )
         for option in ("--order", "--checkout"):
             buyer.add_argument(
@@ -44,12 +48,12 @@ class Command(BaseCommand):
                 action="extend",
                 nargs="+",
                 default=[],
-                help="the purchases with these IDs, and the account whose assistant made them",
+                help="select these purchases, and the account whose assistant made them",
             )
         parser.add_argument(
             "--dry-run", action="store_true", help="show the changes without making them"
         )
-        parser.add_argument("--yes", action="store_true", help="erase the data")
+        parser.add_argument("--yes", action="store_true", help="confirm the erasure")
         parser.add_argument(
             "--force",
             action="store_true",

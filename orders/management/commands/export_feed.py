@@ -34,7 +34,7 @@ class Command(BaseCommand):
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("merchant_id", metavar="MERCHANT", help="merchant id, such as acme")
-        parser.add_argument("platform", choices=FEEDS, help="whose format to write")
+        parser.add_argument("platform", choices=FEEDS, help="the feed's format")
         parser.add_argument(
             "--output",
             metavar="FILE",
@@ -46,7 +46,7 @@ class Command(BaseCommand):
             action="store_true",
             help="offer physical goods in the platform's own checkout, if it has admitted you",
         )
-        parser.add_argument("--seller-url", default="", metavar="URL", help="your home page")
+        parser.add_argument("--seller-url", default="", metavar="URL", help="the shop's home page")
         parser.add_argument(
             "--store-country", default="", metavar="CODE", help="for OpenAI: the store's country"
         )

@@ -11,7 +11,8 @@ from orders.tasks import prune_what_is_old
 
 class Command(BaseCommand):
     help = (
-        "Delete records older than SARVEX_AUDIT_RETENTION. Payment records and unfinished work"
+        "Delete expired data, such as audit entries, logged requests, delivered events and"
+        " idempotency keys older than SARVEX_AUDIT_RETENTION. Payment records and unfinished work"
         " are kept."
     )
 
@@ -27,10 +28,10 @@ class Command(BaseCommand):
         arguments = {"legacy_guest_carts": options["legacy_guest_carts"]}
         pruned = prune_what_is_old.apply(kwargs=arguments, throw=True).get()
         self.stdout.write(
-            f"{pruned.lines} lines of the trail, {pruned.rest.arrivals} arrivals,"
+            f"{pruned.lines} audit entries, {pruned.rest.arrivals} logged requests,"
             f" {pruned.rest.events} events, {pruned.merchant_events} merchants' events and"
             f" {pruned.rest.keys} keys deleted;"
-            f" {pruned.rest.answers} answers forgotten"
+            f" {pruned.rest.answers} stored responses cleared"
         )
         if pruned.guest_carts or pruned.sessions:
             self.stdout.write(

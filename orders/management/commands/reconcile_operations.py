@@ -19,8 +19,9 @@ A_DAY = timedelta(days=1)
 
 class Command(BaseCommand):
     help = (
-        "Resolve operations with an unknown outcome by checking with their providers, and sync"
-        " cards that are due. Never resubmits an operation with an unknown outcome."
+        "Look up operations with an unknown outcome at their providers, if a look-up is due. Also"
+        " applies deferred provider events and syncs due cards. Never resubmits an operation with"
+        " an unknown outcome."
     )
 
     def handle(self, *args: Any, **options: Any) -> None:
@@ -33,6 +34,6 @@ class Command(BaseCommand):
         if waiting := Operation.objects.filter(IS_WAITING).count():
             self.stdout.write(f"{waiting} waiting for the buyer or the provider")
         if events := take_up_due_events(at_most=A_DAY):
-            self.stdout.write(f"{events} provider events taken up")
+            self.stdout.write(f"{events} provider events applied")
         if synced := sync_due(at_most=A_DAY):
             self.stdout.write(f"{synced} cards and card authorisations synced")

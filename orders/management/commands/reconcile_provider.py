@@ -22,12 +22,15 @@ class Command(BaseCommand):
     help = (
         "Reconcile one day of a merchant's payments with its providers. Syncs changes made at the"
         " provider and reports discrepancies that need review. Never submits a payment. An"
-        " interrupted run resumes where it stopped."
+        " interrupted run resumes where it stopped. Warns if a provider has not listed the whole"
+        " day yet. Exits with status 1 if a provider cannot be read or discrepancies remain."
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("merchant", help="merchant id, such as acme")
-        parser.add_argument("--date", help="YYYY-MM-DD, in UTC (default: yesterday)")
+        parser.add_argument(
+            "--date", help="UTC day to reconcile, as YYYY-MM-DD (default: yesterday)"
+        )
         parser.add_argument(
             "--handler",
             choices=known_handlers(),
@@ -57,7 +60,7 @@ class Command(BaseCommand):
             review_count += run.for_a_person
             self.stdout.write(
                 f"{prefix}{run.read} payments read, {run.ours} of them made through Sarvex;"
-                f" {run.for_a_person} for a person to look at"
+                f" {run.for_a_person} to review"
             )
         watch_anomalies()
         if review_count:
@@ -67,9 +70,7 @@ class Command(BaseCommand):
 
     def _reconcile(self, run: ComparisonRun, prefix: str) -> None:
         if run.compared_until > run.begins_at:
-            self.stderr.write(
-                f"{prefix}goes on at {run.compared_until:%H:%M}, where it was cut short"
-            )
+            self.stderr.write(f"{prefix}resuming an interrupted run at {run.compared_until:%H:%M}")
         for result in compare_day(run, actor=ACTOR):
             if isinstance(result, Difference):
                 self.stdout.write(f"{prefix}{result.line()}")

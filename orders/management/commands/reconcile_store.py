@@ -20,9 +20,9 @@ MAX_DAYS = 3650
 
 class Command(BaseCommand):
     help = (
-        "Compare a merchant's orders with its store, and report those that are missing, doubled,"
-        " different or unknown. Never writes to the store. Exits with status 1 if the store cannot"
-        " be read or discrepancies remain."
+        "Compare a merchant's orders with its store, and report those that are missing,"
+        " duplicated, different or unknown. Never writes to the store. Exits with status 1 if the"
+        " store cannot be read or discrepancies remain."
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
@@ -31,7 +31,7 @@ class Command(BaseCommand):
             "--days",
             type=int,
             default=WINDOW.days,
-            help="how far back to compare (default: %(default)s); open findings are always checked",
+            help="past days to compare (default: %(default)s); open findings are always checked",
         )
 
     def handle(self, *args: Any, **options: Any) -> None:

@@ -28,7 +28,8 @@ def a_time(text: str) -> datetime:
 class Command(BaseCommand):
     help = (
         "Redeliver events by id, or redeliver dead-lettered (parked) events, whose delivery"
-        " failed for three days. Event ids stay the same."
+        " failed for three days. Event ids stay the same. With --endpoint and --since, resend a"
+        " webhook endpoint's events."
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
@@ -37,7 +38,11 @@ class Command(BaseCommand):
             "--topic", default="", help=("redeliver dead-lettered events of this topic")
         )
         parser.add_argument("--all", action="store_true", help="redeliver all dead-lettered events")
-        parser.add_argument("--endpoint", default="", help="a webhook endpoint id (we_…)")
+        parser.add_argument(
+            "--endpoint",
+            default="",
+            help="resend this webhook endpoint's events (we_…); needs --since",
+        )
         parser.add_argument(
             "--since",
             type=a_time,

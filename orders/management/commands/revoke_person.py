@@ -36,9 +36,9 @@ class Command(BaseCommand):
             raise CommandError(str(error)) from error
         self.stdout.write(f"{options['username']} is signed out and cannot sign in any more")
         for description, prefixes in (
-            ("revoked, as this person created them", ended_access.revoked),
-            ("still valid, and known to this person", ended_access.kept),
-            ("still valid, and nobody wrote down who created them", ended_access.of_unknown_origin),
+            ("revoked, because this user created them", ended_access.revoked),
+            ("still valid, and known to this user", ended_access.kept),
+            ("still valid, with no record of their creator", ended_access.of_unknown_origin),
         ):
             if prefixes:
                 self.stdout.write(f"  API keys {description}: {', '.join(prefixes)}")

@@ -17,7 +17,9 @@ class Command(BaseCommand):
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("prefix", metavar="PREFIX", help="the API key's prefix")
         parser.add_argument(
-            "key_id", metavar="KEY_ID", help="the public key's ID; put -- before one like -a1"
+            "key_id",
+            metavar="KEY_ID",
+            help="the public key's ID; put -- before an ID that starts with a hyphen",
         )
 
     def handle(self, *args: Any, **options: Any) -> None:

@@ -22,7 +22,9 @@ class Command(BaseCommand):
 
     def handle(self, *args: Any, **options: Any) -> None:
         rotation = rotate_secrets(actor=ACTOR, now=timezone.now())
-        self.stdout.write(f"secrets of {rotation.merchants} merchants sealed with the newest key")
+        self.stdout.write(
+            f"secrets of {rotation.merchants} merchants encrypted with the newest key"
+        )
         for name in rotation.unreadable:
             self.stdout.write(
                 f"UNREADABLE {name}: no configured key can decrypt it; restore the old key"
@@ -33,15 +35,15 @@ class Command(BaseCommand):
             )
         if rotation.sign_ins:
             self.stdout.write(
-                f"{rotation.sign_ins} people are signed in by a former SECRET_KEY until"
+                f"{rotation.sign_ins} users are signed in with an old SECRET_KEY until"
                 f" {rotation.sign_ins_end_at:%F %H:%M} UTC at the latest; without it they have to"
                 " sign in again"
             )
         if not rotation.is_complete:
             raise CommandError("the old keys are still needed; do not remove them yet")
         self.stdout.write(
-            "nothing needs a former key: SECRET_KEY_FALLBACKS and all but the first of"
-            " SARVEX_ENCRYPTION_KEYS can be taken out"
+            "no old key is needed: SECRET_KEY_FALLBACKS and all but the first of"
+            " SARVEX_ENCRYPTION_KEYS can be removed"
         )
         for variable in settings.MISREAD_KEY_VARIABLES:
             self.stdout.write(

@@ -36,8 +36,8 @@ def number(text: str) -> int:
 
 class Command(BaseCommand):
     help = (
-        "Generate N sample purchases with past dates, most of them with orders. Calls no provider"
-        " and queues no background work. The rows cannot be deleted."
+        "Generate N sample purchases with past dates for load tests, most of them with orders."
+        " Calls no provider and queues no background work. The rows cannot be deleted."
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
@@ -63,7 +63,11 @@ class Command(BaseCommand):
             default=1,
             help="batches to write at once; 2 keeps PostgreSQL and Python both busy (default: 1)",
         )
-        parser.add_argument("--yes", action="store_true", help="required if DATABASE_URL is set")
+        parser.add_argument(
+            "--yes",
+            action="store_true",
+            help="confirm the seeding; required if DATABASE_URL is set",
+        )
 
     def handle(self, *args: Any, **options: Any) -> None:
         if settings.DATABASE_URL_IS_GIVEN and not options["yes"]:

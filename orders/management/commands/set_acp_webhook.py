@@ -21,8 +21,8 @@ class Command(BaseCommand):
     """Create the platform's webhook endpoint, or replace its URL and secret."""
 
     help = (
-        "Send an ACP platform signed webhooks about its orders. Reads the shared secret from"
-        " standard input: set_acp_webhook acme chatgpt https://... < secret.txt"
+        "Set the URL and shared secret for an ACP platform's order webhooks. Reads the secret"
+        " from standard input: set_acp_webhook acme chatgpt https://... < secret.txt"
     )
 
     def add_arguments(self, parser: CommandParser) -> None:

@@ -25,9 +25,9 @@ from orders.platforms.registration import summary_of
 
 class Command(BaseCommand):
     help = (
-        "Change a merchant's hosts, legal links, public payment settings and MCP access, then"
-        " print them with its platforms. An empty value removes a setting. Changes apply within"
-        " 5 seconds."
+        "Show or change a merchant's hosts, legal links, public payment settings and MCP access."
+        " Also lists its platforms. An empty value removes a setting. Changes apply within 5"
+        " seconds."
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
@@ -43,7 +43,10 @@ class Command(BaseCommand):
         payment = ", ".join(name for name in setting_names() if name not in LINKS)
         repeatable: dict[str, Any] = {"action": "append", "default": []}
         parser.add_argument(
-            "--payment", metavar="NAME=VALUE", help=f"repeatable; one of {payment}", **repeatable
+            "--payment",
+            metavar="NAME=VALUE",
+            help=f"set a public payment setting; repeatable. NAME is one of {payment}",
+            **repeatable,
         )
         parser.add_argument(
             "--add-host",
@@ -52,7 +55,10 @@ class Command(BaseCommand):
             **repeatable,
         )
         parser.add_argument(
-            "--remove-host", metavar="HOST", help="stop serving it there; repeatable", **repeatable
+            "--remove-host",
+            metavar="HOST",
+            help="stop serving this merchant at the host; repeatable",
+            **repeatable,
         )
 
     def handle(self, *args: Any, **options: Any) -> None:

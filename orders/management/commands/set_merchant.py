@@ -88,12 +88,14 @@ class Command(BaseCommand):
         parser.add_argument(
             "--repeats",
             choices=["warn", "refuse"],
-            help="whether an API key needs repeat_of to buy the same for a buyer within 24 hours",
+            help="with refuse, an API key must send repeat_of to buy the same items for a buyer"
+            " again within 24 hours",
         )
         parser.add_argument(
             "--shipping-holds",
             choices=["payment", "all"],
-            help="which shipping holds stop the API's ship requests; the pages ask about all",
+            help="which shipping holds block shipping through the API; the pages ask for"
+            " confirmation of every hold",
         )
         parser.add_argument(
             "--time-zone", help=("time zone for dates and daily totals, such as Europe/Berlin")
@@ -164,7 +166,7 @@ class Command(BaseCommand):
         names = [*map(_label, changes), *(["refund limit"] if limits else [])]
         self.stdout.write(f"{merchant_id} has a new {', '.join(names)}")
         if accounts:
-            self.stdout.write(f"  it charges through {accounts.next or 'an account not known'}")
+            self.stdout.write(f"  it charges through {accounts.next or 'an unknown account'}")
             key = stored_page_key(merchant_id, "stripe")
             for warning in kept_key_warnings(merchant_id, "stripe", accounts, previous_key=key):
                 self.stdout.write(f"warning: {warning} Use set_provider --update.")

@@ -21,8 +21,8 @@ from orders.platforms.registration import (
 
 class Command(BaseCommand):
     help = (
-        "Register or change the platform that acts as agent:NAME. Options that are left out keep"
-        " their values. Changes apply within 5 seconds."
+        "Register, change, disable or remove the agent platform that acts as agent:NAME. Omitted"
+        " options keep their values. Changes apply within 5 seconds."
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
@@ -32,19 +32,23 @@ class Command(BaseCommand):
             "--profile-url",
             metavar="URL",
             type=str.strip,
-            help="the URL in its UCP-Agent header; empty to remove it",
+            help="the profile URL in the platform's UCP-Agent header; an empty value removes it",
         )
         parser.add_argument(
             "--authentication",
             choices=Platform.Authentication.values,
-            help="the least that a UCP request needs: the API key (default), a signature by a key"
-            " in the profile, or nothing, which lets anyone act as this platform",
+            help="the minimum authentication for UCP requests: the API key (default), a signature"
+            " by a key in the profile, or nothing, which lets anyone act as this platform",
         )
         state = parser.add_mutually_exclusive_group()
         enabled: dict[str, Any] = {"dest": "is_enabled", "action": "store_const"}
-        state.add_argument("--enable", const=True, help="accept its requests", **enabled)
-        state.add_argument("--disable", const=False, help="reject its requests", **enabled)
-        state.add_argument("--remove", action="store_true", help="delete it; its API keys stay")
+        state.add_argument("--enable", const=True, help="accept the platform's requests", **enabled)
+        state.add_argument(
+            "--disable", const=False, help="reject the platform's requests", **enabled
+        )
+        state.add_argument(
+            "--remove", action="store_true", help="delete the platform, but keep its API keys"
+        )
 
     def handle(self, *args: Any, **options: Any) -> None:
         merchant_id, name = options["merchant_id"], options["name"]

@@ -35,7 +35,7 @@ class Command(BaseCommand):
         parser.add_argument(
             "--moved",
             action="store_true",
-            help="the current store has a new URL, and still has its orders",
+            help="treat the URL as the current store's new address, so its orders keep syncing",
         )
 
     def handle(self, *args: Any, **options: Any) -> None:

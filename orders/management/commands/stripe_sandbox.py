@@ -30,7 +30,9 @@ class Command(BaseCommand):
         parser.add_argument(
             "--webhook-url", help="URL that receives the events of all Stripe accounts"
         )
-        parser.add_argument("--webhook-secret", help="signing secret for those events")
+        parser.add_argument(
+            "--webhook-secret", help="signing secret for the events sent to --webhook-url"
+        )
         parser.add_argument("--demo-key", help="Stripe key of the account `demo`")
 
     def handle(self, *args: Any, **options: Any) -> None:

@@ -50,7 +50,7 @@ class Command(BaseCommand):
         proven = sum(entry["link"] is not None for entry in entries)
         self.stdout.write(
             f"Unchanged: order {order['order_id']} of {order['merchant_id']}, made"
-            f" {evidence['made_at']}. {proven} of {len(entries)} lines of the trail are proven."
+            f" {evidence['made_at']}. {proven} of {len(entries)} audit entries verified."
         )
         self.stdout.write(f"Signed with the key {sealed.key}{self._key_note(sealed.key, options)}")
 
@@ -69,7 +69,7 @@ class Command(BaseCommand):
     def _key_note(self, key: str, options: dict[str, Any]) -> str:
         """Say whether the key is trusted. A forged archive can be validly signed by another."""
         if options["key"]:
-            return ", as it must be."
+            return ", which matches --key."
         if key in own_keys():
             return ", which is this installation's."
         return ". This installation has a different key, so confirm the key with the merchant."

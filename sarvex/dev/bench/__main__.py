@@ -28,8 +28,10 @@ MAX_SECONDS = 600
 def main() -> None:
     parser = argparse.ArgumentParser(prog="python -m sarvex.dev.bench", description=__doc__)
     sizes = parser.add_mutually_exclusive_group()
-    sizes.add_argument("--quick", action="store_true", help="rough figures; alone, of the targets")
-    sizes.add_argument("--tiny", action="store_true", help="only show that it works")
+    sizes.add_argument(
+        "--quick", action="store_true", help="a short run; by default, only of the speed targets"
+    )
+    sizes.add_argument("--tiny", action="store_true", help="a smoke test")
     parser.add_argument(
         "--targets",
         nargs="*",
@@ -48,15 +50,15 @@ def main() -> None:
         "--seconds", type=float, metavar="S", help="the length of each row in each round"
     )
     parser.add_argument(
-        "--redis", action="store_true", help="only what it costs when Redis is stopped or hangs"
+        "--redis", action="store_true", help="only latency while Redis is stopped or hung"
     )
-    parser.add_argument("--outbox", action="store_true", help="only how the outbox does")
-    parser.add_argument("--webhooks", action="store_true", help="only how fast shops are told")
+    parser.add_argument("--outbox", action="store_true", help="only the outbox")
+    parser.add_argument("--webhooks", action="store_true", help="only webhook delivery")
     parser.add_argument("--spending", action="store_true", help="only mandates and cards")
     parser.add_argument("--stores", action="store_true", help="only stores and the catalogue")
     parser.add_argument("--protocols", action="store_true", help="only the agent protocols")
     parser.add_argument(
-        "--pages", type=int, metavar="N", help="only people's pages, beside N seeded purchases"
+        "--pages", type=int, metavar="N", help="only the web UIs, with N seeded purchases"
     )
     parser.add_argument("--seeded", type=int, metavar="N", help="seed N purchases before measuring")
     parser.add_argument(

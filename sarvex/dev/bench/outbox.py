@@ -114,7 +114,7 @@ def _measure_lag(goods: Goods, write: Callable[[], Written]) -> tuple[Written, L
     _wait_until_delivered(goods, topic="sync.order.created")
     found = goods.database.execute(LAGS, newest).fetchone()
     if found is None or not found[0]:
-        raise Refused("no event was delivered while others came in")
+        raise Refused("no event was delivered under load")
     count, p50, p99 = found
     return written, Lag(count, p50.total_seconds(), p99.total_seconds())
 
@@ -135,7 +135,7 @@ def _wait_until_delivered(goods: Goods, topic: str = "") -> None:
     deadline = time.monotonic() + PATIENCE
     while _undelivered(goods, topic):
         if time.monotonic() > deadline:
-            raise Refused("the workers do not come to an end with the outbox")
+            raise Refused("timed out waiting for the outbox to drain")
         time.sleep(LOOK)
 
 
@@ -145,5 +145,5 @@ def wait_for_workers(stack: Stack, count: int) -> None:
     deadline = time.monotonic() + PATIENCE
     while len(queue.control.ping(timeout=1.0) or []) < count:
         if time.monotonic() > deadline:
-            raise Refused("the workers do not answer")
+            raise Refused("the workers do not respond")
     pools.reset()  # Valkey may restart before the next call

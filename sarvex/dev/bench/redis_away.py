@@ -97,7 +97,7 @@ def hung(places: Places) -> Iterator[None]:
     """Suspend Redis until the block ends. It accepts connections, but does not respond."""
     server = valkey.running(places)
     if server is None:
-        raise Refused("there is no Valkey to be hung")
+        raise Refused("Valkey is not running")
     os.kill(server.pid, signal.SIGSTOP)
     try:
         yield

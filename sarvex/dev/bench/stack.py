@@ -168,7 +168,7 @@ class Server(Process):
         deadline = time.monotonic() + PATIENCE
         while not _is_ready(self.port, path):
             if time.monotonic() > deadline:
-                raise Refused(f"nothing answers 200 on port {self.port} at {path}")
+                raise Refused(f"timed out waiting for a 200 on port {self.port} at {path}")
             time.sleep(0.1)
 
 

@@ -118,7 +118,7 @@ def _wait_until_delivered(goods: Goods) -> None:
     deadline = time.monotonic() + PATIENCE
     while goods.database.execute(LEFT, {"dead": DEAD}).fetchone() != (0,):
         if time.monotonic() > deadline:
-            raise Refused("the webhooks do not come to an end")
+            raise Refused("timed out waiting for webhook delivery")
         time.sleep(LOOK)
 
 

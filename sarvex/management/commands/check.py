@@ -15,6 +15,11 @@ SERVICE_CHECKS = {keys_match_the_data, role_has_the_right_privileges}
 
 
 class Command(check.Command):
+    help = (
+        "Check the settings. --deploy adds the checks for production. --database default also"
+        " checks the database, the encryption keys and the role's privileges."
+    )
+
     def handle(self, *app_labels: Any, **options: Any) -> None:
         for service_check in SERVICE_CHECKS:
             registry.register(service_check, Tags.database)

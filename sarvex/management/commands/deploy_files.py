@@ -23,7 +23,12 @@ class Command(BaseCommand):
     requires_system_checks = ()
 
     def add_arguments(self, parser: CommandParser) -> None:
-        parser.add_argument("folder", metavar="FOLDER", type=Path, help="created if it is missing")
+        parser.add_argument(
+            "folder",
+            metavar="FOLDER",
+            type=Path,
+            help="the output folder; created if it is missing",
+        )
 
     def handle(self, *args: Any, folder: Path, **options: Any) -> None:
         if not settings.SARVEX_URL:

@@ -49,6 +49,12 @@ class Command(migrate.Command):
     An atomic migration is retried as a whole, and any other from the statement that failed.
     """
 
+    help = (
+        "Apply database migrations, with short lock timeouts and retries so that Sarvex can keep"
+        " serving. Also stores the audit retention and, with .env.owner or --grant-to, grants the"
+        " app role its privileges."
+    )
+
     # The checks of URLs and templates import every view, which takes as long as the baselines.
     requires_system_checks = (Tags.database, Tags.models, Tags.security, "settings")
 
@@ -63,7 +69,8 @@ class Command(migrate.Command):
         parser.add_argument(
             "--allow-other-schema",
             action="store_true",
-            help="Install into the search path's schema although public has Sarvex's tables.",
+            help="install into the search path's schema even if the public schema has Sarvex's"
+            " tables",
         )
 
     def execute(self, *args: Any, **options: Any) -> str | None:

@@ -42,9 +42,11 @@ class Command(BaseCommand):
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
-        parser.add_argument("file", type=Path, help="from `sarvex backup` or `pg_dump -Fc`")
         parser.add_argument(
-            "--replace", action="store_true", help="delete the data that the database has now"
+            "file", type=Path, help="a backup from `sarvex backup` or `pg_dump -Fc`"
+        )
+        parser.add_argument(
+            "--replace", action="store_true", help="delete the database's existing data"
         )
         parser.add_argument(
             "--ignore-keys",

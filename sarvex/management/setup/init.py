@@ -237,7 +237,9 @@ def _parser() -> ArgumentParser:
             " password comes from the URL, PGPASSWORD or a prompt, and is not stored"
         ),
     )
-    parser.add_argument("--redis", type=_redis_url, metavar="URL", help=f"default: {DEFAULT_REDIS}")
+    parser.add_argument(
+        "--redis", type=_redis_url, metavar="URL", help=f"the Redis URL; default: {DEFAULT_REDIS}"
+    )
     parser.add_argument(
         "--role-prefix",
         metavar="NAME",

@@ -266,7 +266,7 @@ class TestAComparison:
         call_command("reconcile_provider", acme.id, stdout=out)
 
         requests = stripe.requests(account=acme.account, path="/v1/payment_intents")[before:]
-        assert "goes on at 12:00" in capsys.readouterr().err
+        assert "resuming an interrupted run at 12:00" in capsys.readouterr().err
         assert out.getvalue().startswith("7 payments read, 5 of them")
         assert len(requests) == 3  # 3, 6 and the last 3 hours
         assert not ComparisonRun.objects.filter(merchant=acme.id).exists()

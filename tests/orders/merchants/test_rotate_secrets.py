@@ -30,7 +30,7 @@ from tests.shop import Shop, new_key
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 WHOLE = re.compile(r"svx_agent_[0-9a-f]{8}_[\w-]{43}")
 MANY = 10**6  # links, which a busy machine may make late
-MAY_GO = "SECRET_KEY_FALLBACKS and all but the first of SARVEX_ENCRYPTION_KEYS can be taken out"
+MAY_GO = "SECRET_KEY_FALLBACKS and all but the first of SARVEX_ENCRYPTION_KEYS can be removed"
 
 
 def rotated() -> str:
@@ -78,7 +78,7 @@ class TestANewSecretKey:
         said = rotated()
         Session.objects.all().delete()
 
-        assert "merchants sealed with the newest key" in said
+        assert "merchants encrypted with the newest key" in said
         assert MAY_GO in rotated()
         monkeypatch.setattr(settings, "SECRET_KEY_FALLBACKS", [])
         assert list(findings(late_through=MANY)) == []
@@ -106,7 +106,7 @@ class TestANewSecretKey:
             manager.see("/orders/")
         merchant = Merchant.objects.get(id=acme.id)
 
-        assert "signed in by a former SECRET_KEY until" in rotated()
+        assert "signed in with an old SECRET_KEY until" in rotated()
         merchant.save()  # sealed with the former key again, as by a process that still had it
         monkeypatch.setattr(settings, "SECRET_KEY_FALLBACKS", [])
 

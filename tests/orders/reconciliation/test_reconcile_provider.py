@@ -46,9 +46,7 @@ class TestReconcilingWithTheProvider:
         said, look = reconciled(acme)
 
         assert not look
-        assert said.splitlines() == [
-            "3 payments read, 3 of them made through Sarvex; 0 for a person to look at"
-        ]
+        assert said.splitlines() == ["3 payments read, 3 of them made through Sarvex; 0 to review"]
 
     def test_needs_nobody_for_a_refund_that_the_bank_has_yet_to_confirm(
         self, acme: Shop, stripe: SandboxControl
@@ -94,7 +92,7 @@ class TestReconcilingWithTheProvider:
 
             assert not needs_person
             assert report.splitlines() == [
-                "3 payments read, 1 of them made through Sarvex; 0 for a person to look at"
+                "3 payments read, 1 of them made through Sarvex; 0 to review"
             ]
 
     def test_tells_a_charge_that_was_taken_for_not_made_and_keeps_hold_of_it(

@@ -121,8 +121,8 @@ class TestTheEvidence:
         [missing] = purchase_evidence(order, now=later)["missing"]
 
         assert missing == (
-            f"What the merchant's shop was sent before {later - timedelta(days=30):%F} was deleted"
-            " as planned."
+            f"Webhooks from before {later - timedelta(days=30):%F} were deleted"
+            " after their retention period."
         )
 
     def test_verifies_on_another_machine_without_a_database(
@@ -175,7 +175,7 @@ class TestTheEvidence:
         file = tmp_path / "evidence.zip"
         file.write_bytes(seal({**members, "evidence.json": orjson.dumps(evidence)}))
 
-        with pytest.raises(CommandError, match="is not the one that was sealed"):
+        with pytest.raises(CommandError, match="was changed after it was sealed"):
             verified(file)
 
     def test_is_signed_with_the_key_that_somebody_names(
@@ -184,7 +184,7 @@ class TestTheEvidence:
         file = tmp_path / "evidence.zip"
         file.write_bytes(taken(acme, order_id))
 
-        assert "as it must be" in verified(file, key=own_keys()[0])
+        assert "matches --key" in verified(file, key=own_keys()[0])
         with pytest.raises(CommandError, match="signed with a different key"):
             verified(file, key="0" * 64)
 

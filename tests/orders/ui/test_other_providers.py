@@ -143,7 +143,7 @@ def test_reconciliation_is_scheduled_and_its_lag_is_reported(shop, stripe):
 
     output = StringIO()
     call_command("reconcile_provider", shop.id, date=f"{now:%F}", stdout=output, stderr=output)
-    assert "0 for a person to look at" in output.getvalue()
+    assert "0 to review" in output.getvalue()
 
 
 def test_after_restore_waits_for_the_lists_and_finds_a_lost_charge(shop, stripe):

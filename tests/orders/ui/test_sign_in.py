@@ -79,9 +79,9 @@ class TestRevokePerson:
 
         valid = ApiKey.objects.filter(pk=key.pk, revoked_at=None)
 
-        assert f"known to this person: {key.prefix}" in self.revoke(manager, "--keep-api-keys")
+        assert f"known to this user: {key.prefix}" in self.revoke(manager, "--keep-api-keys")
         assert valid.exists()
-        assert f"this person created them: {key.prefix}" in self.revoke(manager)
+        assert f"this user created them: {key.prefix}" in self.revoke(manager)
         assert not valid.exists()
         assert acme.get(f"/merchants/{acme.id}/orders").status == 200, "other keys still work"
         [line] = acme.mutations(mutation_type="end_access")[1:]
