@@ -23,7 +23,7 @@ CONNECTION_DEFAULTS = {
     "tcp_user_timeout": 15_000,
 }
 # Server parameters, in milliseconds. Behind a pooler they are set on the role:
-# docs/operators/deployment.md.
+# docs/operators/database.md.
 SESSION_DEFAULTS = {
     "lock_timeout": 5000,  # a row lock is held for one short phase
     "statement_timeout": 15_000,  # no statement of a request takes longer

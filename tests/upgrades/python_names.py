@@ -31,7 +31,8 @@ def documented(tree, names):
     A name is public if the docs have both it and its module, or if it is one of the handler types.
     A public class includes its members.
     """
-    pages = "".join((tree / "docs" / page).read_text("utf-8") for page in INTERFACE_PAGES)
+    paths = [next((tree / "docs").rglob(page)) for page in INTERFACE_PAGES]
+    pages = "".join(path.read_text("utf-8") for path in paths)
     words = set(re.findall(r"\w+", pages))
     base = (tree / "orders/handlers/base.py").read_text("utf-8")
     handler_types = {"orders.handlers.base", *re.findall(r"from (orders\.handlers\S+)", base)}
