@@ -1,4 +1,4 @@
-"""The handler reads Stripe's own example objects, which owe nothing to the sandbox."""
+"""The handler reads Stripe's published example objects, which are independent of the sandbox."""
 
 from __future__ import annotations
 
@@ -74,7 +74,7 @@ def test_balance_transaction_and_payout(traffic, serve, examples):
     assert list(handler.paid_out_with(examples["payout"]["id"])) == [entry.reference]
 
 
-def test_event_about_something_else(traffic, examples):
+def test_unrelated_event(traffic, examples):
     body, now = json.dumps(examples["event"]).encode(), datetime.now(UTC)
     headers = {"Stripe-Signature": signature(body, "whsec_test", int(now.timestamp()))}
 

@@ -204,7 +204,7 @@ def test_reads_and_lists(traffic, stripe):
     assert handler.refund(modification(payment, 500)).pending_reason == "insufficient_funds"
     assert handler.read_payment(payment).fraud_warning == "review"
     stripe.dispute(payment, amount=1000)
-    assert [made.reference for made in handler.payments_made(*period())] == [payment]
+    assert [listed.reference for listed in handler.payments_made(*period())] == [payment]
     assert set(handler.payments_reversed(*period())) == {payment}
     assert len(list(handler.balance_transactions(*period()))) == 3
     assert list(handler.paid_out_with(payout["id"]))

@@ -17,7 +17,7 @@ from tests.stores import change_cart, create_cart, stop_calling
 
 PORTLAND = {"city": "Portland", "state": "OR", "postal_code": "97201", "country": "US"}
 PARIS = {"city": "Paris", "postal_code": "75001", "country": "FR"}
-# Where the shop's own buyer gave more than the agent: Sarvex's error, and the agent's answer.
+# Cases where the agent omitted details that the shop's buyer gave: the error, and the follow-up.
 FOLLOW_UPS = {
     "variation_any_attribute": (
         "item_unavailable",
@@ -52,7 +52,7 @@ def errors(checkout):
 
 @pytest.fixture
 def checkout(alone, acme, woo, name):
-    """Open the case's checkout, and give what Sarvex asks for."""
+    """Open the case's checkout, and supply any missing details."""
     set_up(woo, cases()[name])
     options, now = woo.credentials(), timezone.now()
     set_store(merchant_id=acme.id, kind="woocommerce", options=options, actor="system:t", now=now)

@@ -11,13 +11,13 @@ from orders.handlers.look_up_request import LookUpRequest, Span
 from orders.models.operations import new_operation_id
 from tests.orders.handlers.providers import Provider
 
-SOON = timedelta(minutes=10)
+SEND_DEADLINE = timedelta(minutes=10)
 AGE = timedelta(seconds=5)
 
 
 @dataclass
-class Act:
-    """An operation. The payment or token that it needs is made first."""
+class HandlerCall:
+    """One operation. Creates the payment or token that it needs, unless one is given."""
 
     provider: Provider
     kind: str
@@ -38,7 +38,7 @@ class Act:
             self.payment = paid(self.provider, hold=self.kind != "refund")
 
     def send(self, **changes):
-        """Send it, with changes, and return the provider's first response."""
+        """Send the request with these field overrides, and return the immediate outcome."""
         if self.kind == "charge":
             is_automatic = changes.get("capture", self.capture)
             self.provider.shop.set_capture_mode("automatic" if is_automatic else "manual")
@@ -48,7 +48,7 @@ class Act:
             "amount": self.amount,
             "currency": self.currency,
             "metadata": {"sarvex_operation": self.operation},
-            "begin_within": SOON,
+            "begin_within": SEND_DEADLINE,
         }
         if self.kind != "charge":
             request = ModificationRequest(**{**fields, "payment": self.payment, **changes})
@@ -63,7 +63,7 @@ class Act:
         return handler.charge(replace(request, prepared=prepared))
 
     def run(self, **changes):
-        """Send it, and return its outcome, which some providers decide later."""
+        """Send the request and deliver webhooks. Look the outcome up if it is asynchronous."""
         outcome = self.send(**changes)
         self.provider.deliver_events()
         if self.kind in self.provider.variant.asynchronous and outcome.waiting_for == PROVIDER:
@@ -96,7 +96,7 @@ class Act:
 
 def paid(provider, *, hold=False, token="", amount=3500, currency="usd"):
     """Charge, or only authorise, and return a payment that is ready for the next operation."""
-    charge = Act(provider, "charge", amount=amount, currency=currency, token=token)
+    charge = HandlerCall(provider, "charge", amount=amount, currency=currency, token=token)
     outcome = charge.run(capture=not hold)
     assert outcome.result is Result.SUCCEEDED, outcome
     if not hold and provider.variant.refunds_after_settlement:

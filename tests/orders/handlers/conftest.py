@@ -16,6 +16,6 @@ def provider(request, stripe):
 
 
 @pytest.fixture
-def till(stripe):
+def stripe_provider(stripe):
     """An account at Stripe's simulator, for tests of Stripe alone."""
     return Provider(open_shop_at(STRIPE, sandbox=stripe))

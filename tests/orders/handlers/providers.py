@@ -1,4 +1,4 @@
-"""One account at any simulator, as the contract suite controls it."""
+"""A simulator account with fault injection, for the handler contract tests."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from tests.shop import Shop
 from tests.variants import STRIPE, Variant
 
 KINDS = ("charge", "capture", "void", "refund")
-# What may happen to one request, and whether the provider obeyed it.
+# Each failure mode, and whether the provider executes the request.
 FAILURES = {
     "refused": False,
     "rate_limited": False,
@@ -66,35 +66,37 @@ class Provider:
         return self.simulator.sandbox
 
     @contextmanager
-    def failing(self, failure, *, question=False):
-        """Let this happen to the next request that moves money, or with `question` that reads."""
+    def failing(self, failure, *, on_read=False):
+        """Fail the next request that moves money, or the next read if `on_read`."""
         if failure == "refused":
             setting = settings.API_BASE_SETTINGS[self.variant.handler]
-            with socket.socket() as deaf:
-                deaf.bind(("127.0.0.1", 0))
-                with override_settings(**{setting: f"http://127.0.0.1:{deaf.getsockname()[1]}"}):
+            with socket.socket() as closed_port:
+                closed_port.bind(("127.0.0.1", 0))
+                with override_settings(
+                    **{setting: f"http://127.0.0.1:{closed_port.getsockname()[1]}"}
+                ):
                     yield
         elif failure == "silent_before":
             with self.late():
                 yield
         else:
-            self.simulator.fault(**FAULTS[failure], kind="read" if question else list(KINDS))
+            self.simulator.fault(**FAULTS[failure], kind="read" if on_read else list(KINDS))
             with giving_up(self.control, self.simulator.account, self.variant.handler):
                 yield
 
     @contextmanager
     def late(self):
-        """Hold back the next request that moves money. Yields a function that lets it arrive."""
+        """Delay the next request that moves money, and yield a function that releases it."""
         gate = f"late-{secrets.token_hex(4)}"
         self.simulator.gate(gate, kind=list(KINDS), times=1)
 
-        def arrive():
+        def release():
             self.control.open_gate(gate)
             while self.simulator.requests(state="in_progress"):
                 pass
 
         with giving_up(self.control, self.simulator.account, self.variant.handler):
-            yield arrive
+            yield release
 
     def deliver_events(self):
         """Deliver new webhooks, if the handler reads them."""
@@ -120,6 +122,6 @@ class Provider:
         return self.handler.read_payment(payment)
 
     def complete_lists(self):
-        """Let the provider's lists show everything so far."""
+        """Settle payments and deliver events, so that the provider's lists are up to date."""
         self.simulator.settle()
         self.deliver_events()

@@ -1,4 +1,4 @@
-"""Connections through which nothing arrives too late, on real sockets."""
+"""Request deadlines and idle provider connections, on real sockets."""
 
 from __future__ import annotations
 
@@ -26,74 +26,74 @@ from tests.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 
-GIVEN_UP_AFTER = 2.0  # seconds; enough for a busy machine to connect and send
-# More than the smallest buffer of a receiver takes, and less than a sender's has room for.
+DEADLINE = 2.0  # seconds; enough for a busy machine to connect and send
+# Larger than the smallest receive buffer, and smaller than the send buffer.
 BODY = b"x" * 12_000
 
 
 def send(method: str, url: str, body: bytes | None = None) -> None:
-    """Send a request through connections of its own, and give it up soon."""
+    """Send a request through a new connection pool, with a short deadline."""
     pools = punctual_pools(url, ca_bundle=sdk.ca_bundle_path)
-    with answer_within(GIVEN_UP_AFTER):
+    with answer_within(DEADLINE):
         pools.request(method, url, body=body, timeout=60, retries=False)
 
 
-class TestGivingUp:
+class TestTimeout:
     @pytest.mark.parametrize("by_proxy", [False, True])
-    def test_takes_back_what_was_not_delivered_yet(
+    def test_discards_undelivered_request_data(
         self, by_proxy: bool, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        with socket.socket() as listening:
-            listening.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1)
-            listening.bind(("127.0.0.1", 0))
-            listening.listen()
-            url = f"http://127.0.0.1:{listening.getsockname()[1]}/"
+        with socket.socket() as listener:
+            listener.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1)
+            listener.bind(("127.0.0.1", 0))
+            listener.listen()
+            url = f"http://127.0.0.1:{listener.getsockname()[1]}/"
             if by_proxy:
                 monkeypatch.setenv("http_proxy", url)
                 url = "http://provider.example/"
             with pytest.raises(urllib3.exceptions.ReadTimeoutError):
                 send("POST", url, body=BODY)
-            arrived = b""
-            with closing(listening.accept()[0]) as late, suppress(ConnectionResetError):
-                late.settimeout(60)
-                while got := late.recv(65536):
-                    arrived += got
+            received = b""
+            with closing(listener.accept()[0]) as connection, suppress(ConnectionResetError):
+                connection.settimeout(60)
+                while chunk := connection.recv(65536):
+                    received += chunk
 
-        assert BODY not in arrived
+        assert BODY not in received
 
 
-class DrippingServer:
-    """Answers one request: with the beginning at once, and with the rest byte by byte."""
+class SlowServer:
+    """Serves one request: sends the prefix at once, and the rest byte by byte."""
 
-    DRIPS = 500  # for ten seconds
+    SLOW_BYTES = 500  # for ten seconds
 
-    def __init__(self, beginning: bytes) -> None:
-        self.was_heard_out = False
-        self._beginning = beginning
-        self._listening = socket.create_server(("127.0.0.1", 0))
-        self.url = f"http://127.0.0.1:{self._listening.getsockname()[1]}"
-        self._thread = Thread(target=self._answer, daemon=True)
+    def __init__(self, prefix: bytes) -> None:
+        self.sent_everything = False
+        self._prefix = prefix
+        self._listener = socket.create_server(("127.0.0.1", 0))
+        self.url = f"http://127.0.0.1:{self._listener.getsockname()[1]}"
+        self._thread = Thread(target=self._respond, daemon=True)
         self._thread.start()
 
     def end(self) -> None:
-        """Return when the client has left, or has heard everything."""
+        """Wait until the client has disconnected or the whole response is sent."""
         self._thread.join(PATIENCE)
-        self._listening.close()
+        self._listener.close()
 
-    def _answer(self) -> None:
-        here, _ = self._listening.accept()
-        with here, suppress(OSError):
-            here.recv(65536)
-            here.sendall(self._beginning)
-            for _ in range(self.DRIPS):
+    def _respond(self) -> None:
+        client, _ = self._listener.accept()
+        with client, suppress(OSError):
+            client.recv(65536)
+            client.sendall(self._prefix)
+            for _ in range(self.SLOW_BYTES):
                 time.sleep(0.02)
-                here.sendall(b"1")
-            self.was_heard_out = True
+                client.sendall(b"1")
+            self.sent_everything = True
 
 
-class TestDrippingResponse:
+class TestSlowResponse:
     @pytest.mark.parametrize(
-        "beginning",
+        "prefix",
         [
             b"HTTP/1.1 200 OK\r\nRequest-Id: ",
             b"HTTP/1.1 200 OK\r\nContent-Length: 500\r\n\r\n",
@@ -101,114 +101,114 @@ class TestDrippingResponse:
         ],
         ids=["headers", "body", "chunks"],
     )
-    def test_is_given_up_as_a_whole(self, beginning: bytes) -> None:
-        server = DrippingServer(beginning)
+    def test_times_out_at_the_overall_deadline(self, prefix: bytes) -> None:
+        server = SlowServer(prefix)
 
         with pytest.raises(urllib3.exceptions.HTTPError):
             send("GET", server.url)
 
         server.end()
-        assert not server.was_heard_out
+        assert not server.sent_everything
 
-    def test_of_a_proxy_is_given_up_too(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        server = DrippingServer(b"HTTP/1.1 200 ")
+    def test_from_a_proxy_also_times_out(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        server = SlowServer(b"HTTP/1.1 200 ")
         monkeypatch.setenv("https_proxy", server.url)
 
         with pytest.raises(urllib3.exceptions.HTTPError):
             send("GET", "https://provider.example")
 
         server.end()
-        assert not server.was_heard_out
+        assert not server.sent_everything
 
     def test_leaves_the_outcome_unknown(
         self,
         acme: Shop,
         stripe: SandboxControl,
-        gateway: ForgetfulGateway,
+        gateway: Gateway,
         monkeypatch: pytest.MonkeyPatch,
     ) -> None:
         checkout, key = acme.checkout(), new_key()
         monkeypatch.setattr(settings, "STRIPE_API_BASE", gateway.url)
-        gateway.drips = True
+        gateway.is_slow = True
         with monkeypatch.context() as patch:
             patch.setattr(settings, "SARVEX_PROVIDER_TIMEOUT", timedelta(seconds=1))
-            cut_off = acme.complete(checkout, key)
-        gateway.drips = False
+            timed_out = acme.complete(checkout, key)
+        gateway.is_slow = False
         acme.let_time_pass(300)
         settled = acme.complete(checkout, key)
 
-        assert (cut_off.status, settled.status) == (202, 200)
+        assert (timed_out.status, settled.status) == (202, 200)
         assert stripe.summary(acme.account).charges == 1
 
 
-class ForgetfulGateway:
-    """Passes connections on until it forgets them: what comes later is thrown away.
+class Gateway:
+    """A TCP proxy that can expire its connections, and resets them on their next use.
 
-    Gateways of the large clouds forget what was idle for minutes, this one does it when told to.
-    While it `drips`, it passes responses on byte by byte.
+    Cloud gateways expire connections that are idle for minutes. Here, `expire_connections` does.
+    While `is_slow` is set, responses are forwarded byte by byte.
     """
 
-    drips = False
+    is_slow = False
 
     def __init__(self, url: str) -> None:
-        there = urlsplit(url)
-        self._there = (str(there.hostname), int(there.port or 80))
-        self._times_forgotten = 0
-        self._listening = socket.create_server(("127.0.0.1", 0))
-        self.url = f"http://127.0.0.1:{self._listening.getsockname()[1]}"
+        upstream = urlsplit(url)
+        self._upstream = (str(upstream.hostname), int(upstream.port or 80))
+        self._generation = 0
+        self._listener = socket.create_server(("127.0.0.1", 0))
+        self.url = f"http://127.0.0.1:{self._listener.getsockname()[1]}"
         Thread(target=self._accept, daemon=True).start()
 
-    def forget(self) -> None:
-        """Forget every connection that there is."""
-        self._times_forgotten += 1
+    def expire_connections(self) -> None:
+        self._generation += 1
 
     def close(self) -> None:
-        """Take no more connections."""
-        self._listening.close()
+        self._listener.close()
 
     def _accept(self) -> None:
         with suppress(OSError):
             while True:
-                here, _ = self._listening.accept()
-                Thread(target=self._pass_on, args=(here,), daemon=True).start()
+                client, _ = self._listener.accept()
+                Thread(target=self._forward, args=(client,), daemon=True).start()
 
-    def _pass_on(self, here: socket.socket) -> None:
-        with here, socket.create_connection(self._there) as there, suppress(OSError):
-            times_forgotten = self._times_forgotten
+    def _forward(self, client: socket.socket) -> None:
+        with client, socket.create_connection(self._upstream) as upstream, suppress(OSError):
+            generation = self._generation
             while True:
-                ready, _, _ = select.select([here, there], [], [])
-                if here in ready and self._times_forgotten != times_forgotten:
-                    here.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+                ready, _, _ = select.select([client, upstream], [], [])
+                if client in ready and self._generation != generation:
+                    client.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
                     return
-                for one, other in ((here, there), (there, here)):
-                    if one in ready:
-                        got = one.recv(65536)
-                        if not got:
+                for source, target in ((client, upstream), (upstream, client)):
+                    if source in ready:
+                        chunk = source.recv(65536)
+                        if not chunk:
                             return
-                        for part in _drops(got) if self.drips and one is there else [got]:
-                            other.sendall(part)
+                        for part in (
+                            _slow_bytes(chunk) if self.is_slow and source is upstream else [chunk]
+                        ):
+                            target.sendall(part)
 
 
-def _drops(content: bytes) -> Iterator[bytes]:
+def _slow_bytes(content: bytes) -> Iterator[bytes]:
     for byte in content:
         time.sleep(0.02)
         yield bytes([byte])
 
 
 @pytest.fixture
-def gateway(stripe: SandboxControl) -> Iterator[ForgetfulGateway]:
+def gateway(stripe: SandboxControl) -> Iterator[Gateway]:
     """Return a gateway in front of the provider."""
-    made = ForgetfulGateway(stripe.base_url)
-    yield made
-    made.close()
+    proxy = Gateway(stripe.base_url)
+    yield proxy
+    proxy.close()
 
 
-class TestRestedConnection:
-    def test_is_not_trusted_with_a_purchase(
+class TestIdleConnection:
+    def test_is_not_reused_for_a_purchase(
         self,
         acme: Shop,
         stripe: SandboxControl,
-        gateway: ForgetfulGateway,
+        gateway: Gateway,
         monkeypatch: pytest.MonkeyPatch,
     ) -> None:
         monkeypatch.setattr(settings, "STRIPE_API_BASE", gateway.url)
@@ -218,9 +218,9 @@ class TestRestedConnection:
         statuses = []
         for purchase in range(1, 4):
             statuses.append(acme.complete(acme.checkout(), new_key()).status)
-            gateway.forget()
-            rested = purchase * (connections.FRESH + 1)
-            clock.monotonic = lambda rested=rested: time.monotonic() + rested
+            gateway.expire_connections()
+            idle_seconds = purchase * (connections.FRESH + 1)
+            clock.monotonic = lambda idle_seconds=idle_seconds: time.monotonic() + idle_seconds
 
         assert statuses == [200, 200, 200]
         assert stripe.summary(acme.account).charges == 3

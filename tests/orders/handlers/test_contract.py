@@ -1,4 +1,4 @@
-"""What every handler promises of any operation, also when requests and responses are lost."""
+"""The handler contract for all operations, including lost requests and responses."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from django.conf import settings
 
 from orders.handlers.base import PROVIDER, REFUND_PENDING, Result
 from tests import proof
-from tests.orders.handlers.acts import Act
+from tests.orders.handlers.acts import HandlerCall
 from tests.orders.handlers.providers import FAILURES, KINDS
 from tests.variants import VARIANTS
 
@@ -19,24 +19,24 @@ pytestmark = pytest.mark.slow
 each_kind = pytest.mark.parametrize("kind", KINDS)
 
 
-def crossed(failures):
-    """Cross providers, operation types and failures.
+def failure_matrix(failures):
+    """Parametrise over providers, operation types and failures.
 
-    Unless the proof is full, a provider other than Stripe meets each failure with a charge and with
+    Unless SARVEX_PROOF=full, providers other than Stripe test each failure only with a charge and
     one other type.
     """
     cases = [
         (name, kind, failure)
-        for (turn, name), kind, (number, failure) in product(
+        for (offset, name), kind, (number, failure) in product(
             enumerate(VARIANTS), KINDS, enumerate(failures)
         )
-        if proof.IS_FULL or name == "stripe" or kind in ("charge", KINDS[1 + (turn + number) % 3])
+        if proof.IS_FULL or name == "stripe" or kind in ("charge", KINDS[1 + (offset + number) % 3])
     ]
     return pytest.mark.parametrize(("provider", "kind", "failure"), cases, indirect=["provider"])
 
 
-def assert_not_found(act, outcome):
-    if act.kind in act.provider.handler.proof.absence:
+def assert_not_found(call, outcome):
+    if call.kind in call.provider.handler.proof.absence:
         assert outcome.result is Result.NOT_SENT, outcome
         assert outcome.absent_at is not None
     else:
@@ -49,7 +49,7 @@ def test_every_handler_is_tested():
 
 
 def test_the_variant_says_whether_the_handler_prepares(provider):
-    charge = Act(provider, "charge")
+    charge = HandlerCall(provider, "charge")
     charge.run()
 
     assert provider.variant.prepares == bool(charge.prepared)
@@ -57,7 +57,7 @@ def test_the_variant_says_whether_the_handler_prepares(provider):
 
 @each_kind
 def test_an_operation_reports_its_reference_amount_and_currency(provider, kind):
-    outcome = Act(provider, kind).run()
+    outcome = HandlerCall(provider, kind).run()
 
     assert outcome.result is Result.SUCCEEDED
     assert (outcome.amount, outcome.currency) == (3500, "usd")
@@ -67,32 +67,32 @@ def test_an_operation_reports_its_reference_amount_and_currency(provider, kind):
 
 
 @each_kind
-def test_an_operation_is_pending_until_its_webhook_only_where_it_must_be(provider, kind):
-    act = Act(provider, kind)
+def test_only_an_asynchronous_operation_is_pending_until_its_webhook(provider, kind):
+    call = HandlerCall(provider, kind)
 
-    sent = act.send()
+    sent = call.send()
 
     if kind in provider.variant.asynchronous:
         assert (sent.result, sent.waiting_for) == (Result.UNKNOWN, PROVIDER)
-        assert act.look_up(sent.reference).result is Result.UNKNOWN
+        assert call.look_up(sent.reference).result is Result.UNKNOWN
         assert sent.reference
         assert (sent.code == REFUND_PENDING) == (kind == "refund")
     else:
         assert sent.result is Result.SUCCEEDED
     provider.deliver_events()
-    assert act.look_up(sent.reference).result is Result.SUCCEEDED
+    assert call.look_up(sent.reference).result is Result.SUCCEEDED
 
 
 @each_kind
 def test_an_operation_happens_once_under_one_key(provider, kind):
     handler = provider.handler
-    # A part, so that another refund beside it would be possible.
+    # A partial refund, so that the balance would allow a duplicate.
     amount = 1000 if kind == "refund" else 3500
-    act = Act(provider, kind, amount=amount, key="k" * handler.longest_key)
-    first = act.run()
+    call = HandlerCall(provider, kind, amount=amount, key="k" * handler.longest_key)
+    first = call.run()
 
     # Without idempotency keys, Sarvex never repeats a request that may have arrived.
-    again = act.run() if handler.key_window else act.look_up()
+    again = call.run() if handler.key_window else call.look_up()
 
     assert (again.result, again.reference, again.amount, again.captured_amount) == (
         Result.SUCCEEDED,
@@ -106,14 +106,14 @@ def test_an_operation_happens_once_under_one_key(provider, kind):
     assert len(keys) == 1
 
 
-@crossed(FAILURES)
-def test_a_failure_claims_only_what_is_proven_and_a_look_up_finds_the_rest(provider, kind, failure):
-    act = Act(provider, kind)
+@failure_matrix(FAILURES)
+def test_a_failure_is_unknown_unless_proven_unsent_and_is_then_looked_up(provider, kind, failure):
+    call = HandlerCall(provider, kind)
     before = provider.requests()
     with provider.failing(failure):
-        outcome = act.send()
+        outcome = call.send()
     provider.deliver_events()
-    seen = act.look_up()
+    looked_up = call.look_up()
 
     is_unsent = failure in provider.variant.proven_unsent
     assert outcome.result is (Result.NOT_SENT if is_unsent else Result.UNKNOWN), outcome
@@ -122,52 +122,52 @@ def test_a_failure_claims_only_what_is_proven_and_a_look_up_finds_the_rest(provi
     assert provider.requests() - before == (failure != "refused"), "it was sent again"
     assert provider.times(kind) == int(FAILURES[failure])
     if FAILURES[failure]:
-        assert (seen.result, seen.amount) == (Result.SUCCEEDED, 3500), seen
+        assert (looked_up.result, looked_up.amount) == (Result.SUCCEEDED, 3500), looked_up
     else:
-        assert_not_found(act, seen)
+        assert_not_found(call, looked_up)
 
 
 @each_kind
 def test_a_late_request_is_found_once_it_has_arrived(provider, kind):
-    act = Act(provider, kind)
-    with provider.late() as arrive:
-        outcome, before = act.send(), act.look_up()
-        arrive()
+    call = HandlerCall(provider, kind)
+    with provider.late() as release:
+        outcome, before = call.send(), call.look_up()
+        release()
     provider.deliver_events()
 
     assert outcome.result is Result.UNKNOWN
-    assert_not_found(act, before)
-    assert act.look_up().result is Result.SUCCEEDED
+    assert_not_found(call, before)
+    assert call.look_up().result is Result.SUCCEEDED
     if provider.handler.key_window:
-        assert act.run().result is Result.SUCCEEDED
+        assert call.run().result is Result.SUCCEEDED
     assert provider.times(kind) == 1
 
 
 @each_kind
-def test_an_operation_is_not_begun_after_its_deadline(provider, kind):
-    act = Act(provider, kind)
+def test_an_operation_is_not_sent_after_its_deadline(provider, kind):
+    call = HandlerCall(provider, kind)
     before = provider.requests()
 
-    outcome = act.send(begin_within=timedelta(seconds=-1))
+    outcome = call.send(begin_within=timedelta(seconds=-1))
 
     assert outcome.result is Result.NOT_SENT
     assert provider.requests() == before
     assert provider.times(kind) == 0
 
 
-@crossed(["refused", "rate_limited", "dropped_before", "proxy_page"])
+@failure_matrix(["refused", "rate_limited", "dropped_before", "proxy_page"])
 def test_a_failed_look_up_proves_nothing(provider, kind, failure):
-    act = Act(provider, kind)
+    call = HandlerCall(provider, kind)
     with provider.failing("dropped_before"):
-        act.send()
+        call.send()
     before = len(provider.simulator.requests())
 
-    with provider.failing(failure, question=True):
-        seen = act.look_up()
+    with provider.failing(failure, on_read=True):
+        looked_up = call.look_up()
 
     if provider.variant.reads_events:
         assert len(provider.simulator.requests()) == before
         assert kind not in provider.handler.proof.absence
-        assert_not_found(act, seen)
+        assert_not_found(call, looked_up)
     else:
-        assert seen.result is Result.UNKNOWN
+        assert looked_up.result is Result.UNKNOWN

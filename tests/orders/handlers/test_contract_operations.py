@@ -1,4 +1,4 @@
-"""What every handler promises of a charge, a capture, a void and a refund."""
+"""The handler contract for charges, captures, voids and refunds."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from orders.handlers.base import (
     REFUND_PENDING,
     Result,
 )
-from tests.orders.handlers.acts import Act, paid, paid_with_slow_refunds
+from tests.orders.handlers.acts import HandlerCall, paid, paid_with_slow_refunds
 
 pytestmark = pytest.mark.slow
 
@@ -27,31 +27,31 @@ def is_providers_id(handler, kind, reference):
 
 
 class TestACharge:
-    def test_that_the_bank_declines_is_final(self, provider):
-        act = Act(provider, "charge", token=provider.shop.token("decline"))
+    def test_bank_decline_is_final(self, provider):
+        call = HandlerCall(provider, "charge", token=provider.shop.token("decline"))
 
-        sent = act.run()
-        seen = act.look_up()
+        sent = call.run()
+        looked_up = call.look_up()
 
         assert sent.result is Result.DECLINED
         is_listed = provider.variant.lists_declines
-        assert seen.result is (Result.DECLINED if is_listed else Result.NOT_SENT)
+        assert looked_up.result is (Result.DECLINED if is_listed else Result.NOT_SENT)
         assert sent.code
         assert sent.message
         assert provider.times("charge") == 0
 
     @pytest.mark.parametrize("capture", [True, False])
     def test_whose_response_was_lost_long_ago_is_found_or_cancelled(self, provider, capture):
-        """No webhook arrives until the handler has had to decide without one."""
-        act, hour = Act(provider, "charge", capture=capture), timedelta(hours=1)
+        """Webhooks are withheld until after the first look-up."""
+        call, hour = HandlerCall(provider, "charge", capture=capture), timedelta(hours=1)
         with provider.failing("dropped_after"):
-            act.send()
+            call.send()
 
-        outcome = act.look_up(sent_ago=hour, first_sent_ago=hour)
+        outcome = call.look_up(sent_ago=hour, first_sent_ago=hour)
 
         assert outcome.needs_cancel == provider.variant.reads_events
         if outcome.needs_cancel:
-            request = act.request(sent_ago=hour, first_sent_ago=hour, cancel_requested=True)
+            request = call.request(sent_ago=hour, first_sent_ago=hour, cancel_requested=True)
             assert provider.handler.cancel_charge(request).result is Result.UNKNOWN
             provider.deliver_events()
             outcome = provider.handler.look_up_charge(request)
@@ -60,113 +60,121 @@ class TestACharge:
         assert outcome.result is (Result.DECLINED if is_cancelled else Result.SUCCEEDED)
 
     def test_with_manual_capture_captures_nothing(self, provider):
-        act = Act(provider, "charge", capture=False)
+        call = HandlerCall(provider, "charge", capture=False)
 
-        sent = act.run()
+        sent = call.run()
 
-        for outcome in (sent, act.look_up()):
+        for outcome in (sent, call.look_up()):
             assert outcome.result is Result.SUCCEEDED
             assert (outcome.amount, outcome.captured_amount) == (3500, 0)
         assert [payment.status for payment in provider.simulator.payments()] == ["authorized"]
 
     @pytest.mark.parametrize("kind", ["charge", "refund"])
-    def test_or_refund_is_found_by_its_own_reference(self, provider, kind):
-        act = Act(provider, kind)
+    def test_look_up_by_reference_finds_a_charge_or_refund(self, provider, kind):
+        call = HandlerCall(provider, kind)
 
-        sent = act.run()
-        seen = act.look_up(sent.reference)
+        sent = call.run()
+        looked_up = call.look_up(sent.reference)
 
-        assert (seen.result, seen.reference, seen.amount) == (sent.result, sent.reference, 3500)
+        assert (looked_up.result, looked_up.reference, looked_up.amount) == (
+            sent.result,
+            sent.reference,
+            3500,
+        )
         assert is_providers_id(provider.handler, kind, sent.reference)
 
-    def test_is_not_found_by_the_reference_of_another(self, provider):
-        act, other = Act(provider, "charge"), Act(provider, "charge")
-        act.run()
+    def test_look_up_by_another_charges_reference_is_unknown(self, provider):
+        call, other = HandlerCall(provider, "charge"), HandlerCall(provider, "charge")
+        call.run()
 
-        seen = act.look_up(other.run().reference)
+        looked_up = call.look_up(other.run().reference)
 
-        assert (seen.result, seen.code) == (Result.UNKNOWN, OTHER_PAYMENT)
+        assert (looked_up.result, looked_up.code) == (Result.UNKNOWN, OTHER_PAYMENT)
 
     @pytest.mark.parametrize("kind", ["charge", "refund"])
-    def test_or_refund_is_unknown_by_a_reference_that_does_not_exist(self, provider, kind):
-        act = Act(provider, kind)
-        reference = act.run().reference
+    def test_look_up_by_a_nonexistent_reference_is_unknown(self, provider, kind):
+        call = HandlerCall(provider, kind)
+        reference = call.run().reference
 
-        seen = act.look_up(reference[:-4] + ("1111" if reference.endswith("0000") else "0000"))
+        looked_up = call.look_up(
+            reference[:-4] + ("1111" if reference.endswith("0000") else "0000")
+        )
 
         if provider.variant.reads_events:
             # Its webhook could still come, so the handler can only decline to confirm the id.
-            assert (seen.result, seen.reference) in [
+            assert (looked_up.result, looked_up.reference) in [
                 (Result.UNKNOWN, ""),
                 (Result.SUCCEEDED, reference),
             ]
         else:
-            assert (seen.result, seen.code) == (Result.UNKNOWN, NO_SUCH_ID)
+            assert (looked_up.result, looked_up.code) == (Result.UNKNOWN, NO_SUCH_ID)
 
 
 class TestACapture:
-    def test_of_a_part_releases_the_rest(self, provider):
-        act = Act(provider, "capture", amount=2000)
+    def test_partial_capture_releases_the_rest(self, provider):
+        call = HandlerCall(provider, "capture", amount=2000)
 
-        outcome = act.run()
+        outcome = call.run()
 
         assert provider.handler.supports_partial_capture
         assert (outcome.result, outcome.captured_amount) == (Result.SUCCEEDED, 2000)
-        assert act.look_up().captured_amount == 2000
-        payment = provider.read(act.payment)
+        assert call.look_up().captured_amount == 2000
+        payment = provider.read(call.payment)
         assert (payment.status, payment.captured_amount) == ("captured", 2000)
         assert payment.refunded_amount == 0
 
     @pytest.mark.fast
-    def test_of_captured_money_is_a_success(self, provider):
-        first = Act(provider, "capture")
+    def test_succeeds_if_already_captured(self, provider):
+        first = HandlerCall(provider, "capture")
         first.run()
 
-        again = Act(provider, "capture", payment=first.payment).run()
+        again = HandlerCall(provider, "capture", payment=first.payment).run()
 
         assert (again.result, again.captured_amount) == (Result.SUCCEEDED, 3500)
         assert [payment.captured for payment in provider.simulator.payments()] == [3500]
 
-    @pytest.mark.parametrize("how", ["void", "expiry"])
-    def test_of_released_money_finds_it_gone(self, provider, how):
-        act = Act(provider, "capture")
-        if how == "void":
-            Act(provider, "void", payment=act.payment).run()
+    @pytest.mark.parametrize("cause", ["void", "expiry"])
+    def test_is_declined_after_a_void_or_expiry(self, provider, cause):
+        call = HandlerCall(provider, "capture")
+        if cause == "void":
+            HandlerCall(provider, "void", payment=call.payment).run()
         else:
-            provider.simulator.expire(act.payment)
+            provider.simulator.expire(call.payment)
 
-        sent, seen = act.run(), act.look_up()
+        sent, looked_up = call.run(), call.look_up()
 
         assert (sent.result, sent.code) == (Result.DECLINED, AUTHORIZATION_GONE)
-        assert (seen.result, seen.code) == (Result.DECLINED, AUTHORIZATION_GONE)
+        assert (looked_up.result, looked_up.code) == (Result.DECLINED, AUTHORIZATION_GONE)
         assert provider.times("capture") == 0
 
 
 class TestAVoid:
-    def test_of_released_money_is_a_success(self, provider):
-        first = Act(provider, "void")
+    def test_succeeds_if_already_voided(self, provider):
+        first = HandlerCall(provider, "void")
         first.run()
 
-        again = Act(provider, "void", payment=first.payment).run()
+        again = HandlerCall(provider, "void", payment=first.payment).run()
 
         assert (again.result, again.captured_amount) == (Result.SUCCEEDED, 0)
 
-    def test_of_captured_money_is_declined(self, provider):
-        act = Act(provider, "void")
-        Act(provider, "capture", payment=act.payment).run()
+    def test_is_declined_after_a_capture(self, provider):
+        call = HandlerCall(provider, "void")
+        HandlerCall(provider, "capture", payment=call.payment).run()
 
-        sent, seen = act.run(), act.look_up()
+        sent, looked_up = call.run(), call.look_up()
 
         assert (sent.result, sent.code) == (Result.DECLINED, ALREADY_CAPTURED)
-        assert (seen.result, seen.code) == (Result.DECLINED, ALREADY_CAPTURED)
+        assert (looked_up.result, looked_up.code) == (Result.DECLINED, ALREADY_CAPTURED)
         assert provider.times("void") == 0
 
 
 class TestARefund:
-    def test_may_be_one_of_many(self, provider):
+    def test_supports_several_partial_refunds(self, provider):
         payment = paid(provider)
 
-        parts = [Act(provider, "refund", amount=n, payment=payment) for n in (1000, 1000, 1500)]
+        parts = [
+            HandlerCall(provider, "refund", amount=n, payment=payment) for n in (1000, 1000, 1500)
+        ]
         outcomes = [part.run() for part in parts]
 
         assert [outcome.amount for outcome in outcomes] == [1000, 1000, 1500]
@@ -176,51 +184,51 @@ class TestARefund:
         assert [part.look_up().reference for part in parts] == references
 
     @pytest.mark.fast
-    def test_of_a_part_straight_after_the_charge_waits_only_where_it_must(self, provider):
-        payment = Act(provider, "charge").run().reference
-        act = Act(provider, "refund", amount=1000, payment=payment)
+    def test_partial_refund_waits_for_settlement_only_if_the_provider_requires_it(self, provider):
+        payment = HandlerCall(provider, "charge").run().reference
+        call = HandlerCall(provider, "refund", amount=1000, payment=payment)
 
-        outcome = act.run()
+        outcome = call.run()
 
         if provider.variant.refunds_after_settlement:
             assert (outcome.result, outcome.code) == (Result.NOT_SENT, NOT_SETTLED)
             provider.simulator.settle()
-            outcome = act.run()
+            outcome = call.run()
         assert outcome.result is Result.SUCCEEDED
         assert provider.simulator.summary().amount_refunded == 1000
 
-    def test_of_more_than_is_left_is_declined(self, provider):
-        first = Act(provider, "refund", amount=3000)
+    def test_is_declined_above_the_refundable_amount(self, provider):
+        first = HandlerCall(provider, "refund", amount=3000)
         first.run()
 
-        more = Act(provider, "refund", amount=501, payment=first.payment).run()
-        Act(provider, "refund", amount=500, payment=first.payment).run()
-        again = Act(provider, "refund", amount=1, payment=first.payment).run()
+        excessive = HandlerCall(provider, "refund", amount=501, payment=first.payment).run()
+        HandlerCall(provider, "refund", amount=500, payment=first.payment).run()
+        again = HandlerCall(provider, "refund", amount=1, payment=first.payment).run()
 
-        assert (more.result, again.result) == (Result.DECLINED, Result.DECLINED)
+        assert (excessive.result, again.result) == (Result.DECLINED, Result.DECLINED)
         assert provider.times("refund") == 2
 
-    def test_that_is_rejected_only_because_it_was_made_before_is_a_success(self, provider):
-        act = Act(provider, "refund")
-        first = act.run()
+    def test_rejected_duplicate_returns_the_original_success(self, provider):
+        call = HandlerCall(provider, "refund")
+        first = call.run()
 
-        again = act.run(handler_key=f"{act.key}-forgotten")
+        again = call.run(handler_key=f"{call.key}-forgotten")
         if "refund" in provider.variant.asynchronous:
-            again = act.look_up()  # each request has its own id and outcome
+            again = call.look_up()  # each request has its own id and outcome
 
         assert (again.result, again.reference) == (Result.SUCCEEDED, first.reference)
         assert provider.times("refund") == 1
 
     @pytest.mark.parametrize("succeeded", [True, False])
     def test_is_pending_until_the_bank_has_decided(self, provider, succeeded):
-        act = Act(provider, "refund", payment=paid_with_slow_refunds(provider))
+        call = HandlerCall(provider, "refund", payment=paid_with_slow_refunds(provider))
 
-        sent = act.send()
+        sent = call.send()
         provider.deliver_events()
-        before = act.look_up(sent.reference)
+        before = call.look_up(sent.reference)
         provider.simulator.end_refund(sent.reference, succeeded=succeeded)
         provider.deliver_events()
-        after = act.look_up()
+        after = call.look_up()
 
         assert (sent.result, sent.code) == (Result.UNKNOWN, REFUND_PENDING)
         assert (before.result, before.code) == (Result.UNKNOWN, REFUND_PENDING)
@@ -233,7 +241,9 @@ class TestARefund:
         payment = paid(provider)
 
         for reason in sorted(provider.handler.refund_reasons):
-            outcome = Act(provider, "refund", amount=100, payment=payment).run(reason=reason)
+            outcome = HandlerCall(provider, "refund", amount=100, payment=payment).run(
+                reason=reason
+            )
             assert outcome.result is Result.SUCCEEDED
 
         assert provider.times("refund") == len(provider.handler.refund_reasons)

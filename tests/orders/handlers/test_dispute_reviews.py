@@ -1,4 +1,4 @@
-"""Each provider's way of saying that a dispute awaits no response from the merchant."""
+"""Each provider's statuses for a dispute that needs no response from the merchant."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a charge was paid with, as Stripe tells it in the answers that are asked for anyway."""
+"""Payment method details, read from Stripe's charge responses without extra requests."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from django.test import override_settings
 
 from orders.handlers.base import Result
 from orders.sandbox.client import SandboxControl
-from tests.orders.handlers.acts import Act, paid
+from tests.orders.handlers.acts import HandlerCall, paid
 from tests.orders.handlers.providers import Provider
 from tests.patience import PATIENCE
 
@@ -32,31 +32,33 @@ class TestACharge:
             ("pm_card_authenticationRequired", card("visa", "3184")),
         ],
     )
-    def test_tells_the_card_in_the_one_answer_that_it_gets(
-        self, till: Provider, stripe: SandboxControl, token: str, method: dict[str, Any]
+    def test_reports_the_card_without_an_extra_request(
+        self, stripe_provider: Provider, stripe: SandboxControl, token: str, method: dict[str, Any]
     ) -> None:
-        charge = Act(till, "charge")
+        charge = HandlerCall(stripe_provider, "charge")
 
         assert charge.send(token=token).payment_method == method
 
-        assert len(stripe.requests(account=till.shop.account)) == 1
+        assert len(stripe.requests(account=stripe_provider.shop.account)) == 1
         assert charge.look_up().payment_method == method
 
-    def test_that_only_authorises_tells_until_when_it_can_be_captured(self, till: Provider) -> None:
-        method = Act(till, "charge").send(capture=False).payment_method
+    def test_authorisation_reports_its_capture_deadline(self, stripe_provider: Provider) -> None:
+        method = HandlerCall(stripe_provider, "charge").send(capture=False).payment_method
 
         assert method["capture_before"] > time.time()
 
-    def test_whose_answer_was_lost_tells_it_by_id_as_well(self, till: Provider) -> None:
-        charge = Act(till, "charge")
-        with till.failing("dropped_after"):
+    def test_look_up_by_id_reports_the_card_after_a_lost_response(
+        self, stripe_provider: Provider
+    ) -> None:
+        charge = HandlerCall(stripe_provider, "charge")
+        with stripe_provider.failing("dropped_after"):
             charge.send()
         reference = charge.look_up().reference
 
         assert charge.look_up(reference).payment_method == card("visa", "4242")
 
-    def test_keeps_nothing_else_of_the_card(self, till: Provider) -> None:
-        outcome = Act(till, "charge").send(token="pm_card_chargeDeclined")
+    def test_stores_no_other_card_details(self, stripe_provider: Provider) -> None:
+        outcome = HandlerCall(stripe_provider, "charge").send(token="pm_card_chargeDeclined")
 
         assert outcome.result is Result.DECLINED
         assert "4242" not in str(outcome.response) + outcome.message
@@ -64,12 +66,12 @@ class TestACharge:
 
 
 class TestAPayment:
-    def test_has_a_page_at_the_provider(self, till: Provider) -> None:
-        payment = paid(till)
-        page = requests.get(till.handler.provider_url(payment), timeout=PATIENCE)
+    def test_has_a_dashboard_url(self, stripe_provider: Provider) -> None:
+        payment = paid(stripe_provider)
+        page = requests.get(stripe_provider.handler.provider_url(payment), timeout=PATIENCE)
 
         assert page.status_code == 200
         assert payment in page.text
         with override_settings(STRIPE_API_BASE=None):
-            url = till.handler.provider_url(payment)
+            url = stripe_provider.handler.provider_url(payment)
         assert url == f"https://dashboard.stripe.com/test/payments/{payment}"

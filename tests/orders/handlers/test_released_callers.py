@@ -24,14 +24,14 @@ def fields(operation):
     }
 
 
-def charge(till):
-    return till.handler.charge(
+def charge(stripe_provider):
+    return stripe_provider.handler.charge(
         order=ChargeOrder(token="pm_card_visa", capture=True, **fields("op_1"))
     )
 
 
-def test_finds_a_charge_by_the_age_of_its_first_attempt(till, stripe):
-    payment = charge(till).reference
+def test_finds_a_charge_by_the_age_of_its_first_attempt(stripe_provider, stripe):
+    payment = charge(stripe_provider).reference
     stripe.shift_clock(7200)
     sighting = Sighting(
         operation_id="op_1",
@@ -41,17 +41,17 @@ def test_finds_a_charge_by_the_age_of_its_first_attempt(till, stripe):
         at=Moment.now(),
         **MONEY,
     )
-    look_up = till.handler.look_up_charge
+    look_up = stripe_provider.handler.look_up_charge
 
     assert look_up(sighting=sighting).reference == payment
     assert look_up(replace(sighting, operation_id="op_2")).result is Result.NOT_SENT
     assert look_up(replace(sighting, first_sent_ago=None)).result is Result.UNKNOWN
 
 
-def test_refunds_and_uses_the_helpers(till):
-    payment, client = charge(till).reference, client_for(till.shop.account)
+def test_refunds_and_uses_the_helpers(stripe_provider):
+    payment, client = charge(stripe_provider).reference, client_for(stripe_provider.shop.account)
 
-    outcome = till.handler.refund(order=FollowUp(payment=payment, **fields("op_2")))
+    outcome = stripe_provider.handler.refund(order=FollowUp(payment=payment, **fields("op_2")))
     refund = look_ups.find_refund(client, payment=payment, operation="op_2")
 
     assert refund["id"] == outcome.reference

@@ -1,4 +1,4 @@
-"""Each provider's way to say that a declined method must not be tried again."""
+"""Each provider's advice not to retry a declined payment method."""
 
 import pytest
 

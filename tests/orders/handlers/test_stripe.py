@@ -1,4 +1,4 @@
-"""What is Stripe's own of captures, voids and refunds: its states and its errors."""
+"""Stripe-specific states and errors of captures, voids and refunds."""
 
 from __future__ import annotations
 
@@ -8,85 +8,85 @@ from orders.handlers.base import Result
 from orders.handlers.stripe import StripeHandler
 from orders.models import Merchant
 from orders.sandbox.client import SandboxControl
-from tests.orders.handlers.acts import Act
+from tests.orders.handlers.acts import HandlerCall
 from tests.orders.handlers.providers import Provider
 
 pytestmark = pytest.mark.slow
 
 
-class TestAHoldThatIsOver:
-    def test_is_gone_before_stripe_has_canceled_its_intent(
-        self, till: Provider, stripe: SandboxControl
+class TestExpiredAuthorisation:
+    def test_declines_a_capture_before_stripe_cancels_the_intent(
+        self, stripe_provider: Provider, stripe: SandboxControl
     ) -> None:
-        act = Act(till, "capture")
-        stripe.expire(act.payment, canceled=False)
+        call = HandlerCall(stripe_provider, "capture")
+        stripe.expire(call.payment, canceled=False)
 
-        outcome = act.send()
+        outcome = call.send()
 
         assert (outcome.result, outcome.code) == (Result.DECLINED, "authorization_gone")
         assert outcome.decline_code == "charge_expired_for_capture"
-        assert outcome.reference == act.payment
+        assert outcome.reference == call.payment
 
-    def test_is_told_with_the_reason_for_which_it_ended(
-        self, till: Provider, stripe: SandboxControl
+    def test_reports_the_cancellation_reason(
+        self, stripe_provider: Provider, stripe: SandboxControl
     ) -> None:
-        act = Act(till, "capture")
-        stripe.expire(act.payment)
+        call = HandlerCall(stripe_provider, "capture")
+        stripe.expire(call.payment)
 
-        assert act.send().decline_code == "automatic"
+        assert call.send().decline_code == "automatic"
 
-    def test_can_still_be_released(self, till: Provider, stripe: SandboxControl) -> None:
-        act = Act(till, "void")
-        stripe.expire(act.payment)
+    def test_can_still_be_voided(self, stripe_provider: Provider, stripe: SandboxControl) -> None:
+        call = HandlerCall(stripe_provider, "void")
+        stripe.expire(call.payment)
 
-        assert act.send().result is Result.SUCCEEDED
+        assert call.send().result is Result.SUCCEEDED
 
-    def test_is_unknown_while_the_look_behind_a_refusal_fails(
-        self, till: Provider, stripe: SandboxControl
+    def test_capture_is_unknown_if_the_read_after_the_error_fails(
+        self, stripe_provider: Provider, stripe: SandboxControl
     ) -> None:
-        act = Act(till, "capture")
-        stripe.expire(act.payment, canceled=False)
-        with till.failing("dropped_before", question=True):
-            outcome = act.send()
+        call = HandlerCall(stripe_provider, "capture")
+        stripe.expire(call.payment, canceled=False)
+        with stripe_provider.failing("dropped_before", on_read=True):
+            outcome = call.send()
 
         assert (outcome.result, outcome.code) == (Result.UNKNOWN, "no_answer")
 
 
 class TestACapture:
-    def test_leaves_the_metadata_by_which_the_charge_is_found(self, till: Provider) -> None:
-        charge = Act(till, "charge")
+    def test_preserves_the_charges_metadata(self, stripe_provider: Provider) -> None:
+        charge = HandlerCall(stripe_provider, "charge")
         held = charge.send(capture=False)
 
-        Act(till, "capture", payment=held.reference).send()
+        HandlerCall(stripe_provider, "capture", payment=held.reference).send()
 
         found = charge.look_up()
         assert (found.result, found.reference) == (Result.SUCCEEDED, held.reference)
 
-    def test_of_more_than_is_held_is_a_final_no_and_takes_nothing(self, till: Provider) -> None:
-        outcome = Act(till, "capture", amount=3501).send()
+    def test_is_declined_above_the_authorised_amount(self, stripe_provider: Provider) -> None:
+        outcome = HandlerCall(stripe_provider, "capture", amount=3501).send()
 
         assert (outcome.result, outcome.code) == (Result.DECLINED, "amount_too_large")
-        assert till.times("capture") == 0
+        assert stripe_provider.times("capture") == 0
 
-    def test_by_somebody_else_of_less_is_told_as_what_it_was(
-        self, till: Provider, stripe: SandboxControl
+    def test_reports_an_earlier_capture_of_a_smaller_amount(
+        self, stripe_provider: Provider, stripe: SandboxControl
     ) -> None:
-        act = Act(till, "capture")
-        Act(till, "capture", payment=act.payment, amount=3000).send()
+        call = HandlerCall(stripe_provider, "capture")
+        HandlerCall(stripe_provider, "capture", payment=call.payment, amount=3000).send()
 
-        outcome = act.send()
+        outcome = call.send()
 
         assert (outcome.result, outcome.code) == (Result.DECLINED, "already_captured")
         assert (outcome.amount, outcome.captured_amount) == (3500, 3000)
 
 
-class TestARefusalForTheState:
-    """Of a payment, as Stripe words it when it does not show the payment along with it."""
+class TestStateConflict:
+    """Stripe's errors about a payment's state, which do not always include the payment."""
 
-    def refuse(self, till: Provider, code: str) -> None:
-        till.control.fault(
+    def inject_error(self, stripe_provider: Provider, code: str) -> None:
+        stripe_provider.control.fault(
             "error_before",
-            account=till.shop.account,
+            account=stripe_provider.shop.account,
             method="POST",
             status=400,
             type="invalid_request_error",
@@ -94,107 +94,115 @@ class TestARefusalForTheState:
         )
 
     @pytest.mark.parametrize("code", ["payment_intent_unexpected_state", "charge_already_captured"])
-    def test_of_money_that_is_captured_is_the_answer_that_was_lost(
-        self, till: Provider, code: str
+    def test_is_a_success_if_the_payment_is_already_captured(
+        self, stripe_provider: Provider, code: str
     ) -> None:
-        act = Act(till, "capture")
-        act.send()
-        self.refuse(till, code)
+        call = HandlerCall(stripe_provider, "capture")
+        call.send()
+        self.inject_error(stripe_provider, code)
 
-        again = act.send()
+        again = call.send()
 
         assert (again.result, again.captured_amount) == (Result.SUCCEEDED, 3500)
 
-    def test_of_money_that_by_now_is_released_finds_it_gone(self, till: Provider) -> None:
-        act = Act(till, "capture")
-        till.simulator.expire(act.payment)
-        self.refuse(till, "charge_expired_for_capture")
+    def test_is_a_decline_if_the_authorisation_has_expired(self, stripe_provider: Provider) -> None:
+        call = HandlerCall(stripe_provider, "capture")
+        stripe_provider.simulator.expire(call.payment)
+        self.inject_error(stripe_provider, "charge_expired_for_capture")
 
-        assert act.send().decline_code == "automatic"
+        assert call.send().decline_code == "automatic"
 
     @pytest.mark.parametrize("kind", ["capture", "void"])
-    def test_that_does_not_fit_what_is_seen_is_unknown(self, till: Provider, kind: str) -> None:
-        act = Act(till, kind)
-        self.refuse(till, "payment_intent_unexpected_state")
+    def test_is_unknown_if_the_payment_contradicts_the_error(
+        self, stripe_provider: Provider, kind: str
+    ) -> None:
+        call = HandlerCall(stripe_provider, kind)
+        self.inject_error(stripe_provider, "payment_intent_unexpected_state")
 
-        outcome = act.send()
+        outcome = call.send()
 
         assert (outcome.result, outcome.code) == (Result.UNKNOWN, "intent_requires_capture")
-        assert till.times(kind) == 0
+        assert stripe_provider.times(kind) == 0
 
-    def test_costs_no_question_when_stripe_shows_how_the_payment_ended(
-        self, till: Provider, stripe: SandboxControl
+    def test_needs_no_read_if_the_error_includes_the_payment(
+        self, stripe_provider: Provider, stripe: SandboxControl
     ) -> None:
-        act = Act(till, "capture")
-        Act(till, "capture", payment=act.payment).send()
-        before = len(stripe.requests(account=till.shop.account))
+        call = HandlerCall(stripe_provider, "capture")
+        HandlerCall(stripe_provider, "capture", payment=call.payment).send()
+        before = len(stripe.requests(account=stripe_provider.shop.account))
 
-        assert act.send().result is Result.SUCCEEDED
-        assert len(stripe.requests(account=till.shop.account)) == before + 1
+        assert call.send().result is Result.SUCCEEDED
+        assert len(stripe.requests(account=stripe_provider.shop.account)) == before + 1
 
 
 class TestARefund:
-    def test_that_fails_after_it_had_succeeded_is_told_with_the_banks_reason(
-        self, till: Provider, stripe: SandboxControl
+    def test_late_failure_reports_the_banks_reason(
+        self, stripe_provider: Provider, stripe: SandboxControl
     ) -> None:
-        act = Act(till, "refund")
-        sent = act.send()
+        call = HandlerCall(stripe_provider, "refund")
+        sent = call.send()
         stripe.end_refund(sent.reference, "failed", failure_reason="expired_or_canceled_card")
 
-        seen = act.look_up(sent.reference)
+        looked_up = call.look_up(sent.reference)
 
         assert sent.result is Result.SUCCEEDED
-        assert (seen.result, seen.code) == (Result.DECLINED, "expired_or_canceled_card")
+        assert (looked_up.result, looked_up.code) == (Result.DECLINED, "expired_or_canceled_card")
 
-    def test_that_is_canceled_is_a_final_no(self, till: Provider, stripe: SandboxControl) -> None:
-        act = Act(till, "refund")
-        sent = act.send()
+    def test_is_declined_if_canceled(
+        self, stripe_provider: Provider, stripe: SandboxControl
+    ) -> None:
+        call = HandlerCall(stripe_provider, "refund")
+        sent = call.send()
         stripe.end_refund(sent.reference, "canceled")
 
-        seen = act.look_up()
+        looked_up = call.look_up()
 
-        assert (seen.result, seen.code) == (Result.DECLINED, "refund_canceled")
+        assert (looked_up.result, looked_up.code) == (Result.DECLINED, "refund_canceled")
 
-    def test_that_waits_for_somebodys_action_is_on_its_way(
-        self, till: Provider, stripe: SandboxControl
+    def test_is_pending_if_it_requires_action(
+        self, stripe_provider: Provider, stripe: SandboxControl
     ) -> None:
-        act = Act(till, "refund")
-        stripe.end_refund(act.send().reference, "requires_action")
+        call = HandlerCall(stripe_provider, "refund")
+        stripe.end_refund(call.send().reference, "requires_action")
 
-        assert act.look_up().code == "refund_pending"
+        assert call.look_up().code == "refund_pending"
 
-    def test_is_found_behind_a_hundred_others(self, till: Provider, stripe: SandboxControl) -> None:
-        act = Act(till, "refund", amount=100)
-        sent = act.send()
+    def test_is_found_on_the_second_page(
+        self, stripe_provider: Provider, stripe: SandboxControl
+    ) -> None:
+        call = HandlerCall(stripe_provider, "refund", amount=100)
+        sent = call.send()
         for _ in range(100):
-            stripe.dashboard_refund(act.payment, 1)
+            stripe.dashboard_refund(call.payment, 1)
 
-        seen = till.handler.read_payment(act.payment)
+        snapshot = stripe_provider.handler.read_payment(call.payment)
 
-        assert act.look_up() == sent
-        assert seen is not None
-        assert len(seen.reversals) == 101
+        assert call.look_up() == sent
+        assert snapshot is not None
+        assert len(snapshot.reversals) == 101
 
-    def test_is_not_taken_for_another_one_of_the_same_payment(self, till: Provider) -> None:
-        made = Act(till, "refund", amount=100)
-        made.send()
-        never = Act(till, "refund", amount=100, payment=made.payment)
+    def test_is_not_confused_with_another_refund_of_the_payment(
+        self, stripe_provider: Provider
+    ) -> None:
+        sent = HandlerCall(stripe_provider, "refund", amount=100)
+        sent.send()
+        unsent = HandlerCall(stripe_provider, "refund", amount=100, payment=sent.payment)
 
-        assert never.look_up().result is Result.NOT_SENT
+        assert unsent.look_up().result is Result.NOT_SENT
 
 
 class TestWithoutCredentials:
-    def test_nothing_is_sent_and_nothing_is_known(self, till: Provider) -> None:
-        act = Act(till, "refund")
-        nobody = StripeHandler(Merchant(id="nobody"))
+    def test_sends_nothing_and_look_ups_are_unknown(self, stripe_provider: Provider) -> None:
+        call = HandlerCall(stripe_provider, "refund")
+        keyless_handler = StripeHandler(Merchant(id="nobody"))
 
         class Keyless(Provider):
-            handler = nobody
+            handler = keyless_handler
 
-        act.provider = Keyless(till.shop)
-        sent, seen = act.send(), act.look_up()
+        call.provider = Keyless(stripe_provider.shop)
+        sent, looked_up = call.send(), call.look_up()
 
         assert (sent.result, sent.misconfigured) == (Result.NOT_SENT, True)
-        assert seen.result is Result.UNKNOWN
-        assert nobody.read_payment(act.payment) is None
-        assert till.times("refund") == 0
+        assert looked_up.result is Result.UNKNOWN
+        assert keyless_handler.read_payment(call.payment) is None
+        assert stripe_provider.times("refund") == 0

@@ -13,7 +13,7 @@ from stripe import StripeError
 from orders.handlers.base import Result
 from orders.handlers.stripe.errors import outcome_of_error
 from orders.handlers.stripe.rejections import charge_rejection, modification_rejection
-from tests.orders.handlers.acts import Act
+from tests.orders.handlers.acts import HandlerCall
 from tests.orders.handlers.error_classes import (
     DECLINED,
     MAY_COMPLETE_LATE,
@@ -31,12 +31,14 @@ pytestmark = pytest.mark.slow
 UNUSABLE = "payment_method_unusable"
 
 
-def rejected(till, kind, message, code=None, param=None):
-    act = Act(till, kind)
+def rejected(stripe_provider, kind, message, code=None, param=None):
+    call = HandlerCall(stripe_provider, kind)
     error = {"type": "invalid_request_error", "message": message, "code": code, "param": param}
     body = json.dumps({"error": error})
-    till.control.fault("error_before", account=till.shop.account, status=400, body=body)
-    return act.send()
+    stripe_provider.control.fault(
+        "error_before", account=stripe_provider.shop.account, status=400, body=body
+    )
+    return call.send()
 
 
 def outcome_of(status, error_type, code=None, headers=None, classify=charge_rejection):
@@ -95,8 +97,8 @@ class TestRejection:
             ("A new error.", "new_code"),
         ],
     )
-    def test_of_the_setup_is_a_misconfiguration(self, till, kind, error):
-        outcome = rejected(till, kind, *error)
+    def test_of_the_setup_is_a_misconfiguration(self, stripe_provider, kind, error):
+        outcome = rejected(stripe_provider, kind, *error)
 
         assert (outcome.result, outcome.misconfigured) == (Result.NOT_SENT, True)
         assert error[0] in outcome.message
@@ -114,48 +116,52 @@ class TestRejection:
             (("Amount must be no more than", "amount_too_large"), "amount_not_allowed"),
         ],
     )
-    def test_of_the_payment_is_final_and_names_no_ids(self, till, error, code):
-        outcome = rejected(till, "charge", *error)
+    def test_of_the_payment_is_final_and_names_no_ids(self, stripe_provider, error, code):
+        outcome = rejected(stripe_provider, "charge", *error)
 
         assert (outcome.result, outcome.code) == (Result.DECLINED, code)
         assert "_1A" not in repr(outcome)
 
-    def test_of_a_refund_above_the_balance_stays_final(self, till):
+    def test_of_a_refund_above_the_balance_stays_final(self, stripe_provider):
         message = "Refund amount ($35.00) is greater than unrefunded amount on charge ($5.00)"
 
-        assert rejected(till, "refund", message, None, "amount").result is Result.DECLINED
+        assert (
+            rejected(stripe_provider, "refund", message, None, "amount").result is Result.DECLINED
+        )
 
 
 @pytest.mark.fast
 class TestServerError:
     @pytest.mark.parametrize("kind", KINDS)
     @pytest.mark.parametrize("status", [500, 503])
-    def test_may_complete_late_also_when_replayed(self, till, stripe, kind, status):
-        act = Act(till, kind)
-        stripe.fault("error_before", account=till.shop.account, status=status, kept=True)
+    def test_may_complete_late_also_when_replayed(self, stripe_provider, stripe, kind, status):
+        call = HandlerCall(stripe_provider, kind)
+        stripe.fault("error_before", account=stripe_provider.shop.account, status=status, kept=True)
 
-        first, replay = act.send(), act.send()
+        first, replay = call.send(), call.send()
 
         assert (first.may_complete_late, replay.may_complete_late) == (True, True)
         assert replay.code == "key_spent"
 
-    def test_of_a_gateway_is_only_unknown(self, till):
-        with till.failing("proxy_page"):
-            outcome = Act(till, "charge").send()
+    def test_of_a_gateway_is_only_unknown(self, stripe_provider):
+        with stripe_provider.failing("proxy_page"):
+            outcome = HandlerCall(stripe_provider, "charge").send()
 
         assert (outcome.result, outcome.may_complete_late) == (Result.UNKNOWN, False)
 
 
 @pytest.mark.parametrize("stage", ["handshake", "proxy"])
 @pytest.mark.parametrize("failure", ["timeout", "eof", "reset", "http_error"])
-def test_a_connection_that_fails_before_the_request_is_not_sent(till, monkeypatch, stage, failure):
+def test_a_connection_that_fails_before_the_request_is_not_sent(
+    stripe_provider, monkeypatch, stage, failure
+):
     with socket.create_server(("127.0.0.1", 0)) as server, Threads(1) as threads:
         address = f"127.0.0.1:{server.getsockname()[1]}"
         monkeypatch.setattr(settings, "STRIPE_API_BASE", f"https://{address}")
         monkeypatch.setenv("https_proxy", f"http://{address}")
         monkeypatch.setenv("no_proxy", "none.example" if stage == "proxy" else "127.0.0.1")
         server.settimeout(PATIENCE)
-        charge = threads.submit(Act(till, "charge").send)
+        charge = threads.submit(HandlerCall(stripe_provider, "charge").send)
         with server.accept()[0] as peer:
             first_bytes = peer.recv(65536)
             if failure == "timeout":

@@ -1,4 +1,4 @@
-"""Stripe's events, in Sarvex's words."""
+"""Verifying and parsing Stripe's events."""
 
 from __future__ import annotations
 
@@ -11,56 +11,67 @@ from django.utils import timezone
 
 from orders.handlers.base import ForgedEvent, ProviderEventData, Result
 from orders.sandbox.stripe.signatures import signature
-from tests.orders.handlers.acts import Act, paid
+from tests.orders.handlers.acts import HandlerCall, paid
 from tests.orders.handlers.providers import Provider
 
 pytestmark = pytest.mark.slow
 
 
 class TestAnEvent:
-    def notices(self, till: Provider) -> dict[str, ProviderEventData]:
-        """Return what the account's events say, the newest of each type."""
-        return {one["type"]: self.read(till, one) for one in till.control.events(till.shop.account)}
+    def events_by_type(self, stripe_provider: Provider) -> dict[str, ProviderEventData]:
+        """Parse the account's events, and return the newest of each type."""
+        return {
+            event["type"]: self.read(stripe_provider, event)
+            for event in stripe_provider.control.events(stripe_provider.shop.account)
+        }
 
-    def read(self, till: Provider, event: dict[str, Any], **changes: Any) -> ProviderEventData:
+    def read(
+        self, stripe_provider: Provider, event: dict[str, Any], **changes: Any
+    ) -> ProviderEventData:
         raw = json.dumps(event).encode()
         now = timezone.now()
         signed_at = int((now + changes.get("ahead", timedelta(0))).timestamp())
         header = signature(raw, changes.get("secret", "whsec_test"), signed_at)
-        return till.handler.read_event(raw, {"Stripe-Signature": header}, now=now)
+        return stripe_provider.handler.read_event(raw, {"Stripe-Signature": header}, now=now)
 
-    def test_of_radar_has_a_fraud_signal_and_the_payment(self, till, stripe):
-        payment = paid(till)
+    def test_of_radar_has_a_fraud_signal_and_the_payment(self, stripe_provider, stripe):
+        payment = paid(stripe_provider)
         stripe.close_review(stripe.open_review(payment)["id"])
         stripe.early_fraud_warning(payment)
 
-        events = [event for event in self.notices(till).values() if event.fraud_signal]
+        events = [
+            event for event in self.events_by_type(stripe_provider).values() if event.fraud_signal
+        ]
 
         assert [(event.fraud_signal, event.payment) for event in events] == [
             (signal, payment) for signal in ("review", "review_closed", "early_fraud_warning")
         ]
 
-    def test_of_a_hand_off_has_no_action_url(self, till):
+    def test_of_a_hand_off_has_no_action_url(self, stripe_provider):
         token = "pm_card_threeDSecure2Required"
-        url = Act(till, "charge").send(token=token, return_url="https://shop.example/").action_url
+        url = (
+            HandlerCall(stripe_provider, "charge")
+            .send(token=token, return_url="https://shop.example/")
+            .action_url
+        )
 
-        event = self.notices(till)["payment_intent.requires_action"]
+        event = self.events_by_type(stripe_provider)["payment_intent.requires_action"]
 
         assert url not in repr(event) + event.outcome.action_url
 
-    def test_with_a_wrong_signature_does_not_chain_the_sdk_error(self, till):
+    def test_with_a_wrong_signature_does_not_chain_the_sdk_error(self, stripe_provider):
         with pytest.raises(ForgedEvent) as caught:
-            self.read(till, {}, secret="whsec_other")
+            self.read(stripe_provider, {}, secret="whsec_other")
 
         assert (caught.value.__cause__, caught.value.__context__) == (None, None)
 
-    def test_names_the_payment_that_it_is_about(self, till: Provider) -> None:
-        act = Act(till, "refund", amount=1000)
-        refund = act.send()
-        dispute = till.simulator.dispute(act.payment)
-        till.simulator.end_refund(refund.reference, succeeded=False)
+    def test_identifies_its_payment(self, stripe_provider: Provider) -> None:
+        call = HandlerCall(stripe_provider, "refund", amount=1000)
+        refund = call.send()
+        dispute = stripe_provider.simulator.dispute(call.payment)
+        stripe_provider.simulator.end_refund(refund.reference, succeeded=False)
 
-        notices = self.notices(till)
+        events_by_type = self.events_by_type(stripe_provider)
 
         assert {
             "payment_intent.succeeded",
@@ -71,28 +82,30 @@ class TestAnEvent:
             "refund.failed",
             "charge.refund.updated",
             "charge.dispute.created",
-        } <= notices.keys()
-        assert {notice.payment for notice in notices.values()} == {act.payment}
-        assert notices["charge.dispute.created"].reference == dispute
-        assert notices["refund.failed"].reference == refund.reference
+        } <= events_by_type.keys()
+        assert {parsed.payment for parsed in events_by_type.values()} == {call.payment}
+        assert events_by_type["charge.dispute.created"].reference == dispute
+        assert events_by_type["refund.failed"].reference == refund.reference
 
-    def test_names_the_operation_that_its_object_was_made_by(self, till: Provider) -> None:
-        charge = Act(till, "charge")
+    def test_identifies_the_operation_that_created_its_object(
+        self, stripe_provider: Provider
+    ) -> None:
+        charge = HandlerCall(stripe_provider, "charge")
         payment = charge.send().reference
-        refund = Act(till, "refund", payment=payment)
+        refund = HandlerCall(stripe_provider, "refund", payment=payment)
         refund.send()
 
-        notices = self.notices(till)
+        events_by_type = self.events_by_type(stripe_provider)
 
-        assert notices["payment_intent.succeeded"].operation_id == charge.operation
-        assert notices["refund.created"].operation_id == refund.operation
+        assert events_by_type["payment_intent.succeeded"].operation_id == charge.operation
+        assert events_by_type["refund.created"].operation_id == refund.operation
 
-    def test_says_how_a_charge_ended_and_of_nothing_else(self, till: Provider) -> None:
-        Act(till, "refund").send()
-        Act(till, "void").send()
+    def test_has_an_outcome_only_for_payment_intents(self, stripe_provider: Provider) -> None:
+        HandlerCall(stripe_provider, "refund").send()
+        HandlerCall(stripe_provider, "void").send()
 
-        notices = self.notices(till)
-        outcomes = {kind: notice.outcome for kind, notice in notices.items()}
+        events_by_type = self.events_by_type(stripe_provider)
+        outcomes = {kind: parsed.outcome for kind, parsed in events_by_type.items()}
 
         assert {kind for kind, outcome in outcomes.items() if outcome} == {
             "payment_intent.created",
@@ -100,11 +113,11 @@ class TestAnEvent:
             "payment_intent.amount_capturable_updated",
             "payment_intent.canceled",
         }
-        canceled = notices["payment_intent.canceled"].outcome
+        canceled = events_by_type["payment_intent.canceled"].outcome
         assert canceled is not None
         assert (canceled.result, canceled.code) == (Result.DECLINED, "payment_canceled")
 
-    def test_may_carry_its_payment_expanded(self, till: Provider) -> None:
+    def test_accepts_an_expanded_payment(self, stripe_provider: Provider) -> None:
         event = {
             "id": "evt_1",
             "object": "event",
@@ -113,16 +126,16 @@ class TestAnEvent:
                                 "payment_intent": {"id": "pi_1", "object": "payment_intent"}}},
         }  # fmt: skip
 
-        notice = self.read(till, event)
+        parsed = self.read(stripe_provider, event)
 
-        assert (notice.payment, notice.reference) == ("pi_1", "dp_1")
-        assert notice.evidence["object"]["payment_intent"] == "pi_1"
+        assert (parsed.payment, parsed.reference) == ("pi_1", "dp_1")
+        assert parsed.evidence["object"]["payment_intent"] == "pi_1"
 
-    def test_about_no_payment_names_none(self, till: Provider) -> None:
+    def test_has_no_payment_if_unrelated_to_payments(self, stripe_provider: Provider) -> None:
         event = {"id": "evt_1", "object": "event", "type": "payout.paid",
                  "data": {"object": {"id": "po_1", "object": "payout"}}}  # fmt: skip
 
-        assert self.read(till, event).payment == ""
+        assert self.read(stripe_provider, event).payment == ""
 
     @pytest.mark.parametrize(
         "changes",
@@ -132,10 +145,10 @@ class TestAnEvent:
             {"ahead": timedelta(minutes=-6)},
         ],
     )
-    def test_that_nobody_signed_now_is_forged(
-        self, till: Provider, changes: dict[str, Any]
+    def test_is_rejected_with_a_wrong_secret_or_timestamp(
+        self, stripe_provider: Provider, changes: dict[str, Any]
     ) -> None:
         event = {"id": "evt_1", "object": "event", "type": "payout.paid", "data": {"object": {}}}
 
         with pytest.raises(ForgedEvent):
-            self.read(till, event, **changes)
+            self.read(stripe_provider, event, **changes)

@@ -15,15 +15,15 @@ from orders.handlers.payment_forms import (
 )
 from orders.handlers.stripe.client import client_for
 from orders.handlers.stripe.key_check import check_key
-from tests.orders.handlers.acts import Act
+from tests.orders.handlers.acts import HandlerCall
 from tests.stripe_fields import enter_card, new_visit
 
 pytestmark = pytest.mark.slow
 
 
 @pytest.fixture
-def form(till):
-    return till.handler.payment_form(till.simulator.act("public_keys"))
+def form(stripe_provider):
+    return stripe_provider.handler.payment_form(stripe_provider.simulator.act("public_keys"))
 
 
 @pytest.fixture
@@ -36,9 +36,9 @@ def token(stripe, form, visit):
     return enter_card(stripe.base_url, form.fields(visit).config)
 
 
-def test_needs_a_publishable_key_in_the_same_mode(till):
-    assert till.handler.payment_form({}) is None
-    assert till.handler.payment_form({"publishable_key": "pk_live_1"}) is None
+def test_needs_a_publishable_key_in_the_same_mode(stripe_provider):
+    assert stripe_provider.handler.payment_form({}) is None
+    assert stripe_provider.handler.payment_form({"publishable_key": "pk_live_1"}) is None
 
 
 def test_loads_from_either_stripe_or_the_simulator(stripe, form, visit):
@@ -50,7 +50,7 @@ def test_loads_from_either_stripe_or_the_simulator(stripe, form, visit):
     assert "https://js.stripe.com" in real.policy["script-src"]
 
 
-def test_entered_card_pays_even_if_stripes_clock_is_behind(till, stripe, form, visit):
+def test_entered_card_pays_even_if_stripes_clock_is_behind(stripe_provider, stripe, form, visit):
     stripe.shift_clock(-3600)
     try:
         token = enter_card(stripe.base_url, form.fields(visit).config)
@@ -58,21 +58,26 @@ def test_entered_card_pays_even_if_stripes_clock_is_behind(till, stripe, form, v
     finally:
         stripe.right_clock()
 
-    assert Act(till, "charge", token=token).send().result is Result.SUCCEEDED
+    assert HandlerCall(stripe_provider, "charge", token=token).send().result is Result.SUCCEEDED
 
 
 @pytest.mark.parametrize("wants_challenge", [True, False])
-def test_requests_a_challenge_only_if_wanted(till, token, wants_challenge):
+def test_requests_a_challenge_only_if_wanted(stripe_provider, token, wants_challenge):
     browser = Browser(origin="https://pay.example", wants_challenge=wants_challenge)
 
-    outcome = Act(till, "charge", token=token).send(browser=browser, return_url=browser.origin)
+    outcome = HandlerCall(stripe_provider, "charge", token=token).send(
+        browser=browser, return_url=browser.origin
+    )
 
     assert outcome.result is (Result.UNKNOWN if wants_challenge else Result.SUCCEEDED)
     assert bool(outcome.action_url) == wants_challenge
 
 
-def test_rejects_every_other_token(till, stripe, form, visit, token):
-    account, methods = till.shop.account, till.handler.client.v1.payment_methods
+def test_rejects_every_other_token(stripe_provider, stripe, form, visit, token):
+    account, methods = (
+        stripe_provider.shop.account,
+        stripe_provider.handler.client.v1.payment_methods,
+    )
     customer, saved = stripe.saved_card(account)
     bound = {"metadata": form.fields(visit).config["metadata"]}
     wallet = {"type": "card", "card": {"token": stripe.wallet_token(account)}}
@@ -93,10 +98,10 @@ def test_rejects_every_other_token(till, stripe, form, visit, token):
             form.check_token(other, visit)
 
 
-def test_a_card_without_3ds_cannot_waive_a_mandate(till, form, visit):
+def test_a_card_without_3ds_cannot_waive_a_mandate(stripe_provider, form, visit):
     card = {"type": "card", "card": {"token": "tok_amex_threeDSecureNotSupported"}}
     bound = {"metadata": form.fields(visit).config["metadata"]}
-    token = till.handler.client.v1.payment_methods.create(card | bound).id
+    token = stripe_provider.handler.client.v1.payment_methods.create(card | bound).id
 
     form.check_token(token, visit)
     with pytest.raises(TokenRejected, match="3-D Secure"):
@@ -108,16 +113,18 @@ def test_rejects_a_card_that_is_older_than_the_visit(form, visit, token):
         form.check_token(token, replace(visit, opened_at=visit.opened_at + timedelta(minutes=10)))
 
 
-def test_is_unavailable_if_stripe_cannot_be_read(till, stripe, form, visit, token):
+def test_is_unavailable_if_stripe_cannot_be_read(stripe_provider, stripe, form, visit, token):
     for action in ("drop_before", "error_before", "empty", "rate_limited"):
-        stripe.fault(action, account=till.shop.account, method="GET", path="/v1/payment_methods/*")
+        stripe.fault(
+            action, account=stripe_provider.shop.account, method="GET", path="/v1/payment_methods/*"
+        )
         with pytest.raises(FormUnavailable):
             form.check_token(token, visit)
 
 
 @pytest.mark.fast
-def test_names_a_missing_permission(till, stripe, form, visit, token):
-    key = stripe.restricted_key(till.shop.account, without=["payment_methods:read"])
+def test_names_a_missing_permission(stripe_provider, stripe, form, visit, token):
+    key = stripe.restricted_key(stripe_provider.shop.account, without=["payment_methods:read"])
     client = client_for(key, stripe.base_url)
 
     with pytest.raises(FormUnavailable, match="rak_payment_method_read"):

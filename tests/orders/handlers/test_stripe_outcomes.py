@@ -1,93 +1,103 @@
-"""Where Stripe's handler promises more than the contract: exact replays, codes and reasons."""
+"""Stripe-specific guarantees beyond the handler contract: exact replays, codes and reasons."""
 
 from __future__ import annotations
 
 import pytest
 
 from orders.handlers.base import Result
-from tests.orders.handlers.acts import Act, paid, paid_with_slow_refunds
+from tests.orders.handlers.acts import HandlerCall, paid, paid_with_slow_refunds
 from tests.orders.handlers.providers import KINDS
 
 pytestmark = pytest.mark.slow
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_a_repeated_request_is_sent_under_the_same_key(till, kind):
-    act = Act(till, kind, key="k" * till.handler.longest_key)
+def test_a_repeated_request_is_sent_under_the_same_key(stripe_provider, kind):
+    call = HandlerCall(stripe_provider, kind, key="k" * stripe_provider.handler.longest_key)
 
-    assert act.send() == act.send()
-    assert len(till.simulator.requests(idempotency_key=act.key)) == 2
+    assert call.send() == call.send()
+    assert len(stripe_provider.simulator.requests(idempotency_key=call.key)) == 2
 
 
-def test_a_look_up_of_a_charge_equals_its_response(till):
-    act = Act(till, "charge")
+def test_a_look_up_of_a_charge_equals_its_response(stripe_provider):
+    call = HandlerCall(stripe_provider, "charge")
 
-    sent = act.send()
+    sent = call.send()
 
-    assert act.look_up(sent.reference) == sent
+    assert call.look_up(sent.reference) == sent
 
 
 class TestACapture:
-    def test_of_captured_money_names_the_payment(self, till):
-        first = Act(till, "capture")
+    def test_of_a_captured_payment_returns_its_reference(self, stripe_provider):
+        first = HandlerCall(stripe_provider, "capture")
         first.send()
 
-        assert Act(till, "capture", payment=first.payment).send().reference == first.payment
+        assert (
+            HandlerCall(stripe_provider, "capture", payment=first.payment).send().reference
+            == first.payment
+        )
 
-    def test_of_an_unknown_payment_blames_the_credentials(self, till):
-        outcome = Act(till, "capture", payment="pi_nobody").send()
+    def test_of_an_unknown_payment_is_a_misconfiguration(self, stripe_provider):
+        outcome = HandlerCall(stripe_provider, "capture", payment="pi_nobody").send()
 
         assert (outcome.result, outcome.misconfigured) == (Result.NOT_SENT, True)
 
 
 class TestARefund:
-    def test_equals_its_look_ups(self, till):
-        payment = paid(till)
+    def test_equals_its_look_ups(self, stripe_provider):
+        payment = paid(stripe_provider)
 
-        parts = [Act(till, "refund", amount=n, payment=payment) for n in (1000, 500, 2000)]
+        parts = [
+            HandlerCall(stripe_provider, "refund", amount=n, payment=payment)
+            for n in (1000, 500, 2000)
+        ]
         outcomes = [part.send() for part in parts]
 
         for part, outcome in zip(parts, outcomes, strict=True):
             assert part.look_up() == part.look_up(outcome.reference) == outcome
 
-    def test_of_a_refunded_payment_is_declined_unless_it_is_that_refund(self, till):
-        act = Act(till, "refund")
-        first = act.send()
+    def test_of_a_refunded_payment_is_declined_unless_it_is_that_refund(self, stripe_provider):
+        call = HandlerCall(stripe_provider, "refund")
+        first = call.send()
 
-        another = Act(till, "refund", amount=1, payment=act.payment).send()
+        another = HandlerCall(stripe_provider, "refund", amount=1, payment=call.payment).send()
 
         assert (another.result, another.code) == (Result.DECLINED, "charge_already_refunded")
-        assert act.send(handler_key=f"{act.key}: the first is forgotten") == first
+        assert call.send(handler_key=f"{call.key}: the first is forgotten") == first
 
-    def test_of_disputed_money_is_declined(self, till):
-        act = Act(till, "refund")
-        till.simulator.dispute(act.payment)
+    def test_of_a_disputed_payment_is_declined(self, stripe_provider):
+        call = HandlerCall(stripe_provider, "refund")
+        stripe_provider.simulator.dispute(call.payment)
 
-        outcome = act.send()
+        outcome = call.send()
 
         assert (outcome.result, outcome.code) == (Result.DECLINED, "charge_disputed")
-        assert act.look_up().result is Result.NOT_SENT
+        assert call.look_up().result is Result.NOT_SENT
 
-    def test_that_fails_later_has_the_banks_reason(self, till):
-        act = Act(till, "refund", payment=paid_with_slow_refunds(till))
-        sent = act.send()
-        assert act.look_up(sent.reference) == sent
+    def test_that_fails_later_has_the_banks_reason(self, stripe_provider):
+        call = HandlerCall(
+            stripe_provider, "refund", payment=paid_with_slow_refunds(stripe_provider)
+        )
+        sent = call.send()
+        assert call.look_up(sent.reference) == sent
 
-        till.simulator.end_refund(sent.reference, succeeded=False)
+        stripe_provider.simulator.end_refund(sent.reference, succeeded=False)
 
-        assert act.look_up().code == "lost_or_stolen_card"
+        assert call.look_up().code == "lost_or_stolen_card"
 
-    def test_keeps_its_reason(self, till):
-        for reason in sorted(till.handler.refund_reasons):
-            act = Act(till, "refund")
-            act.send(reason=reason)
-            assert [refund.reason for refund in till.read(act.payment).reversals] == [reason]
+    def test_keeps_its_reason(self, stripe_provider):
+        for reason in sorted(stripe_provider.handler.refund_reasons):
+            call = HandlerCall(stripe_provider, "refund")
+            call.send(reason=reason)
+            assert [refund.reason for refund in stripe_provider.read(call.payment).reversals] == [
+                reason
+            ]
 
 
-def test_a_lost_dispute_can_still_be_won(till):
-    payment = paid(till)
-    dispute = till.simulator.dispute(payment)
+def test_a_lost_dispute_can_still_be_won(stripe_provider):
+    payment = paid(stripe_provider)
+    dispute = stripe_provider.simulator.dispute(payment)
 
     for won, status in ((False, "lost"), (True, "won")):
-        till.simulator.end_dispute(dispute, won=won)
-        assert [reversal.status for reversal in till.read(payment).reversals] == [status]
+        stripe_provider.simulator.end_dispute(dispute, won=won)
+        assert [reversal.status for reversal in stripe_provider.read(payment).reversals] == [status]

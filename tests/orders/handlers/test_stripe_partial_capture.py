@@ -7,26 +7,26 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from orders.handlers.base import Result
-from tests.orders.handlers.acts import Act
+from tests.orders.handlers.acts import HandlerCall
 
 pytestmark = pytest.mark.slow
 
 
-def test_a_lost_response_is_resolved_by_the_amount_received(till):
-    act = Act(till, "capture", amount=1000)
-    with till.failing("dropped_after"):
-        act.send()
+def test_a_lost_response_is_resolved_by_the_amount_received(stripe_provider):
+    call = HandlerCall(stripe_provider, "capture", amount=1000)
+    with stripe_provider.failing("dropped_after"):
+        call.send()
 
-    for outcome in (act.look_up(), act.send(), act.send(handler_key="another")):
+    for outcome in (call.look_up(), call.send(), call.send(handler_key="another")):
         assert outcome.result is Result.SUCCEEDED
         assert (outcome.amount, outcome.captured_amount) == (1000, 1000)
 
 
 @pytest.mark.parametrize("captured", [2000, 3500])
-def test_another_captured_amount_is_a_conflict(till, captured):
-    first = Act(till, "capture", amount=captured)
+def test_another_captured_amount_is_a_conflict(stripe_provider, captured):
+    first = HandlerCall(stripe_provider, "capture", amount=captured)
     first.send()
-    second = Act(till, "capture", amount=1000, payment=first.payment)
+    second = HandlerCall(stripe_provider, "capture", amount=1000, payment=first.payment)
 
     for outcome in (second.send(), second.look_up()):
         assert (outcome.code, outcome.captured_amount) == ("already_captured", captured)
@@ -36,16 +36,16 @@ def test_another_captured_amount_is_a_conflict(till, captured):
 @pytest.mark.parametrize(
     ("captured", "refunds"), [(1000, []), (2500, []), (2500, [1000]), (1750, [1750])]
 )
-def test_only_real_refunds_count(till, stripe, legacy, captured, refunds):
-    stripe.configure_account(till.shop.account, legacy_partial_capture=legacy)
-    act = Act(till, "capture", amount=captured)
-    act.send()
-    ids = [stripe.dashboard_refund(act.payment, amount)["id"] for amount in refunds]
+def test_only_real_refunds_count(stripe_provider, stripe, legacy, captured, refunds):
+    stripe.configure_account(stripe_provider.shop.account, legacy_partial_capture=legacy)
+    call = HandlerCall(stripe_provider, "capture", amount=captured)
+    call.send()
+    ids = [stripe.dashboard_refund(call.payment, amount)["id"] for amount in refunds]
     period = (datetime.now(UTC) - timedelta(hours=1), datetime.now(UTC) + timedelta(hours=1))
 
-    payment = till.handler.read_payment(act.payment)
-    [listed] = till.handler.payments_made(*period)
-    transactions = list(till.handler.balance_transactions(*period))
+    payment = stripe_provider.handler.read_payment(call.payment)
+    [listed] = stripe_provider.handler.payments_made(*period)
+    transactions = list(stripe_provider.handler.balance_transactions(*period))
 
     assert [reversal.reference for reversal in payment.reversals] == ids
     assert payment.refunded_amount == listed.refunded_amount == sum(refunds)

@@ -12,7 +12,7 @@ from orders.handlers.stripe.client import client_for
 from orders.handlers.stripe.key_check import check_key
 from orders.handlers.vaults import SavingCharge, VaultUnavailable
 from tests.budgets import Assistant, stocked
-from tests.orders.handlers.acts import Act
+from tests.orders.handlers.acts import HandlerCall
 from tests.restores import lose_purchase
 from tests.shop import new_key
 from tests.stripe_fields import enter_card, new_visit
@@ -22,12 +22,12 @@ pytestmark = pytest.mark.slow
 RETURN_URL = "https://shop.example/return"
 
 
-def start_saving(till, behaviour="succeed", **changes):
+def start_saving(stripe_provider, behaviour="succeed", **changes):
     """Send a saving charge, which waits for the buyer to authenticate."""
-    form = till.handler.payment_form(till.simulator.act("public_keys"))
-    token = enter_card(till.control.base_url, form.fields(new_visit()).config, behaviour)
-    customer = till.handler.vault().create_customer(f"cns_{new_key()}")
-    outcome = Act(till, "charge", token=token).send(
+    form = stripe_provider.handler.payment_form(stripe_provider.simulator.act("public_keys"))
+    token = enter_card(stripe_provider.control.base_url, form.fields(new_visit()).config, behaviour)
+    customer = stripe_provider.handler.vault().create_customer(f"cns_{new_key()}")
+    outcome = HandlerCall(stripe_provider, "charge", token=token).send(
         customer=customer,
         saves_method=True,
         return_url=RETURN_URL,
@@ -37,25 +37,25 @@ def start_saving(till, behaviour="succeed", **changes):
     return SavingCharge(customer=customer, reference=outcome.reference, token=token)
 
 
-def save(till, behaviour="succeed", **changes):
-    charge = start_saving(till, behaviour, **changes)
-    till.control.authenticate(charge.reference)
-    return till.handler.vault().find(charge)
+def save(stripe_provider, behaviour="succeed", **changes):
+    charge = start_saving(stripe_provider, behaviour, **changes)
+    stripe_provider.control.authenticate(charge.reference)
+    return stripe_provider.handler.vault().find(charge)
 
 
-def charge_saved(till, method):
-    act = Act(till, "charge", token=method.token)
-    return act.send(customer=method.customer, is_saved_method=True)
+def charge_saved(stripe_provider, method):
+    call = HandlerCall(stripe_provider, "charge", token=method.token)
+    return call.send(customer=method.customer, is_saved_method=True)
 
 
 @pytest.mark.parametrize("capture", [True, False])
-def test_saved_card_pays_repeatedly_until_it_is_removed(till, capture):
-    method = save(till, capture=capture)
+def test_saved_card_pays_repeatedly_until_it_is_removed(stripe_provider, capture):
+    method = save(stripe_provider, capture=capture)
 
-    first, second = charge_saved(till, method), charge_saved(till, method)
+    first, second = charge_saved(stripe_provider, method), charge_saved(stripe_provider, method)
     for _ in range(2):
-        till.handler.vault().remove(method)
-    third = charge_saved(till, method)
+        stripe_provider.handler.vault().remove(method)
+    third = charge_saved(stripe_provider, method)
 
     assert (method.payment_method["brand"], method.payment_method["last4"]) == ("visa", "4242")
     assert first.result is second.result is Result.SUCCEEDED
@@ -64,11 +64,11 @@ def test_saved_card_pays_repeatedly_until_it_is_removed(till, capture):
     assert "saved card" in third.message
 
 
-def test_finds_only_the_method_that_the_charge_saved(till):
-    charge, vault = start_saving(till), till.handler.vault()
+def test_finds_only_the_method_that_the_charge_saved(stripe_provider):
+    charge, vault = start_saving(stripe_provider), stripe_provider.handler.vault()
     assert vault.find(charge) is None
 
-    till.control.authenticate(charge.reference)
+    stripe_provider.control.authenticate(charge.reference)
 
     assert vault.find(charge).token == charge.token
     assert vault.find(replace(charge, token="pm_other")) is None
@@ -78,31 +78,33 @@ def test_finds_only_the_method_that_the_charge_saved(till):
 @pytest.mark.parametrize(
     ("behaviour", "requires_action"), [("challenge_later", True), ("decline_later", False)]
 )
-def test_bank_can_decline_a_card_that_was_saved(till, behaviour, requires_action):
-    outcome = charge_saved(till, save(till, behaviour))
+def test_bank_can_decline_a_card_that_was_saved(stripe_provider, behaviour, requires_action):
+    outcome = charge_saved(stripe_provider, save(stripe_provider, behaviour))
 
     assert (outcome.result, outcome.requires_action) == (Result.DECLINED, requires_action)
 
 
 @pytest.mark.parametrize("missing", [{"token": "pm_missing"}, {"customer": "cus_missing"}])
-def test_a_deleted_card_or_customer_is_a_decline_that_names_no_id(till, missing):
-    outcome = charge_saved(till, replace(save(till), **missing))
+def test_a_deleted_card_or_customer_is_a_decline_that_names_no_id(stripe_provider, missing):
+    outcome = charge_saved(stripe_provider, replace(save(stripe_provider), **missing))
 
     assert (outcome.result, outcome.code) == (Result.DECLINED, "payment_method_unusable")
     assert "missing" not in outcome.message
 
 
-def test_a_failed_request_or_an_unknown_id_does_not_show_a_card_to_be_gone(till, stripe):
-    method = save(till)
-    stripe.fault("error_before", account=till.shop.account, path="/v1/payment_methods/*/detach")
+def test_a_failed_request_or_an_unknown_id_does_not_show_a_card_to_be_gone(stripe_provider, stripe):
+    method = save(stripe_provider)
+    stripe.fault(
+        "error_before", account=stripe_provider.shop.account, path="/v1/payment_methods/*/detach"
+    )
 
     for given in (method, replace(method, token="pm_of_another_account")):
         with pytest.raises(VaultUnavailable):
-            till.handler.vault().remove(given)
+            stripe_provider.handler.vault().remove(given)
 
 
-def test_a_key_that_cannot_save_cards_is_reported_but_can_pay(till, stripe):
-    key = stripe.restricted_key(till.shop.account, without=["customers:write"])
+def test_a_key_that_cannot_save_cards_is_reported_but_can_pay(stripe_provider, stripe):
+    key = stripe.restricted_key(stripe_provider.shop.account, without=["customers:write"])
 
     check = check_key(client_for(key, stripe.base_url), key)
 

@@ -1,4 +1,4 @@
-"""The sandbox Stripe, through the real SDK over real HTTP against the real process."""
+"""Tests of the simulators, which run in a separate process and are called over HTTP."""
 
 import pytest
 

@@ -9,7 +9,7 @@ import pytest
 from orders.sandbox.client import SandboxControl
 from orders.sandbox.spending_client import IssuingControl
 from orders.sandbox.woocommerce_client import ShopControl
-from tests.orders.sandbox.server import Till
+from tests.orders.sandbox.server import StripeAccount
 from tests.processes import sandbox_process
 
 
@@ -21,20 +21,20 @@ def url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
 
 @pytest.fixture
 def control(url: str) -> Iterator[SandboxControl]:
-    """Control the sandbox; what a test has set ends with it."""
+    """Yield the control client, and reset the sandbox after the test."""
     control = SandboxControl(url)
     yield control
     control.reset()
 
 
 @pytest.fixture
-def till(url: str, control: SandboxControl) -> Till:
-    return Till(url)
+def stripe_account(url: str, control: SandboxControl) -> StripeAccount:
+    return StripeAccount(url)
 
 
 @pytest.fixture
-def issuing(control: SandboxControl, till: Till) -> IssuingControl:
-    return control.issuing(till.key)
+def issuing(control: SandboxControl, stripe_account: StripeAccount) -> IssuingControl:
+    return control.issuing(stripe_account.key)
 
 
 @pytest.fixture
@@ -43,6 +43,6 @@ def woo(control: SandboxControl) -> ShopControl:
 
 
 @pytest.fixture
-def rival(url: str, control: SandboxControl) -> Till:
+def rival(url: str, control: SandboxControl) -> StripeAccount:
     """Return another account."""
-    return Till(url)
+    return StripeAccount(url)

@@ -1,4 +1,4 @@
-"""The sandbox as its own process, and the SDK's view of one account in it."""
+"""Run the sandbox in a subprocess, and call it through Stripe's SDK."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from tests.processes import free_port, running
 
 PREVIEW = "2026-08-26.preview"
 RETURN_URL = "https://shop.example/return"
-Params = Any  # the SDK's typed parameters; tests also send what it would not
+Params = Any  # tests also send parameters that the SDK's types forbid
 
 
 @contextmanager
@@ -34,13 +34,13 @@ def running_sandbox(folder: Path, *options: str) -> Iterator[str]:
 
 
 def new_key() -> str:
-    """Return a secret key, and with it an account, that nobody has used."""
+    """Return the secret key of a new account."""
     return f"sk_test_{secrets.token_hex(12)}"
 
 
 @dataclass
-class Till:
-    """One account, asked through the SDK as the handler asks."""
+class StripeAccount:
+    """A sandbox account, called through the SDK as the handler calls Stripe."""
 
     url: str
     key: str = field(default_factory=new_key)
@@ -50,7 +50,7 @@ class Till:
         self.client = self.new_client()
 
     def new_client(self) -> stripe.StripeClient:
-        """Return a client with connections of its own."""
+        """Return a client with its own connection pool."""
         return stripe.StripeClient(
             self.key,
             http_client=stripe.RequestsClient(timeout=self.timeout),
@@ -59,8 +59,8 @@ class Till:
         )
 
     def params(self, **changes: Any) -> Params:
-        """Return the parameters of an ordinary payment, with changes; None leaves one out."""
-        ordinary = {
+        """Return the default payment parameters with changes. None omits a parameter."""
+        defaults = {
             "amount": 3500,
             "currency": "usd",
             "payment_method": "pm_card_visa",
@@ -68,7 +68,7 @@ class Till:
             "confirm": True,
             "capture_method": "automatic",
         }
-        return {k: v for k, v in {**ordinary, **changes}.items() if v is not None}
+        return {k: v for k, v in {**defaults, **changes}.items() if v is not None}
 
     def pay(self, *, key: str | None = None, **changes: Any) -> stripe.PaymentIntent:
         """Pay, under an idempotency key if one is given."""
@@ -109,10 +109,9 @@ class Till:
         return charge
 
     def refund(
-        self, intent: stripe.PaymentIntent, amount: int | None = None, **more: Any
+        self, intent: stripe.PaymentIntent, amount: int | None = None, **extra: Any
     ) -> stripe.Refund:
-        """Refund a payment."""
-        params: Params = {"payment_intent": intent.id, **more}
+        params: Params = {"payment_intent": intent.id, **extra}
         if amount is not None:
             params["amount"] = amount
         return self.client.v1.refunds.create(params=params)
@@ -135,11 +134,11 @@ def outcome(authorization: dict[str, Any]) -> tuple[bool, str]:
     return request["approved"], request["reason"]
 
 
-def refusal(error: stripe.StripeError) -> dict[str, Any]:
-    """Return the error envelope's inside."""
+def error_body(error: stripe.StripeError) -> dict[str, Any]:
+    """Return the `error` object of the response body."""
     body: Any = error.json_body
-    told: dict[str, Any] = body["error"]
-    return told
+    details: dict[str, Any] = body["error"]
+    return details
 
 
 def error_of(status: int, call: Callable[..., Any], /, *args: Any, **params: Any) -> dict[str, Any]:
@@ -147,17 +146,16 @@ def error_of(status: int, call: Callable[..., Any], /, *args: Any, **params: Any
     with pytest.raises(stripe.StripeError) as caught:
         call(*args, **params)
     assert caught.value.http_status == status, caught.value
-    return refusal(caught.value)
+    return error_body(caught.value)
 
 
-def header(answer: Any, name: str) -> str | None:
-    """Return a header of the last answer."""
-    found: str | None = answer.last_response.headers.get(name)
-    return found
+def header(resource: Any, name: str) -> str | None:
+    value: str | None = resource.last_response.headers.get(name)
+    return value
 
 
 def at_once(*calls: Callable[[], Any]) -> list[Any]:
-    """Make all calls at the same moment; return the SDK's errors instead of raising them."""
+    """Make the calls concurrently, and return the SDK's errors instead of raising them."""
 
     def result_or_error(call: Callable[[], Any]) -> Any:
         try:

@@ -5,27 +5,27 @@ from __future__ import annotations
 import pytest
 
 from tests.orders.sandbox.server import (
-    Till,
+    StripeAccount,
     error_of,
 )
 
 
-def test_disabled_account_cannot_charge(till, rival, control):
-    control.configure_account(till.key, charges_enabled=False)
+def test_disabled_account_cannot_charge(stripe_account, rival, control):
+    control.configure_account(stripe_account.key, charges_enabled=False)
 
-    assert till.get("account")["charges_enabled"] is False
-    assert error_of(400, till.pay)["code"] == "testmode_charges_only"
+    assert stripe_account.get("account")["charges_enabled"] is False
+    assert error_of(400, stripe_account.pay)["code"] == "testmode_charges_only"
     assert rival.pay().status == "succeeded"
 
 
-def test_refund_waits_for_a_top_up(till, control):
+def test_refund_waits_for_a_top_up(stripe_account, control):
     control.settings(refund_settles_after_ms=0)
-    control.configure_account(till.key, insufficient_balance=True)
-    path = f"refunds/{till.refund(till.pay(), 1000).id}"
+    control.configure_account(stripe_account.key, insufficient_balance=True)
+    path = f"refunds/{stripe_account.refund(stripe_account.pay(), 1000).id}"
 
-    waiting = till.get(path)
-    control.configure_account(till.key, insufficient_balance=False)
-    done = till.get(path, expand=["balance_transaction"])
+    waiting = stripe_account.get(path)
+    control.configure_account(stripe_account.key, insufficient_balance=False)
+    done = stripe_account.get(path, expand=["balance_transaction"])
 
     assert (waiting["status"], waiting["pending_reason"]) == ("pending", "insufficient_funds")
     assert waiting["balance_transaction"] is None
@@ -39,44 +39,48 @@ class TestReleasedAmount:
         [("capture", {"amount_to_capture": 2000}, 1500), ("cancel", {}, 3500)],
     )
     @pytest.mark.parametrize("legacy", [False, True])
-    def test_is_a_refund_only_in_legacy_mode(self, till, control, action, params, released, legacy):
-        control.configure_account(till.key, legacy_partial_capture=legacy)
-        intent = till.hold()
+    def test_is_a_refund_only_in_legacy_mode(
+        self, stripe_account, control, action, params, released, legacy
+    ):
+        control.configure_account(stripe_account.key, legacy_partial_capture=legacy)
+        intent = stripe_account.hold()
 
-        till.post(f"payment_intents/{intent.id}/{action}", **params)
+        stripe_account.post(f"payment_intents/{intent.id}/{action}", **params)
 
         expected = [released] if legacy else []
-        assert [refund["amount"] for refund in till.get("refunds")["data"]] == expected
-        assert till.charge_of(intent).amount_refunded == sum(expected)
-        assert ("charge.refunded" in till.event_types()) is legacy
-        assert control.summary(till.key).refunds == 0
+        assert [refund["amount"] for refund in stripe_account.get("refunds")["data"]] == expected
+        assert stripe_account.charge_of(intent).amount_refunded == sum(expected)
+        assert ("charge.refunded" in stripe_account.event_types()) is legacy
+        assert control.summary(stripe_account.key).refunds == 0
 
-    def test_leaves_the_captured_amount_refundable(self, till):
-        intent = till.hold()
-        till.post(
+    def test_leaves_the_captured_amount_refundable(self, stripe_account):
+        intent = stripe_account.hold()
+        stripe_account.post(
             f"payment_intents/{intent.id}/capture",
             amount_to_capture=1000,
             stripe_version="2024-06-20",
         )
 
-        transactions = till.get("balance_transactions")["data"]
+        transactions = stripe_account.get("balance_transactions")["data"]
         assert [(entry["reporting_category"], entry["amount"]) for entry in transactions] == [
             ("partial_capture_reversal", -2500),
             ("charge", 3500),
         ]
-        assert not till.charge_of(intent).refunded
-        assert till.refund(intent).amount == 1000
-        assert till.charge_of(intent).refunded
+        assert not stripe_account.charge_of(intent).refunded
+        assert stripe_account.refund(intent).amount == 1000
+        assert stripe_account.charge_of(intent).refunded
 
 
 class TestRestrictedKey:
-    def test_opens_the_same_account(self, url, till, control):
-        restricted = Till(url, control.restricted_key(till.key))
+    def test_opens_the_same_account(self, url, stripe_account, control):
+        restricted = StripeAccount(url, control.restricted_key(stripe_account.key))
 
-        assert restricted.pay(key="once").id == till.pay(key="once").id
+        assert restricted.pay(key="once").id == stripe_account.pay(key="once").id
 
-    def test_is_checked_before_the_parameters(self, url, till, control):
-        restricted = Till(url, control.restricted_key(till.key, without=["refunds:write"]))
+    def test_is_checked_before_the_parameters(self, url, stripe_account, control):
+        restricted = StripeAccount(
+            url, control.restricted_key(stripe_account.key, without=["refunds:write"])
+        )
 
         message = error_of(403, restricted.post, "refunds")["message"]
 
@@ -100,15 +104,19 @@ class TestRestrictedKey:
             "reviews",
         ],
     )
-    def test_needs_read_permission(self, url, till, control, resource):
-        restricted = Till(url, control.restricted_key(till.key, without=[f"{resource}:read"]))
+    def test_needs_read_permission(self, url, stripe_account, control, resource):
+        restricted = StripeAccount(
+            url, control.restricted_key(stripe_account.key, without=[f"{resource}:read"])
+        )
 
-        assert till.get(resource)["object"]
+        assert stripe_account.get(resource)["object"]
         assert "_read' permission" in error_of(403, restricted.get, resource)["message"]
 
-    def test_needs_permission_for_expanded_objects(self, url, till, control):
-        restricted = Till(url, control.restricted_key(till.key, without=["charges:read"]))
+    def test_needs_permission_for_expanded_objects(self, url, stripe_account, control):
+        restricted = StripeAccount(
+            url, control.restricted_key(stripe_account.key, without=["charges:read"])
+        )
 
         error_of(403, restricted.pay, expand=["latest_charge"])
 
-        assert till.intents() == []
+        assert stripe_account.intents() == []

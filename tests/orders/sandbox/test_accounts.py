@@ -1,4 +1,4 @@
-"""Keys: who may ask, and who sees what."""
+"""Authentication, account isolation and request encoding."""
 
 from __future__ import annotations
 
@@ -7,45 +7,56 @@ import requests
 import stripe
 
 from orders.sandbox.client import SandboxControl
-from tests.orders.sandbox.server import Till, refusal
+from tests.orders.sandbox.server import StripeAccount, error_body
 from tests.patience import PATIENCE
 
 
-class TestAnAccount:
-    def test_is_not_seen_by_another(self, till: Till, rival: Till) -> None:
-        paid, held = till.pay(), till.hold()
-        back = till.refund(paid, 100)
-        theirs = rival.client.v1
-        for ask in (
-            lambda: theirs.payment_intents.retrieve(paid.id),
-            lambda: theirs.payment_intents.capture(held.id),
-            lambda: theirs.payment_intents.cancel(held.id),
-            lambda: theirs.refunds.create(params={"payment_intent": paid.id}),
-            lambda: theirs.refunds.retrieve(back.id),
+class TestAccount:
+    def test_is_isolated_from_other_accounts(
+        self, stripe_account: StripeAccount, rival: StripeAccount
+    ) -> None:
+        paid, held = stripe_account.pay(), stripe_account.hold()
+        refund = stripe_account.refund(paid, 100)
+        rival_api = rival.client.v1
+        for call in (
+            lambda: rival_api.payment_intents.retrieve(paid.id),
+            lambda: rival_api.payment_intents.capture(held.id),
+            lambda: rival_api.payment_intents.cancel(held.id),
+            lambda: rival_api.refunds.create(params={"payment_intent": paid.id}),
+            lambda: rival_api.refunds.retrieve(refund.id),
         ):
             with pytest.raises(stripe.InvalidRequestError) as caught:
-                ask()
+                call()
             assert (caught.value.http_status, caught.value.code) == (404, "resource_missing")
         assert rival.intents() == []
-        assert till.client.v1.payment_intents.retrieve(held.id).status == "requires_capture"
+        assert (
+            stripe_account.client.v1.payment_intents.retrieve(held.id).status == "requires_capture"
+        )
 
-    def test_is_forgotten_alone(self, till: Till, rival: Till, control: SandboxControl) -> None:
-        till.pay()
+    def test_reset_leaves_other_accounts_unchanged(
+        self, stripe_account: StripeAccount, rival: StripeAccount, control: SandboxControl
+    ) -> None:
+        stripe_account.pay()
         rival.pay()
-        control.reset(till.key)
-        assert (len(till.intents()), len(rival.intents())) == (0, 1)
+        control.reset(stripe_account.key)
+        assert (len(stripe_account.intents()), len(rival.intents())) == (0, 1)
 
-    def test_is_the_same_for_a_key_that_replaces_another(self, till: Till, rival: Till) -> None:
-        def account(one: Till) -> str:
-            return one.client.v1.accounts.retrieve_current().id
+    def test_is_the_same_after_a_key_rotation(
+        self, stripe_account: StripeAccount, rival: StripeAccount
+    ) -> None:
+        def account_id(caller: StripeAccount) -> str:
+            return caller.client.v1.accounts.retrieve_current().id
 
-        paid, rolled = till.pay(), Till(till.url, f"{till.key}_rolled")
+        paid, rolled = (
+            stripe_account.pay(),
+            StripeAccount(stripe_account.url, f"{stripe_account.key}_rolled"),
+        )
 
-        assert account(rolled) == account(till) != account(rival)
-        assert [one.id for one in rolled.intents()] == [paid.id]
+        assert account_id(rolled) == account_id(stripe_account) != account_id(rival)
+        assert [intent.id for intent in rolled.intents()] == [paid.id]
 
 
-class TestAKey:
+class TestApiKey:
     @pytest.mark.parametrize(
         ("key", "error", "status"),
         [
@@ -57,37 +68,42 @@ class TestAKey:
             ("sk_test_ratelimited_1", stripe.RateLimitError, 429),
         ],
     )
-    def test_may_be_refused(
+    def test_is_rejected_according_to_its_prefix(
         self, url: str, key: str, error: type[stripe.StripeError], status: int
     ) -> None:
         with pytest.raises(error) as caught:
-            Till(url, key).pay(key="k")
+            StripeAccount(url, key).pay(key="k")
         assert caught.value.http_status == status
-        assert refusal(caught.value)["type"] == "invalid_request_error"
+        assert error_body(caught.value)["type"] == "invalid_request_error"
         assert key not in str(caught.value) or len(key) < 13
 
-    def test_is_needed(self, url: str) -> None:
-        answer = requests.get(f"{url}/v1/payment_intents", timeout=PATIENCE)
-        assert answer.status_code == 401
-        assert answer.json()["error"]["type"] == "invalid_request_error"
+    def test_is_required(self, url: str) -> None:
+        response = requests.get(f"{url}/v1/payment_intents", timeout=PATIENCE)
+        assert response.status_code == 401
+        assert response.json()["error"]["type"] == "invalid_request_error"
 
-    def test_may_be_given_as_a_user_name(self, url: str, till: Till) -> None:
-        paid = till.pay()
-        answer = requests.get(
-            f"{url}/v1/payment_intents/{paid.id}", auth=(till.key, ""), timeout=PATIENCE
+    def test_is_accepted_as_the_basic_auth_username(
+        self, url: str, stripe_account: StripeAccount
+    ) -> None:
+        paid = stripe_account.pay()
+        response = requests.get(
+            f"{url}/v1/payment_intents/{paid.id}", auth=(stripe_account.key, ""), timeout=PATIENCE
         )
-        assert answer.json()["id"] == paid.id
+        assert response.json()["id"] == paid.id
 
 
-class TestABody:
-    def test_that_is_not_utf8_is_refused(self, url: str, till: Till) -> None:
+class TestRequestBody:
+    def test_must_be_utf8(self, url: str, stripe_account: StripeAccount) -> None:
         for body in (b"description=%ff", b"description=\xff"):
-            answer = requests.post(
-                f"{url}/v1/payment_intents", auth=(till.key, ""), data=body, timeout=PATIENCE
+            response = requests.post(
+                f"{url}/v1/payment_intents",
+                auth=(stripe_account.key, ""),
+                data=body,
+                timeout=PATIENCE,
             )
-            assert answer.status_code == 400
+            assert response.status_code == 400
 
-    def test_keeps_every_character(self, till: Till) -> None:
-        told = "Grüße & 50% + [tea]=☕ \u202e"
-        paid = till.pay(metadata={"é=&": told})
-        assert paid.metadata["é=&"] == told
+    def test_keeps_every_character(self, stripe_account: StripeAccount) -> None:
+        text = "Grüße & 50% + [tea]=☕ \u202e"
+        paid = stripe_account.pay(metadata={"é=&": text})
+        assert paid.metadata["é=&"] == text

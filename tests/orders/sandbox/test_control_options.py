@@ -14,39 +14,39 @@ from tests.orders.sandbox.server import error_of
 
 
 @pytest.fixture
-def merchant(till, control):
+def merchant(stripe_account, control):
     with receiver() as merchant:
-        control.register_webhook(merchant.url, SECRET, account=till.key)
+        control.register_webhook(merchant.url, SECRET, account=stripe_account.key)
         yield merchant
         control.remove_webhooks()
 
 
-def test_summary_counts_keys_replays_and_conflicts(till, rival, control):
+def test_summary_counts_keys_replays_and_conflicts(stripe_account, rival, control):
     for key in "aaabc":
-        till.pay(key=key)
-    error_of(409, till.pay, key="d", payment_method="pm_sandbox_in_use")
+        stripe_account.pay(key=key)
+    error_of(409, stripe_account.pay, key="d", payment_method="pm_sandbox_in_use")
     rival.pay(key="e")
 
-    summary = control.summary(till.key)
+    summary = control.summary(stripe_account.key)
 
     assert (summary.idempotency_keys, summary.replays, summary.conflicts) == (3, 2, 1)
 
 
-def test_key_retention_can_be_shortened(till, control):
+def test_key_retention_can_be_shortened(stripe_account, control):
     control.settings(idempotency_keep_s=600)
     with pytest.raises(SandboxRefused, match="number of seconds"):
         control.settings(idempotency_keep_s=None)
-    first = till.pay(key="k")
+    first = stripe_account.pay(key="k")
 
-    assert till.pay(key="k").id == first.id
+    assert stripe_account.pay(key="k").id == first.id
     control.shift_clock(601)
-    assert till.pay(key="k").id != first.id
+    assert stripe_account.pay(key="k").id != first.id
 
 
-def test_default_delay_slows_requests(till, control):
+def test_default_delay_slows_requests(stripe_account, control):
     control.default_delay(100)
     started = time.monotonic()
-    till.get("account")
+    stripe_account.get("account")
 
     assert time.monotonic() - started >= 0.1
 
@@ -56,20 +56,20 @@ def test_client_takes_a_timeout(url):
         SandboxControl(url, timeout=0.05).waiting_at("empty", at_least=1, timeout=5)
 
 
-def test_gates_and_the_request_log_count_requests(till, control):
+def test_gates_and_the_request_log_count_requests(stripe_account, control):
     control.gate("g")
     control.open_gate("g")
-    till.refund(till.pay())
+    stripe_account.refund(stripe_account.pay())
 
     gate = control.call("POST", "gates/g/close")
 
     assert gate == {"name": "g", "open": False, "waiting": 0, "passed": 2}
-    first, second = control.requests(account=till.key)
+    first, second = control.requests(account=stripe_account.key)
     assert second["number"] == first["number"] + 1
 
 
-def test_refunds_and_disputes_take_a_charge(till, control):
-    charge = till.pay().latest_charge
+def test_refunds_and_disputes_take_a_charge(stripe_account, control):
+    charge = stripe_account.pay().latest_charge
     fields = {"charge": charge, "amount": 500, "reason": "duplicate", "metadata": {"by": "Ada"}}
 
     assert fields.items() <= control.call("POST", "dashboard/refund", fields).items()
@@ -78,38 +78,38 @@ def test_refunds_and_disputes_take_a_charge(till, control):
 
 
 class TestFaultForAPaymentMethod:
-    def test_follows_the_intent_to_a_named_path(self, till, control):
+    def test_follows_the_intent_to_a_named_path(self, stripe_account, control):
         control.fault("error_before", path="/v1/refunds", payment_method="pm_card_amex")
 
-        till.refund(till.pay())
-        error_of(500, till.refund, till.pay(payment_method="pm_card_amex"))
+        stripe_account.refund(stripe_account.pay())
+        error_of(500, stripe_account.refund, stripe_account.pay(payment_method="pm_card_amex"))
 
-    def test_otherwise_hits_confirmation_but_not_later_requests(self, till, control):
-        unconfirmed, paid = till.pay(confirm=None), till.pay()
+    def test_otherwise_hits_confirmation_but_not_later_requests(self, stripe_account, control):
+        unconfirmed, paid = stripe_account.pay(confirm=None), stripe_account.pay()
         control.fault("error_before", payment_method="pm_card_visa", times=None)
 
-        error_of(500, till.post, f"payment_intents/{unconfirmed.id}/confirm")
-        assert till.refund(paid).amount == till.charge_of(paid).amount_refunded
+        error_of(500, stripe_account.post, f"payment_intents/{unconfirmed.id}/confirm")
+        assert stripe_account.refund(paid).amount == stripe_account.charge_of(paid).amount_refunded
 
 
 class TestWebhooks:
     @pytest.mark.parametrize("parallel", [False, True])
-    def test_can_be_lost_and_resent(self, till, control, merchant, parallel):
+    def test_can_be_lost_and_resent(self, stripe_account, control, merchant, parallel):
         control.hold_webhooks()
-        till.pay()
+        stripe_account.pay()
         assert control.lose_held_webhooks() == 3
         assert not control.webhooks()["holding"]
 
-        event = control.events(till.key)[-1]
+        event = control.events(stripe_account.key)[-1]
         deliveries = control.resend_event(event["id"], times=2, parallel=parallel)
 
         assert [delivery["status"] for delivery in deliveries] == [200, 200]
         assert merchant.types() == [event["type"]] * 2
 
-    def test_can_be_shuffled(self, till, control, merchant):
+    def test_can_be_shuffled(self, stripe_account, control, merchant):
         control.hold_webhooks()
-        till.pay()
-        in_order = [name for name in till.event_types() for _ in range(10)]
+        stripe_account.pay()
+        in_order = [name for name in stripe_account.event_types() for _ in range(10)]
 
         merchant.wait_for(control.release_webhooks(order="shuffled", copies=10))
 
@@ -118,20 +118,20 @@ class TestWebhooks:
 
 
 class TestForgedEvent:
-    def test_is_signed_but_not_recorded(self, till, control, merchant):
+    def test_is_signed_but_not_recorded(self, stripe_account, control, merchant):
         merchant.answers.append(202)
 
         assert control.forge_event(type="refund.failed", object={"id": "re_1"}) == 202
 
         [event] = merchant.events()
         assert (event.type, event.data.object.id) == ("refund.failed", "re_1")
-        assert till.event_types() == []
+        assert stripe_account.event_types() == []
 
     @pytest.mark.parametrize(
         "flaw", [{"secret": "whsec_other"}, {"tampered": True}, {"age_s": 900}, {"signature": "x"}]
     )
-    def test_can_fail_verification(self, till, control, merchant, flaw):
-        control.forge_event(account=till.key, **flaw)
+    def test_can_fail_verification(self, stripe_account, control, merchant, flaw):
+        control.forge_event(account=stripe_account.key, **flaw)
 
         with pytest.raises(stripe.SignatureVerificationError):
             merchant.events()

@@ -1,4 +1,4 @@
-"""Misbehaviour through the control path: each action, and what it leaves behind."""
+"""Fault injection through the control API: each action and its side effects."""
 
 from __future__ import annotations
 
@@ -12,143 +12,159 @@ import stripe
 
 from orders.sandbox.client import SandboxControl, SandboxRefused
 from tests.giving_up import giving_up
-from tests.orders.sandbox.server import Till, refusal
+from tests.orders.sandbox.server import StripeAccount, error_body
 from tests.patience import PATIENCE
 
 
-def charges(control: SandboxControl, till: Till) -> int:
-    return control.summary(till.key).charges
+def charges(control: SandboxControl, stripe_account: StripeAccount) -> int:
+    return control.summary(stripe_account.key).charges
 
 
-class TestAFault:
-    def test_that_drops_before_acting_leaves_nothing(
-        self, till: Till, control: SandboxControl
+class TestFault:
+    def test_drop_before_creates_no_charge(
+        self, stripe_account: StripeAccount, control: SandboxControl
     ) -> None:
-        control.fault("drop_before", account=till.key)
+        control.fault("drop_before", account=stripe_account.key)
         with pytest.raises(stripe.APIConnectionError):
-            till.pay(key="k")
-        assert charges(control, till) == 0
-        [arrival] = control.requests(account=till.key)
-        assert (arrival["state"], arrival["acted"]) == ("dropped", False)
+            stripe_account.pay(key="k")
+        assert charges(control, stripe_account) == 0
+        [logged_request] = control.requests(account=stripe_account.key)
+        assert (logged_request["state"], logged_request["acted"]) == ("dropped", False)
 
-        assert till.pay(key="k").status == "succeeded"
-        assert charges(control, till) == 1
+        assert stripe_account.pay(key="k").status == "succeeded"
+        assert charges(control, stripe_account) == 1
 
-    def test_that_drops_after_acting_leaves_a_charge_to_be_found(
-        self, till: Till, control: SandboxControl
+    def test_drop_after_creates_a_charge(
+        self, stripe_account: StripeAccount, control: SandboxControl
     ) -> None:
-        control.fault("drop_after", account=till.key)
+        control.fault("drop_after", account=stripe_account.key)
         with pytest.raises(stripe.APIConnectionError):
-            till.pay(key="k")
-        [arrival] = control.requests(account=till.key)
-        assert (arrival["state"], arrival["acted"]) == ("dropped", True)
+            stripe_account.pay(key="k")
+        [logged_request] = control.requests(account=stripe_account.key)
+        assert (logged_request["state"], logged_request["acted"]) == ("dropped", True)
 
-        [found] = till.intents()
-        assert found.status == "succeeded"
-        assert till.pay(key="k").id == found.id
-        assert charges(control, till) == 1
+        [intent] = stripe_account.intents()
+        assert intent.status == "succeeded"
+        assert stripe_account.pay(key="k").id == intent.id
+        assert charges(control, stripe_account) == 1
 
-    def test_that_errs_before_acting_is_not_kept(self, till: Till, control: SandboxControl) -> None:
-        control.fault("error_before", account=till.key, status=503, message="Later.")
+    def test_error_before_is_not_replayed(
+        self, stripe_account: StripeAccount, control: SandboxControl
+    ) -> None:
+        control.fault("error_before", account=stripe_account.key, status=503, message="Later.")
         with pytest.raises(stripe.APIError) as caught:
-            till.pay(key="k")
-        assert (caught.value.http_status, charges(control, till)) == (503, 0)
-        assert refusal(caught.value)["message"] == "Later."
+            stripe_account.pay(key="k")
+        assert (caught.value.http_status, charges(control, stripe_account)) == (503, 0)
+        assert error_body(caught.value)["message"] == "Later."
 
-        assert till.pay(key="k").status == "succeeded"
+        assert stripe_account.pay(key="k").status == "succeeded"
 
-    def test_that_errs_after_acting_is_kept_for_the_key(
-        self, till: Till, control: SandboxControl
+    def test_error_after_is_replayed(
+        self, stripe_account: StripeAccount, control: SandboxControl
     ) -> None:
-        control.fault("error_after", account=till.key, type="api_error", code="lock_timeout")
+        control.fault(
+            "error_after", account=stripe_account.key, type="api_error", code="lock_timeout"
+        )
         for _ in range(2):
             with pytest.raises(stripe.APIError) as caught:
-                till.pay(key="k")
-            assert refusal(caught.value)["code"] == "lock_timeout"
-        assert [one.status for one in till.intents()] == ["succeeded"]
+                stripe_account.pay(key="k")
+            assert error_body(caught.value)["code"] == "lock_timeout"
+        assert [intent.status for intent in stripe_account.intents()] == ["succeeded"]
 
-    def test_that_errs_in_front_of_stripe_keeps_the_true_result(
-        self, till: Till, control: SandboxControl
+    def test_gateway_error_does_not_replace_the_stored_result(
+        self, stripe_account: StripeAccount, control: SandboxControl
     ) -> None:
-        control.fault("error_after", account=till.key, status=502, html=True)
+        control.fault("error_after", account=stripe_account.key, status=502, html=True)
         with pytest.raises(stripe.APIError) as caught:
-            till.pay(key="k")
+            stripe_account.pay(key="k")
         assert "<h1>502</h1>" in str(caught.value)
 
-        assert till.pay(key="k").status == "succeeded"
-        assert charges(control, till) == 1
+        assert stripe_account.pay(key="k").status == "succeeded"
+        assert charges(control, stripe_account) == 1
 
-    def test_that_answers_nothing_has_acted(self, till: Till, control: SandboxControl) -> None:
-        control.fault("empty", account=till.key)
+    def test_empty_response_creates_a_charge(
+        self, stripe_account: StripeAccount, control: SandboxControl
+    ) -> None:
+        control.fault("empty", account=stripe_account.key)
         with pytest.raises(stripe.APIError) as caught:
-            till.pay(key="k")
-        assert (caught.value.http_status, charges(control, till)) == (200, 1)
+            stripe_account.pay(key="k")
+        assert (caught.value.http_status, charges(control, stripe_account)) == (200, 1)
 
     @pytest.mark.parametrize(("action", "status"), [("in_use", 409), ("rate_limited", 429)])
-    def test_that_refuses_at_the_door_has_not_acted(
-        self, till: Till, control: SandboxControl, action: str, status: int
+    def test_conflict_or_rate_limit_creates_no_charge(
+        self, stripe_account: StripeAccount, control: SandboxControl, action: str, status: int
     ) -> None:
-        control.fault(action, account=till.key)
+        control.fault(action, account=stripe_account.key)
         with pytest.raises(stripe.StripeError) as caught:
-            till.pay(key="k")
-        assert (caught.value.http_status, charges(control, till)) == (status, 0)
-        assert till.pay(key="k").status == "succeeded"
+            stripe_account.pay(key="k")
+        assert (caught.value.http_status, charges(control, stripe_account)) == (status, 0)
+        assert stripe_account.pay(key="k").status == "succeeded"
 
-    def test_that_acts_on_another_amount_says_so(self, till: Till, control: SandboxControl) -> None:
-        control.fault("wrong_amount", account=till.key)
-        assert till.pay(amount=3500).amount_received == 3600
-
-    @pytest.mark.parametrize(("when", "left"), [("before", 0), ("after", 1)])
-    def test_that_hangs_outlasts_the_caller(
-        self, till: Till, control: SandboxControl, when: str, left: int
+    def test_wrong_amount_appears_in_the_response(
+        self, stripe_account: StripeAccount, control: SandboxControl
     ) -> None:
-        control.fault("hang", account=till.key, when=when)
-        with giving_up(control, till.key), pytest.raises(stripe.APIConnectionError):
-            till.pay(key="k")
-        assert charges(control, till) == left
+        control.fault("wrong_amount", account=stripe_account.key)
+        assert stripe_account.pay(amount=3500).amount_received == 3600
 
-    def test_that_delays_lets_the_request_arrive_after_its_caller_has_gone(
-        self, till: Till, control: SandboxControl
+    @pytest.mark.parametrize(("when", "expected_charges"), [("before", 0), ("after", 1)])
+    def test_hang_lasts_until_the_client_times_out(
+        self,
+        stripe_account: StripeAccount,
+        control: SandboxControl,
+        when: str,
+        expected_charges: int,
     ) -> None:
-        control.gate("late", account=till.key)
-        with giving_up(control, till.key), pytest.raises(stripe.APIConnectionError):
-            till.pay(key="k")
-        assert charges(control, till) == 0
+        control.fault("hang", account=stripe_account.key, when=when)
+        with giving_up(control, stripe_account.key), pytest.raises(stripe.APIConnectionError):
+            stripe_account.pay(key="k")
+        assert charges(control, stripe_account) == expected_charges
+
+    def test_gated_request_executes_after_the_client_times_out(
+        self, stripe_account: StripeAccount, control: SandboxControl
+    ) -> None:
+        control.gate("late", account=stripe_account.key)
+        with giving_up(control, stripe_account.key), pytest.raises(stripe.APIConnectionError):
+            stripe_account.pay(key="k")
+        assert charges(control, stripe_account) == 0
 
         control.open_gate("late")
-        assert till.pay(key="k").status == "succeeded"
-        assert charges(control, till) == 1
+        assert stripe_account.pay(key="k").status == "succeeded"
+        assert charges(control, stripe_account) == 1
 
-    def test_delays_before_or_after_acting(self, till: Till, control: SandboxControl) -> None:
-        control.fault("delay", account=till.key, ms=150)
-        control.fault("delay", account=till.key, ms=150, when="after")
-        begun = time.monotonic()
-        till.pay()
-        assert time.monotonic() - begun >= 0.3
-
-
-class TestWhatAFaultMeets:
-    def test_is_the_nth_request_and_so_many_after_it(
-        self, till: Till, control: SandboxControl
+    def test_delays_before_or_after_execution(
+        self, stripe_account: StripeAccount, control: SandboxControl
     ) -> None:
-        control.fault("error_before", account=till.key, nth=2, times=2)
+        control.fault("delay", account=stripe_account.key, ms=150)
+        control.fault("delay", account=stripe_account.key, ms=150, when="after")
+        started = time.monotonic()
+        stripe_account.pay()
+        assert time.monotonic() - started >= 0.3
+
+
+class TestFaultMatching:
+    def test_starts_at_the_nth_request_and_repeats_as_configured(
+        self, stripe_account: StripeAccount, control: SandboxControl
+    ) -> None:
+        control.fault("error_before", account=stripe_account.key, nth=2, times=2)
         outcomes = []
         for _ in range(4):
             try:
-                till.pay()
+                stripe_account.pay()
                 outcomes.append("paid")
             except stripe.APIError:
                 outcomes.append("erred")
         assert outcomes == ["paid", "erred", "erred", "paid"]
 
-    def test_is_everything_until_it_is_cleared(self, till: Till, control: SandboxControl) -> None:
-        fault = control.fault("error_before", times=None, account=till.key)
+    def test_unlimited_fault_applies_until_cleared(
+        self, stripe_account: StripeAccount, control: SandboxControl
+    ) -> None:
+        fault = control.fault("error_before", times=None, account=stripe_account.key)
         for _ in range(3):
             with pytest.raises(stripe.APIError):
-                till.pay()
-        assert [one["hits"] for one in control.faults()] == [3]
+                stripe_account.pay()
+        assert [entry["hits"] for entry in control.faults()] == [3]
         control.clear_faults(fault)
-        assert till.pay().status == "succeeded"
+        assert stripe_account.pay().status == "succeeded"
 
     @pytest.mark.parametrize(
         ("match", "method"),
@@ -161,85 +177,100 @@ class TestWhatAFaultMeets:
             ({"idempotency_key": "k2"}, "other key"),
         ],
     )
-    def test_is_what_it_matches_and_nothing_else(
-        self, till: Till, control: SandboxControl, match: dict[str, Any], method: str
+    def test_affects_only_matching_requests(
+        self,
+        stripe_account: StripeAccount,
+        control: SandboxControl,
+        match: dict[str, Any],
+        method: str,
     ) -> None:
-        control.fault("error_before", times=None, account=till.key, **match)
-        v1 = till.client.v1
-        acts: dict[str, Any] = {
+        control.fault("error_before", times=None, account=stripe_account.key, **match)
+        v1 = stripe_account.client.v1
+        calls: dict[str, Any] = {
             "capture": lambda held, _: v1.payment_intents.capture(held.id),
-            "refund": lambda _, paid: till.refund(paid, 100),
+            "refund": lambda _, paid: stripe_account.refund(paid, 100),
             "retrieve": lambda held, _: v1.payment_intents.retrieve(held.id),
-            "other order": lambda *_: till.pay(metadata={"sarvex_order": "o2"}),
-            "other card": lambda *_: till.pay(payment_method="pm_card_amex"),
-            "other key": lambda *_: till.pay(key="k2"),
+            "other order": lambda *_: stripe_account.pay(metadata={"sarvex_order": "o2"}),
+            "other card": lambda *_: stripe_account.pay(payment_method="pm_card_amex"),
+            "other key": lambda *_: stripe_account.pay(key="k2"),
         }
-        held, paid = till.hold(), till.pay()
-        for name, act in acts.items():
+        held, paid = stripe_account.hold(), stripe_account.pay()
+        for name, call in calls.items():
             if name == method:
                 with pytest.raises(stripe.APIError):
-                    act(held, paid)
+                    call(held, paid)
             else:
-                act(held, paid)
+                call(held, paid)
 
-    def test_is_not_another_account(self, till: Till, rival: Till, control: SandboxControl) -> None:
-        control.fault("error_before", account=till.key)
+    def test_ignores_other_accounts(
+        self, stripe_account: StripeAccount, rival: StripeAccount, control: SandboxControl
+    ) -> None:
+        control.fault("error_before", account=stripe_account.key)
         assert rival.pay().status == "succeeded"
 
     @pytest.mark.parametrize(
         "settings", [{"action": "explode"}, {"action": "gate"}, {"action": "delay"}, {"x": 1}]
     )
-    def test_must_make_sense(self, url: str, settings: dict[str, Any]) -> None:
-        answer = requests.post(
+    def test_rejects_invalid_settings(self, url: str, settings: dict[str, Any]) -> None:
+        response = requests.post(
             f"{url}/_sandbox/faults", json={"action": "drop_after", **settings}, timeout=PATIENCE
         )
-        assert answer.status_code == 400
+        assert response.status_code == 400
 
 
-class TestAGate:
-    def test_lets_them_through_one_by_one(self, till: Till, control: SandboxControl) -> None:
-        control.gate("g", account=till.key, when="after")
+class TestGate:
+    def test_releases_requests_one_at_a_time(
+        self, stripe_account: StripeAccount, control: SandboxControl
+    ) -> None:
+        control.gate("g", account=stripe_account.key, when="after")
         with ThreadPoolExecutor(3) as pool:
-            waiting = [pool.submit(Till(till.url, till.key).pay) for _ in range(3)]
+            waiting = [
+                pool.submit(StripeAccount(stripe_account.url, stripe_account.key).pay)
+                for _ in range(3)
+            ]
             assert control.waiting_at("g", at_least=3) == 3
-            assert charges(control, till) == 3
-            assert not any(one.done() for one in waiting)
+            assert charges(control, stripe_account) == 3
+            assert not any(future.done() for future in waiting)
             assert control.open_gate("g", 1) == 1
             assert control.waiting_at("g") == 2
             control.open_gate("g")
-            assert {one.result().status for one in waiting} == {"succeeded"}
+            assert {future.result().status for future in waiting} == {"succeeded"}
 
-    def test_closes_again(self, till: Till, control: SandboxControl) -> None:
-        control.gate("g", account=till.key)
+    def test_closes_again(self, stripe_account: StripeAccount, control: SandboxControl) -> None:
+        control.gate("g", account=stripe_account.key)
         control.open_gate("g")
-        assert till.pay().status == "succeeded"
+        assert stripe_account.pay().status == "succeeded"
         control.close_gate("g")
         with ThreadPoolExecutor(1) as pool:
-            held = pool.submit(till.pay)
+            held = pool.submit(stripe_account.pay)
             assert control.waiting_at("g", at_least=1) == 1
             control.open_gate("g")
             assert held.result().status == "succeeded"
 
-    def test_holds_nobody_after_a_reset(self, till: Till, control: SandboxControl) -> None:
-        control.gate("g", account=till.key)
+    def test_releases_all_requests_on_reset(
+        self, stripe_account: StripeAccount, control: SandboxControl
+    ) -> None:
+        control.gate("g", account=stripe_account.key)
         with ThreadPoolExecutor(1) as pool:
-            held = pool.submit(till.pay)
+            held = pool.submit(stripe_account.pay)
             control.waiting_at("g", at_least=1)
             control.reset()
             assert held.result().status == "succeeded"
 
 
-class TestTheControlPath:
-    def test_delays_everything_by_default(self, till: Till, control: SandboxControl) -> None:
+class TestControlApi:
+    def test_sets_a_default_delay(
+        self, stripe_account: StripeAccount, control: SandboxControl
+    ) -> None:
         control.settings(default_delay_ms=120)
-        begun = time.monotonic()
-        till.pay()
-        assert time.monotonic() - begun >= 0.12
+        started = time.monotonic()
+        stripe_account.pay()
+        assert time.monotonic() - started >= 0.12
 
-    def test_remembers_what_arrived(self, till: Till, control: SandboxControl) -> None:
-        paid = till.pay(key="k", metadata={"a": "b"})
-        till.pay(key="k", metadata={"a": "b"})
-        first, again = control.requests(account=till.key, idempotency_key="k")
+    def test_logs_requests(self, stripe_account: StripeAccount, control: SandboxControl) -> None:
+        paid = stripe_account.pay(key="k", metadata={"a": "b"})
+        stripe_account.pay(key="k", metadata={"a": "b"})
+        first, again = control.requests(account=stripe_account.key, idempotency_key="k")
 
         assert (first["method"], first["path"]) == ("POST", "/v1/payment_intents")
         assert first["params"]["metadata"] == {"a": "b"}
@@ -248,14 +279,16 @@ class TestTheControlPath:
         assert paid.last_response is not None
         assert first["request_id"] == paid.last_response.request_id
 
-    def test_counts_by_metadata(self, till: Till, control: SandboxControl) -> None:
-        paid = till.pay(metadata={"sarvex_order": "o1"})
-        till.pay(metadata={"sarvex_order": "o2"})
-        till.refund(paid, 300)
-        summary = control.summary(till.key, metadata={"sarvex_order": "o1"})
+    def test_counts_by_metadata(
+        self, stripe_account: StripeAccount, control: SandboxControl
+    ) -> None:
+        paid = stripe_account.pay(metadata={"sarvex_order": "o1"})
+        stripe_account.pay(metadata={"sarvex_order": "o2"})
+        stripe_account.refund(paid, 300)
+        summary = control.summary(stripe_account.key, metadata={"sarvex_order": "o1"})
         assert (summary.charges, summary.amount_captured, summary.amount_refunded) == (1, 3500, 300)
 
-    def test_says_what_it_does_not_have(self, control: SandboxControl) -> None:
+    def test_rejects_unknown_ids_routes_and_settings(self, control: SandboxControl) -> None:
         with pytest.raises(SandboxRefused, match="404"):
             control.expire("pi_nobody")
         with pytest.raises(SandboxRefused, match="404"):

@@ -46,47 +46,56 @@ ALLOWED = "allowed_payment_method_types"
         ({"expand": ["latest_charge.amount"]}, "expand"),
     ],
 )
-def test_invalid_parameter_creates_nothing(till, changes, param):
-    assert error_of(400, till.pay, **changes)["param"] == param
-    assert till.intents() == []
-    assert till.event_types() == []
+def test_invalid_parameter_creates_nothing(stripe_account, changes, param):
+    assert error_of(400, stripe_account.pay, **changes)["param"] == param
+    assert stripe_account.intents() == []
+    assert stripe_account.event_types() == []
 
 
 @pytest.mark.parametrize(("currency", "digits"), [("usd", 8), ("inr", 9), ("cop", 10), ("idr", 12)])
-def test_maximum_depends_on_the_currency(till, currency, digits):
-    assert till.pay(currency=currency, amount=10**digits - 1).status == "succeeded"
+def test_maximum_depends_on_the_currency(stripe_account, currency, digits):
+    assert stripe_account.pay(currency=currency, amount=10**digits - 1).status == "succeeded"
     assert (
-        error_of(400, till.pay, currency=currency, amount=10**digits)["code"] == "amount_too_large"
+        error_of(400, stripe_account.pay, currency=currency, amount=10**digits)["code"]
+        == "amount_too_large"
     )
 
 
-def test_description_and_shipping_reach_the_charge(till):
-    charge = till.charge_of(till.pay(description="é" * 1000, shipping=SHIPPING))
+def test_description_and_shipping_reach_the_charge(stripe_account):
+    charge = stripe_account.charge_of(stripe_account.pay(description="é" * 1000, shipping=SHIPPING))
 
     assert charge.description == "é" * 1000
     assert (charge.shipping.name, charge.shipping.address.line2) == ("Zoë", None)
 
 
-def test_create_update_and_confirm_as_separate_requests(till):
-    path = f"payment_intents/{till.pay(confirm=None, metadata={'a': '1', 'b': '2'}).id}"
+def test_create_update_and_confirm_as_separate_requests(stripe_account):
+    path = f"payment_intents/{stripe_account.pay(confirm=None, metadata={'a': '1', 'b': '2'}).id}"
 
-    updated = till.post(path, amount=900, metadata={"a": ""}, **{ALLOWED: ["card", "link"]})
-    error_of(400, till.post, path, amount=800, customer="cus_unknown")
-    paid = till.post(
+    updated = stripe_account.post(
+        path, amount=900, metadata={"a": ""}, **{ALLOWED: ["card", "link"]}
+    )
+    error_of(400, stripe_account.post, path, amount=800, customer="cus_unknown")
+    paid = stripe_account.post(
         f"{path}/confirm", amount_to_confirm=900, payment_details={"order_reference": "7"}
     )
 
     assert (updated["status"], updated["metadata"]) == ("requires_confirmation", {"b": "2"})
     assert (paid["amount_received"], paid["payment_method_types"]) == (900, ["card", "link"])
-    assert error_of(400, till.post, f"{path}/confirm")["code"] == "payment_intent_unexpected_state"
-    assert error_of(400, till.post, path, amount=700)["code"] == "payment_intent_unexpected_state"
+    assert (
+        error_of(400, stripe_account.post, f"{path}/confirm")["code"]
+        == "payment_intent_unexpected_state"
+    )
+    assert (
+        error_of(400, stripe_account.post, path, amount=700)["code"]
+        == "payment_intent_unexpected_state"
+    )
 
 
-def test_payment_method_types_needs_an_older_api_version(till):
-    params = till.params(payment_method_types=["card"], **{ALLOWED: None})
+def test_payment_method_types_needs_an_older_api_version(stripe_account):
+    params = stripe_account.params(payment_method_types=["card"], **{ALLOWED: None})
 
-    error = error_of(400, till.post, "payment_intents", **params)
-    intent = till.post("payment_intents", stripe_version="2025-03-31.basil", **params)
+    error = error_of(400, stripe_account.post, "payment_intents", **params)
+    intent = stripe_account.post("payment_intents", stripe_version="2025-03-31.basil", **params)
 
     assert error["code"] == "payment_method_types_no_longer_supported"
     assert intent["status"] == "succeeded"

@@ -17,13 +17,15 @@ def limit(amount, interval, **more):
 
 
 class TestCards:
-    def test_is_inactive_by_default_and_listed_by_cardholder(self, till, issuing):
+    def test_is_inactive_by_default_and_listed_by_cardholder(self, stripe_account, issuing):
         cardholder = issuing.create_cardholder()
         issue_card(issuing)
-        card = till.post("issuing/cards", cardholder=cardholder, currency="usd", type="virtual")
+        card = stripe_account.post(
+            "issuing/cards", cardholder=cardholder, currency="usd", type="virtual"
+        )
 
         assert (card["status"], card["cardholder"]["id"]) == ("inactive", cardholder)
-        assert till.get("issuing/cards", cardholder=cardholder)["data"] == [card]
+        assert stripe_account.get("issuing/cards", cardholder=cardholder)["data"] == [card]
         assert outcome(issuing.authorize(card["id"], 100)) == (False, "card_inactive")
 
     @pytest.mark.parametrize(
@@ -38,28 +40,31 @@ class TestCards:
             ),
         ],
     )
-    def test_invalid_card_is_not_created(self, till, issuing, changes, param):
+    def test_invalid_card_is_not_created(self, stripe_account, issuing, changes, param):
         params = {"cardholder": issuing.create_cardholder(), "currency": "usd", "type": "virtual"}
-        assert error_of(400, till.post, "issuing/cards", **{**params, **changes})["param"] == param
+        assert (
+            error_of(400, stripe_account.post, "issuing/cards", **{**params, **changes})["param"]
+            == param
+        )
         assert issuing.cards() == []
 
-    def test_metadata_merges_and_cancellation_is_final(self, till, issuing):
+    def test_metadata_merges_and_cancellation_is_final(self, stripe_account, issuing):
         card = issue_card(issuing, metadata={"made": "op_1", "last": "op_1"})
         path = f"issuing/cards/{card}"
-        till.post(path, status="canceled", metadata={"last": "op_2"})
+        stripe_account.post(path, status="canceled", metadata={"last": "op_2"})
 
-        error_of(400, till.post, path, status="active", metadata={"last": "op_3"})
+        error_of(400, stripe_account.post, path, status="active", metadata={"last": "op_3"})
 
-        assert till.get(path)["metadata"] == {"made": "op_1", "last": "op_2"}
+        assert stripe_account.get(path)["metadata"] == {"made": "op_1", "last": "op_2"}
         assert outcome(issuing.authorize(card, 100)) == (False, "card_canceled")
 
-    def test_number_is_shown_only_when_expanded_and_that_is_recorded(self, till, issuing):
+    def test_number_is_shown_only_when_expanded_and_that_is_recorded(self, stripe_account, issuing):
         card = issue_card(issuing)
-        assert not {"number", "cvc"} & till.get(f"issuing/cards/{card}").keys()
-        assert till.post("ephemeral_keys", issuing_card=card, nonce="n")["secret"]
+        assert not {"number", "cvc"} & stripe_account.get(f"issuing/cards/{card}").keys()
+        assert stripe_account.post("ephemeral_keys", issuing_card=card, nonce="n")["secret"]
         assert issuing.revealed_cards() == []
 
-        shown = till.get(f"issuing/cards/{card}", expand=["number", "cvc"])
+        shown = stripe_account.get(f"issuing/cards/{card}", expand=["number", "cvc"])
 
         assert (shown["number"][-4:], len(shown["cvc"])) == (shown["last4"], 3)
         assert issuing.revealed_cards() == [card]
@@ -123,12 +128,12 @@ class TestAuthorizations:
     def held(self, issuing):
         return issuing.authorize(issue_card(issuing), 1000)["id"]
 
-    def test_capture_closes_with_a_negative_transaction(self, till, issuing, held):
-        captured = till.client.v1.test_helpers.issuing.authorizations.capture(held)
+    def test_capture_closes_with_a_negative_transaction(self, stripe_account, issuing, held):
+        captured = stripe_account.client.v1.test_helpers.issuing.authorizations.capture(held)
 
         assert (captured.status, [t.amount for t in captured.transactions]) == ("closed", [-1000])
-        error_of(400, till.post, f"test_helpers/issuing/authorizations/{held}/capture")
-        assert till.event_types()[2:] == [
+        error_of(400, stripe_account.post, f"test_helpers/issuing/authorizations/{held}/capture")
+        assert stripe_account.event_types()[2:] == [
             "issuing_authorization.created",
             "issuing_transaction.created",
             "issuing_authorization.updated",
@@ -158,7 +163,7 @@ class TestAuthorizations:
         assert (after["approved"], after["status"], after["amount"]) == (True, "pending", 1500)
         assert [request["approved"] for request in after["request_history"]] == [True, True, False]
 
-    def test_refunds_and_forced_captures(self, till, issuing, held):
+    def test_refunds_and_forced_captures(self, stripe_account, issuing, held):
         [capture] = issuing.capture(held)["transactions"]
         issuing.refund(capture["id"], 400)
         with pytest.raises(SandboxRefused, match="Only 600"):
@@ -174,4 +179,4 @@ class TestAuthorizations:
             ("capture", -70, None),
             ("refund", 20, None),
         ]
-        assert till.get(f"issuing/authorizations/{held}")["transactions"] == listed[:2]
+        assert stripe_account.get(f"issuing/authorizations/{held}")["transactions"] == listed[:2]

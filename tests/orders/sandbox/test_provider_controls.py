@@ -7,7 +7,7 @@ import stripe
 from orders.sandbox.client import SandboxRefused
 from orders.sandbox.discovery import simulator_names
 from orders.sandbox.summary import Payment
-from tests.orders.sandbox.server import Till
+from tests.orders.sandbox.server import StripeAccount
 from tests.patience import PATIENCE
 
 TOKEN = {"handler": "stripe", "amount": 3500, "currency": "usd", "behaviour": "succeed"}
@@ -78,22 +78,22 @@ class TestStripe:
         return control.provider("stripe", "acme-1a2b")
 
     @pytest.fixture
-    def till(self, url, provider):
-        return Till(url, provider.credentials()["secret_key"])
+    def stripe_account(self, url, provider):
+        return StripeAccount(url, provider.credentials()["secret_key"])
 
-    def test_tokens_behave_as_requested(self, provider, till, control):
-        till.pay(payment_method=provider.token(3500))
+    def test_tokens_behave_as_requested(self, provider, stripe_account, control):
+        stripe_account.pay(payment_method=provider.token(3500))
         with pytest.raises(stripe.CardError):
-            till.pay(payment_method=provider.token(3500, "USD", "decline"))
+            stripe_account.pay(payment_method=provider.token(3500, "USD", "decline"))
         with pytest.raises(stripe.APIConnectionError):
-            till.pay(payment_method=provider.token(3500, "USD", "drop_after"))
+            stripe_account.pay(payment_method=provider.token(3500, "USD", "drop_after"))
 
         statuses = [payment.status for payment in provider.payments()]
         assert statuses == ["captured", "declined", "captured"]
         assert control.call("GET", "charge-count", query={"handler": "stripe"}) == {"count": 2}
 
-    def test_actions_change_payments(self, provider, till):
-        held, paid = till.hold(), till.pay()
+    def test_actions_change_payments(self, provider, stripe_account):
+        held, paid = stripe_account.hold(), stripe_account.pay()
 
         provider.expire(held.id)
         provider.refund_outside(paid.id, 500)
@@ -105,18 +105,20 @@ class TestStripe:
             Payment(held.id, "canceled", 3500, currency="USD"),
             Payment(paid.id, "captured", 3500, 3500, 500, refunds=1, disputes=1, currency="USD"),
         ]
-        assert till.get(f"disputes/{dispute}")["status"] == "won"
+        assert stripe_account.get(f"disputes/{dispute}")["status"] == "won"
 
-    def test_settle_ends_a_slow_refund(self, provider, till):
-        refund = till.refund(till.pay(payment_method=provider.token(3500, "USD", "slow_refund")))
+    def test_settle_ends_a_slow_refund(self, provider, stripe_account):
+        refund = stripe_account.refund(
+            stripe_account.pay(payment_method=provider.token(3500, "USD", "slow_refund"))
+        )
 
         provider.settle()
 
         assert refund.status == "pending"
-        assert till.get(f"refunds/{refund.id}")["status"] == "succeeded"
+        assert stripe_account.get(f"refunds/{refund.id}")["status"] == "succeeded"
 
-    def test_events_verify_with_the_accounts_secret(self, provider, till):
-        till.pay()
+    def test_events_verify_with_the_accounts_secret(self, provider, stripe_account):
+        stripe_account.pay()
         event, secret = provider.events()[-1], provider.credentials()["webhook_secret"]
 
         parsed = stripe.Webhook.construct_event(
@@ -125,16 +127,16 @@ class TestStripe:
 
         assert parsed.type == event.type == "payment_intent.succeeded"
 
-    def test_requests_have_a_kind_that_faults_match(self, provider, till):
+    def test_requests_have_a_kind_that_faults_match(self, provider, stripe_account):
         provider.fault("rate_limited", kind="refund")
 
-        paid = till.hold()
-        till.post(f"payment_intents/{paid.id}/capture")
-        till.post(f"payment_intents/{till.hold().id}/cancel")
-        till.post("customers")
-        till.get("account")
+        paid = stripe_account.hold()
+        stripe_account.post(f"payment_intents/{paid.id}/capture")
+        stripe_account.post(f"payment_intents/{stripe_account.hold().id}/cancel")
+        stripe_account.post("customers")
+        stripe_account.get("account")
         with pytest.raises(stripe.RateLimitError):
-            till.refund(paid)
+            stripe_account.refund(paid)
 
         kinds = [request["kind"] for request in provider.requests()]
         assert kinds == ["charge", "capture", "charge", "void", "other", "read", "refund"]

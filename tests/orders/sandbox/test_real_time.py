@@ -89,7 +89,7 @@ def test_unreachable_endpoint_declines_and_none_approves(issuing, card):
 
 def test_slow_response_times_out(issuing, endpoint, card):
     decided = Event()
-    endpoint.before_answer = lambda: decided.wait(PATIENCE)
+    endpoint.before_response = lambda: decided.wait(PATIENCE)
     issuing.configure_authorizations(timeout_ms=50)
     authorization = issuing.authorize(card, 700)
     decided.set()
@@ -134,20 +134,24 @@ def test_partial_approval_needs_a_controllable_amount(issuing, endpoint, card):
     assert issuing.authorize(card, 700)["amount"] == 700
 
 
-def test_requests_are_in_flight_together_and_readable_meanwhile(till, issuing, endpoint, card):
+def test_requests_are_in_flight_together_and_readable_meanwhile(
+    stripe_account, issuing, endpoint, card
+):
     undecided = []
-    endpoint.before_answer = Barrier(
+    endpoint.before_response = Barrier(
         4, action=lambda: undecided.extend(issuing.authorizations()), timeout=PATIENCE
     ).wait
 
-    decided = at_once(*[partial(till.post, HELPER, card=card, amount=100)] * 4)
+    decided = at_once(*[partial(stripe_account.post, HELPER, card=card, amount=100)] * 4)
 
     assert [(a["status"], a["approved"]) for a in undecided] == [("pending", False)] * 4
     assert [outcome(a) for a in decided] == [(True, "webhook_approved")] * 4
 
 
-def test_replay_does_not_ask_again(till, endpoint, card):
-    first, again = (till.post(HELPER, card=card, amount=1, idempotency_key="k") for _ in range(2))
+def test_replay_sends_no_second_authorization_request(stripe_account, endpoint, card):
+    first, again = (
+        stripe_account.post(HELPER, card=card, amount=1, idempotency_key="k") for _ in range(2)
+    )
     assert (again, len(endpoint.received)) == (first, 1)
 
 
@@ -166,7 +170,7 @@ def test_state_survives_a_restart_which_times_out_open_requests(tmp_path):
         card = issue_card(issuing)
         issuing.capture(issuing.authorize(card, 49_000)["id"])
         issuing.configure_authorizations(url=endpoint.url, timeout_ms=60_000)
-        endpoint.before_answer = lambda: copied.wait(PATIENCE)
+        endpoint.before_response = lambda: copied.wait(PATIENCE)
         with ThreadPoolExecutor() as pool:
             pool.submit(issuing.authorize, card, 700)
             endpoint.wait_for(1)

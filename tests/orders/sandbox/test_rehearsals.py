@@ -1,4 +1,4 @@
-"""Ambiguity with nothing but a payment method, for those who have no control path."""
+"""Test payment methods that inject faults without the control API."""
 
 from __future__ import annotations
 
@@ -9,10 +9,10 @@ import stripe
 
 from orders.sandbox.client import SandboxControl
 from tests.giving_up import giving_up
-from tests.orders.sandbox.server import Till
+from tests.orders.sandbox.server import StripeAccount
 
-# (payment method, HTTP status or None for silence, charges that it leaves)
-UNCLEAR = [
+# (payment method, HTTP status or None for no response, charges created)
+FAULT_METHODS = [
     ("pm_sandbox_timeout", None, 1),
     ("pm_sandbox_drop_before", None, 0),
     ("pm_sandbox_drop_after", None, 1),
@@ -25,56 +25,65 @@ UNCLEAR = [
 ]
 
 
-class TestAnUnclearPayment:
-    @pytest.mark.parametrize(("method", "status", "left"), UNCLEAR)
-    def test_is_cleared_up_by_looking(
-        self, till: Till, control: SandboxControl, method: str, status: int | None, left: int
+class TestUnknownOutcome:
+    @pytest.mark.parametrize(("method", "status", "expected_charges"), FAULT_METHODS)
+    def test_is_resolved_by_listing_payments(
+        self,
+        stripe_account: StripeAccount,
+        control: SandboxControl,
+        method: str,
+        status: int | None,
+        expected_charges: int,
     ) -> None:
-        with giving_up(control, till.key), pytest.raises(stripe.StripeError) as caught:
-            till.pay(key="k", payment_method=method, metadata={"sarvex_operation": "op"})
+        with giving_up(control, stripe_account.key), pytest.raises(stripe.StripeError) as caught:
+            stripe_account.pay(key="k", payment_method=method, metadata={"sarvex_operation": "op"})
 
         assert caught.value.http_status == status
-        found = till.intents()
-        assert [one.status for one in found] == ["succeeded"] * left
-        assert control.summary(till.key).charges == left
+        intents = stripe_account.intents()
+        assert [intent.status for intent in intents] == ["succeeded"] * expected_charges
+        assert control.summary(stripe_account.key).charges == expected_charges
 
     @pytest.mark.parametrize(
         "method",
         ["pm_sandbox_timeout", "pm_sandbox_drop_after", "pm_sandbox_empty", "pm_sandbox_html_502"],
     )
-    def test_is_cleared_up_by_its_key(
-        self, till: Till, control: SandboxControl, method: str
+    def test_is_resolved_by_a_retry_with_the_same_key(
+        self, stripe_account: StripeAccount, control: SandboxControl, method: str
     ) -> None:
-        with giving_up(control, till.key), pytest.raises(stripe.StripeError):
-            till.pay(key="k", payment_method=method)
+        with giving_up(control, stripe_account.key), pytest.raises(stripe.StripeError):
+            stripe_account.pay(key="k", payment_method=method)
 
-        assert till.pay(key="k", payment_method=method).status == "succeeded"
-        assert control.summary(till.key).charges == 1
+        assert stripe_account.pay(key="k", payment_method=method).status == "succeeded"
+        assert control.summary(stripe_account.key).charges == 1
 
-    def test_refunds_like_any_other(self, till: Till) -> None:
+    def test_payment_can_be_refunded(self, stripe_account: StripeAccount) -> None:
         with pytest.raises(stripe.APIConnectionError):
-            till.pay(payment_method="pm_sandbox_drop_after")
-        [paid] = till.intents()
-        assert till.refund(paid).status == "succeeded"
+            stripe_account.pay(payment_method="pm_sandbox_drop_after")
+        [paid] = stripe_account.intents()
+        assert stripe_account.refund(paid).status == "succeeded"
 
 
-class TestASlowPayment:
+class TestSlowPayment:
     @pytest.mark.parametrize(
         ("method", "seconds"), [("pm_sandbox_slow_150ms", 0.15), ("pm_sandbox_slow_1s", 1.0)]
     )
-    def test_takes_its_time(self, till: Till, method: str, seconds: float) -> None:
-        begun = time.monotonic()
-        assert till.pay(payment_method=method).status == "succeeded"
-        assert time.monotonic() - begun >= seconds
+    def test_is_delayed_by_the_named_duration(
+        self, stripe_account: StripeAccount, method: str, seconds: float
+    ) -> None:
+        started = time.monotonic()
+        assert stripe_account.pay(payment_method=method).status == "succeeded"
+        assert time.monotonic() - started >= seconds
 
 
-class TestAWrongPayment:
-    def test_is_of_another_amount(self, till: Till) -> None:
-        assert till.pay(payment_method="pm_sandbox_wrong_amount", amount=3500).amount == 3600
+class TestWrongAmount:
+    def test_charges_a_different_amount(self, stripe_account: StripeAccount) -> None:
+        assert (
+            stripe_account.pay(payment_method="pm_sandbox_wrong_amount", amount=3500).amount == 3600
+        )
 
 
-class TestAnUnknownRehearsal:
-    def test_is_no_payment_method(self, till: Till) -> None:
+class TestUnknownFault:
+    def test_is_rejected_as_a_missing_payment_method(self, stripe_account: StripeAccount) -> None:
         with pytest.raises(stripe.InvalidRequestError) as caught:
-            till.pay(payment_method="pm_sandbox_explode")
+            stripe_account.pay(payment_method="pm_sandbox_explode")
         assert caught.value.code == "resource_missing"

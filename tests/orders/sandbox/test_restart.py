@@ -8,7 +8,7 @@ from pathlib import Path
 
 from orders.sandbox.client import SandboxControl
 from tests.orders.sandbox.server import (
-    Till,
+    StripeAccount,
     error_of,
     new_key,
     running_sandbox,
@@ -25,28 +25,32 @@ FIRST_JOURNAL = Path(__file__).with_name("first_journal.jsonl")
 def test_keeps_methods_challenges_options_and_deferred_requests(tmp_path):
     key, state = new_key(), ("--state", str(tmp_path / "state"))
     with running_sandbox(tmp_path, *state) as url:
-        till, control = Till(url, key), SandboxControl(url)
+        stripe_account, control = StripeAccount(url, key), SandboxControl(url)
         customer, saved = control.saved_card(key)
         used, wallet = control.payment_method(key), control.wallet_token(key)
         shared = control.shared_token(key, max_amount=3500)
-        paid, challenged = till.pay(payment_method=used), till.challenge()
+        paid, challenged = stripe_account.pay(payment_method=used), stripe_account.challenge()
         review, warning = control.open_review(paid.id), control.early_fraud_warning(paid.id)
         restricted = control.restricted_key(key, without=["payouts:read"])
         control.configure_account(key, insufficient_balance=True)
         control.fault("error_then_complete")
-        error_of(500, till.refund, paid, 500)
+        error_of(500, stripe_account.refund, paid, 500)
 
     with running_sandbox(tmp_path, *state) as url:
-        till, control = Till(url, restricted), SandboxControl(url)
+        stripe_account, control = StripeAccount(url, restricted), SandboxControl(url)
 
-        error_of(403, till.get, "payouts")
-        assert "previously used" in error_of(400, till.pay, payment_method=used)["message"]
-        assert till.pay(payment_method=saved, customer=customer).status == "succeeded"
-        assert till.post("payment_methods", type="card", card={"token": wallet})["card"]["wallet"]
-        assert till.pay_with_shared_token(shared)["status"] == "succeeded"
+        error_of(403, stripe_account.get, "payouts")
+        assert (
+            "previously used" in error_of(400, stripe_account.pay, payment_method=used)["message"]
+        )
+        assert stripe_account.pay(payment_method=saved, customer=customer).status == "succeeded"
+        assert stripe_account.post("payment_methods", type="card", card={"token": wallet})["card"][
+            "wallet"
+        ]
+        assert stripe_account.pay_with_shared_token(shared)["status"] == "succeeded"
         assert control.authenticate(challenged["id"])["status"] == "succeeded"
-        assert till.get("reviews")["data"] == [review]
-        assert till.get("radar/early_fraud_warnings")["data"] == [warning]
+        assert stripe_account.get("reviews")["data"] == [review]
+        assert stripe_account.get("radar/early_fraud_warnings")["data"] == [warning]
         assert control.complete_deferred(key)[0]["pending_reason"] == "insufficient_funds"
 
 
@@ -54,37 +58,40 @@ def test_loads_a_journal_of_the_previous_release(tmp_path):
     state = shutil.copy(RELEASED_JOURNAL, tmp_path)
     with running_sandbox(tmp_path, "--state", str(state)) as url:
         SandboxControl(url).shift_clock(RELEASED_AT - time.time())  # or the authorisation expires
-        till = Till(url, "sk_test_released")
-        held, paid = till.intents()
+        stripe_account = StripeAccount(url, "sk_test_released")
+        held, paid = stripe_account.intents()
 
-        assert till.get("disputes")["data"][0]["is_charge_refundable"]
-        assert till.refund(paid).amount == 3000
-        assert till.post(f"payment_intents/{held.id}/capture")["amount_received"] == 3500
-        assert len(till.get("balance_transactions")["data"]) == 4
+        assert stripe_account.get("disputes")["data"][0]["is_charge_refundable"]
+        assert stripe_account.refund(paid).amount == 3000
+        assert stripe_account.post(f"payment_intents/{held.id}/capture")["amount_received"] == 3500
+        assert len(stripe_account.get("balance_transactions")["data"]) == 4
 
 
 def test_loads_and_continues_a_journal_of_the_first_release(tmp_path):
     state = ("--state", str(shutil.copy(FIRST_JOURNAL, tmp_path)))
     with running_sandbox(tmp_path, *state) as url:
-        till, control = Till(url, "sk_test_released"), SandboxControl(url)
+        stripe_account, control = StripeAccount(url, "sk_test_released"), SandboxControl(url)
         expand = ["data.payment_method", "data.customer", "data.latest_charge.balance_transaction"]
-        challenged, unconfirmed, paid = till.get("payment_intents", expand=expand)["data"]
+        challenged, unconfirmed, paid = stripe_account.get("payment_intents", expand=expand)["data"]
 
         assert paid["client_secret"].startswith(paid["id"])
         assert paid["statement_descriptor_suffix"] == "TEA"
         assert (paid["customer"]["id"], unconfirmed["customer"]) == ("cus_ada", "bob")
         assert paid["payment_method"]["card"]["brand"] == "mastercard"
         assert paid["latest_charge"]["balance_transaction"]["net"] == 3500
-        assert till.get("disputes")["data"][0]["evidence_details"]["due_by"]
-        assert control.summary(till.key).idempotency_keys == 5
-        assert control.pay_out(till.key)[0]["amount"] == 3000
+        assert stripe_account.get("disputes")["data"][0]["evidence_details"]["due_by"]
+        assert control.summary(stripe_account.key).idempotency_keys == 5
+        assert control.pay_out(stripe_account.key)[0]["amount"] == 3000
 
     with running_sandbox(tmp_path, *state) as url:
-        till, control = Till(url, "sk_test_released"), SandboxControl(url)
+        stripe_account, control = StripeAccount(url, "sk_test_released"), SandboxControl(url)
 
-        assert control.pay_out(till.key) == []
+        assert control.pay_out(stripe_account.key) == []
         assert control.authenticate(challenged["id"])["status"] == "succeeded"
-        assert till.post(f"payment_intents/{unconfirmed['id']}/confirm")["status"] == "succeeded"
+        assert (
+            stripe_account.post(f"payment_intents/{unconfirmed['id']}/confirm")["status"]
+            == "succeeded"
+        )
 
 
 def test_keeps_a_woocommerce_shop(tmp_path):

@@ -1,4 +1,4 @@
-"""Webhooks: signed as Stripe signs, tried again, and lost, doubled, reordered and forged."""
+"""Webhook signatures and retries, and lost, duplicated and reordered deliveries."""
 
 from __future__ import annotations
 
@@ -11,25 +11,25 @@ import stripe
 from orders.sandbox.client import SandboxControl
 from tests.giving_up import giving_up
 from tests.orders.sandbox.receiver import SECRET, Receiver, receiver
-from tests.orders.sandbox.server import Till, running_sandbox
+from tests.orders.sandbox.server import StripeAccount, running_sandbox
 
 PAID = ["payment_intent.created", "charge.succeeded", "payment_intent.succeeded"]
 
 
 @pytest.fixture
-def merchant(till: Till, control: SandboxControl) -> Iterator[Receiver]:
-    """Receive the events of the till's account."""
-    with receiver() as one:
-        control.register_webhook(one.url, SECRET, account=till.key)
-        yield one
+def merchant(stripe_account: StripeAccount, control: SandboxControl) -> Iterator[Receiver]:
+    """Yield an endpoint that receives the account's events."""
+    with receiver() as endpoint:
+        control.register_webhook(endpoint.url, SECRET, account=stripe_account.key)
+        yield endpoint
         control.remove_webhooks()
 
 
-class TestAnEvent:
-    def test_is_signed_so_that_stripes_own_code_accepts_it(
-        self, till: Till, merchant: Receiver
+class TestEvent:
+    def test_signature_is_accepted_by_stripes_sdk(
+        self, stripe_account: StripeAccount, merchant: Receiver
     ) -> None:
-        paid = till.pay(key="k", metadata={"sarvex_order": "o1"})
+        paid = stripe_account.pay(key="k", metadata={"sarvex_order": "o1"})
         merchant.wait_for(3)
 
         assert merchant.types() == PAID
@@ -40,38 +40,44 @@ class TestAnEvent:
         assert paid.last_response is not None
         assert event.request.id == paid.last_response.request_id
         assert event.request.idempotency_key == "k"
-        body, signed = merchant.received[0]
+        body, signature = merchant.received[0]
         with pytest.raises(stripe.SignatureVerificationError):
-            stripe.Webhook.construct_event(body + b" ", signed, SECRET)
+            stripe.Webhook.construct_event(body + b" ", signature, SECRET)
 
-    def test_shows_its_object_as_it_was(self, till: Till, merchant: Receiver) -> None:
-        till.pay()
+    def test_contains_a_snapshot_of_its_object(
+        self, stripe_account: StripeAccount, merchant: Receiver
+    ) -> None:
+        stripe_account.pay()
         merchant.wait_for(3)
         created, _, succeeded = merchant.events()
         assert created.data.object.status == "requires_payment_method"
         assert succeeded.data.object.status == "succeeded"
 
-    def test_comes_once_for_a_request_that_is_repeated(
-        self, till: Till, merchant: Receiver, control: SandboxControl
+    def test_is_sent_once_for_a_retried_request(
+        self, stripe_account: StripeAccount, merchant: Receiver, control: SandboxControl
     ) -> None:
         for _ in range(3):
-            till.pay(key="k")
+            stripe_account.pay(key="k")
         control.webhooks(settled_within=30)
         assert merchant.types() == PAID
 
-    def test_tells_of_declines_holds_and_refunds(
-        self, till: Till, merchant: Receiver, control: SandboxControl
+    def test_is_sent_for_declines_authorisations_and_refunds(
+        self, stripe_account: StripeAccount, merchant: Receiver, control: SandboxControl
     ) -> None:
         with pytest.raises(stripe.CardError):
-            till.pay(payment_method="pm_card_chargeDeclined")
-        held = till.hold()
-        till.client.v1.payment_intents.capture(held.id)
-        till.client.v1.payment_intents.cancel(till.hold().id)
-        back = till.refund(till.client.v1.payment_intents.retrieve(held.id), 100)
-        control.end_refund(back.id, "failed")
+            stripe_account.pay(payment_method="pm_card_chargeDeclined")
+        held = stripe_account.hold()
+        stripe_account.client.v1.payment_intents.capture(held.id)
+        stripe_account.client.v1.payment_intents.cancel(stripe_account.hold().id)
+        refund = stripe_account.refund(
+            stripe_account.client.v1.payment_intents.retrieve(held.id), 100
+        )
+        control.end_refund(refund.id, "failed")
         control.webhooks(settled_within=30)
 
-        assert [one for one in merchant.types() if one != "payment_intent.created"] == [
+        assert [
+            event_type for event_type in merchant.types() if event_type != "payment_intent.created"
+        ] == [
             "payment_intent.payment_failed",
             "charge.failed",
             "charge.succeeded",
@@ -88,63 +94,71 @@ class TestAnEvent:
             "refund.failed",
         ]
 
-    def test_has_an_id_that_tells_nothing_about_time(
-        self, till: Till, control: SandboxControl
+    def test_ids_are_not_chronological(
+        self, stripe_account: StripeAccount, control: SandboxControl
     ) -> None:
         for _ in range(5):
-            till.pay()
-        made = [event["id"] for event in control.events(till.key)]
-        assert len(set(made)) == 15
-        assert made != sorted(made)
+            stripe_account.pay()
+        ids = [event["id"] for event in control.events(stripe_account.key)]
+        assert len(set(ids)) == 15
+        assert ids != sorted(ids)
 
-    def test_goes_to_nobody_else(
-        self, till: Till, rival: Till, merchant: Receiver, control: SandboxControl
+    def test_is_not_sent_to_other_accounts(
+        self,
+        stripe_account: StripeAccount,
+        rival: StripeAccount,
+        merchant: Receiver,
+        control: SandboxControl,
     ) -> None:
         rival.pay()
         control.webhooks(settled_within=30)
         assert merchant.received == []
 
-    def test_reaches_only_who_wants_it(self, till: Till, control: SandboxControl) -> None:
-        with receiver() as one:
-            wanted = ["payment_intent.succeeded"]
-            control.register_webhook(one.url, SECRET, account=till.key, events=wanted)
-            till.pay()
-            control.webhooks(settled_within=30)
-            assert one.types() == wanted
-
-    def test_comes_although_the_answer_was_lost(
-        self, till: Till, merchant: Receiver, control: SandboxControl
+    def test_is_sent_only_for_subscribed_types(
+        self, stripe_account: StripeAccount, control: SandboxControl
     ) -> None:
-        control.fault("drop_after", account=till.key)
+        with receiver() as endpoint:
+            subscribed = ["payment_intent.succeeded"]
+            control.register_webhook(
+                endpoint.url, SECRET, account=stripe_account.key, events=subscribed
+            )
+            stripe_account.pay()
+            control.webhooks(settled_within=30)
+            assert endpoint.types() == subscribed
+
+    def test_is_sent_when_the_response_is_lost(
+        self, stripe_account: StripeAccount, merchant: Receiver, control: SandboxControl
+    ) -> None:
+        control.fault("drop_after", account=stripe_account.key)
         with pytest.raises(stripe.APIConnectionError):
-            till.pay()
+            stripe_account.pay()
         merchant.wait_for(3)
         assert merchant.types() == PAID
 
-    def test_comes_before_the_answer_when_that_waits(
-        self, till: Till, merchant: Receiver, control: SandboxControl
+    def test_is_sent_while_the_response_hangs(
+        self, stripe_account: StripeAccount, merchant: Receiver, control: SandboxControl
     ) -> None:
-        control.fault("hang", account=till.key, when="after")
-        with giving_up(control, till.key), pytest.raises(stripe.APIConnectionError):
-            till.pay()
+        control.fault("hang", account=stripe_account.key, when="after")
+        with giving_up(control, stripe_account.key), pytest.raises(stripe.APIConnectionError):
+            stripe_account.pay()
         merchant.wait_for(3)
 
 
-class TestADelivery:
-    def test_is_tried_again_when_it_fails(
-        self, till: Till, merchant: Receiver, control: SandboxControl
+class TestDelivery:
+    def test_is_retried_after_a_failure(
+        self, stripe_account: StripeAccount, merchant: Receiver, control: SandboxControl
     ) -> None:
         merchant.answers = [500]
-        till.pay()
+        stripe_account.pay()
         merchant.wait_for(4)
 
         assert merchant.types() == [*PAID, PAID[0]]
         first, again = (merchant.events()[0], merchant.events()[3])
         assert first.id == again.id
         attempts = [
-            (one["attempt"], one["status"])
-            for one in control.webhooks(settled_within=30)["deliveries"]
-            if one["event"] == first.id
+            (delivery["attempt"], delivery["status"])
+            for delivery in control.webhooks(settled_within=30)["deliveries"]
+            if delivery["event"] == first.id
         ]
         assert attempts == [(1, 500), (2, 200)]
 
@@ -153,12 +167,12 @@ class TestADelivery:
         [
             ("as_made", 1, PAID),
             ("reversed", 1, PAID[::-1]),
-            ("as_made", 2, [one for one in PAID for _ in range(2)]),
+            ("as_made", 2, [event_type for event_type in PAID for _ in range(2)]),
         ],
     )
-    def test_is_held_and_released_at_will(
+    def test_can_be_held_and_released(
         self,
-        till: Till,
+        stripe_account: StripeAccount,
         merchant: Receiver,
         control: SandboxControl,
         order: str,
@@ -166,39 +180,43 @@ class TestADelivery:
         expected: list[str],
     ) -> None:
         control.hold_webhooks()
-        till.pay()
+        stripe_account.pay()
         assert control.webhooks()["held"] == 3
         assert merchant.received == []
         assert control.release_webhooks(order=order, copies=copies) == len(expected)
         merchant.wait_for(len(expected))
         assert merchant.types() == expected
 
-    def test_is_lost_at_will(self, till: Till, merchant: Receiver, control: SandboxControl) -> None:
+    def test_can_be_dropped(
+        self, stripe_account: StripeAccount, merchant: Receiver, control: SandboxControl
+    ) -> None:
         control.hold_webhooks()
-        till.pay()
+        stripe_account.pay()
         control.release_webhooks(copies=0)
-        till.client.v1.payment_intents.cancel(till.hold().id)
+        stripe_account.client.v1.payment_intents.cancel(stripe_account.hold().id)
         control.webhooks(settled_within=30)
         assert "payment_intent.succeeded" not in merchant.types()
 
-    def test_is_repeated_at_will(
-        self, till: Till, merchant: Receiver, control: SandboxControl
+    def test_can_be_resent(
+        self, stripe_account: StripeAccount, merchant: Receiver, control: SandboxControl
     ) -> None:
-        till.pay()
+        stripe_account.pay()
         merchant.wait_for(3)
         event = merchant.events()[-1].id
         sent = [control.resend_event(event) for _ in range(2)]
 
-        assert [one["status"] for [one] in sent] == [200] * 2
-        assert [one.id for one in merchant.events()[3:]] == [event] * 2
+        assert [delivery["status"] for [delivery] in sent] == [200] * 2
+        assert [duplicate.id for duplicate in merchant.events()[3:]] == [event] * 2
 
 
-class TestTheCommandsOwnEndpoint:
+class TestWebhookUrlOption:
     def test_gets_the_events_of_every_account(self, tmp_path: Path) -> None:
         with (
-            receiver() as one,
-            running_sandbox(tmp_path, "--webhook-url", one.url, "--webhook-secret", SECRET) as url,
+            receiver() as endpoint,
+            running_sandbox(
+                tmp_path, "--webhook-url", endpoint.url, "--webhook-secret", SECRET
+            ) as url,
         ):
-            paid = {Till(url).pay().id, Till(url).pay().id}
-            one.wait_for(6)
-            assert {event.data.object.id for event in one.events()} >= paid
+            paid = {StripeAccount(url).pay().id, StripeAccount(url).pay().id}
+            endpoint.wait_for(6)
+            assert {event.data.object.id for event in endpoint.events()} >= paid

@@ -160,7 +160,7 @@ class TestChangeAtPayPal:
         assert shop.order(order_id)["amount_refunded"] == 500
 
     @pytest.mark.parametrize("change", ["fail_capture", "reverse"])
-    def test_a_capture_that_is_taken_back_is_flagged(self, shop, paypal, order_id, payment, change):
+    def test_a_reversed_capture_is_flagged(self, shop, paypal, order_id, payment, change):
         paypal.act(change, payment=payment)
 
         shop.deliver_events()

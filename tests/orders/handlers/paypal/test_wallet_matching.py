@@ -55,7 +55,7 @@ def test_a_late_webhook_goes_to_its_own_buyer(shop, paypal, customer_ids):
     assert [token_of(first), token_of(second)] == created_tokens(paypal)
 
 
-def test_a_token_that_names_no_consent_goes_to_nobody(shop, paypal):
+def test_a_token_without_a_consent_id_is_not_assigned(shop, paypal):
     paypal.configure(vaults_late=True, customer_ids="ignored")
     consent = pay_and_save(stocked(shop))
 
