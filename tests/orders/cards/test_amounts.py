@@ -26,7 +26,7 @@ from orders.handlers.issuing import Decision, ProviderAuthorization
     ],
 )
 def test_amount_held(status, amount, decisions, captured, is_overdue, held):
-    seen = ProviderAuthorization(
+    authorization = ProviderAuthorization(
         reference="iauth_1",
         card="ic_1",
         status=status,
@@ -38,7 +38,7 @@ def test_amount_held(status, amount, decisions, captured, is_overdue, held):
         transactions=(),
     )
 
-    assert amount_held(seen, captured=captured, is_overdue=is_overdue) == held
+    assert amount_held(authorization, captured=captured, is_overdue=is_overdue) == held
 
 
 @pytest.mark.parametrize(

@@ -154,7 +154,7 @@ class TestAuthorize:
         assert card.spent_and_held == (0, 700)
 
 
-class TestDoubt:
+class TestFailClosed:
     @pytest.mark.parametrize(
         "change",
         [

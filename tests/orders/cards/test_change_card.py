@@ -44,14 +44,14 @@ def let_writes_time_out(card):
 class TestOrdinaryChanges:
     def test_reach_stripe_and_the_merchants_events(self, card):
         steps = [("freeze", "frozen", "inactive"), ("unfreeze", "active", "active")]
-        for action, here, at_stripe in [*steps, ("close", "closed", "canceled")]:
+        for action, in_sarvex, at_stripe in [*steps, ("close", "closed", "canceled")]:
             response = card.post(action)
 
-            assert status_of(response) == (200, here)
+            assert status_of(response) == (200, in_sarvex)
             assert response.json()["operation"]["type"] == action
-            assert card.statuses == (here, at_stripe)
+            assert card.statuses == (in_sarvex, at_stripe)
             event = OutboxEvent.objects.filter(subject=card.id).latest("sequence")
-            assert (event.topic, event.payload["status"]) == ("sync.card.updated", here)
+            assert (event.topic, event.payload["status"]) == ("sync.card.updated", in_sarvex)
 
     def test_are_replayed_and_not_repeated(self, card):
         first = card.post("freeze", key="freeze-1")

@@ -41,7 +41,9 @@ def refunds(**amounts):
         ({"amount_captured": 5800, "amount_refunded": 1000}, 0, False),
     ],
 )
-def test_money_without_units_holds_from_the_cheapest_unit(amounts, unassigned, is_held):
+def test_an_unassigned_amount_holds_shipping_once_it_covers_the_cheapest_unit(
+    amounts, unassigned, is_held
+):
     account = account_of(an_order(**amounts))
 
     assert (account.amount_unassigned, account.may_ship_unpaid) == (unassigned, is_held)
@@ -67,7 +69,10 @@ def test_a_deducted_refund_and_the_rest_pay_for_their_units_once():
 
     account = account_of(order, refunds(a=1000, b=800))
 
-    assert [(one.tax, one.parts[1].quantity) for one in account.refunds] == [(160, 0), (128, 2)]
+    assert [(refund.tax, refund.parts[1].quantity) for refund in account.refunds] == [
+        (160, 0),
+        (128, 2),
+    ]
     assert (account.kept, account.unassigned) == ([(3000, 196), (0, 0), (0, 0)], [])
 
 
@@ -77,7 +82,7 @@ def test_a_restocking_fee_does_not_hide_a_refund_by_amount():
 
     account = account_of(order, refunds(a=1000, b=1500))
 
-    assert [(one.reference, one.unassigned) for one in account.unassigned] == [("b", 1500)]
+    assert [(refund.reference, refund.unassigned) for refund in account.unassigned] == [("b", 1500)]
 
 
 def test_an_assigned_refund_keeps_its_tax_when_it_bounces():

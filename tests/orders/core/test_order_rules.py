@@ -1,4 +1,4 @@
-"""What an order of 53.00 USD allows."""
+"""Refund, capture and shipping rules for an order of 53.00 USD."""
 
 import pytest
 
@@ -113,7 +113,7 @@ def test_a_full_refund_holds_shipping_unless_overridden(fields, code):
         (rules.refuse_if_capture_failed, {"provider_differs": "capture failed"}, NOT_ALLOWED),
     ],
 )
-def test_an_order_without_its_money_does_not_ship(rule, fields, code):
+def test_a_full_chargeback_or_failed_capture_blocks_shipping(rule, fields, code):
     assert result_of(rule, an_order(**fields)) == code
 
 

@@ -1,4 +1,4 @@
-"""Every verb in every state that an order can be in: done, or refused, noted and not sent."""
+"""Every action in every order state. A rejected action is audited and calls no provider."""
 
 from __future__ import annotations
 
@@ -12,48 +12,51 @@ from tests.shop import Shop, open_shop
 
 pytestmark = pytest.mark.slow
 
-Reach = Callable[[Shop, SandboxControl], str]
+Setup = Callable[[Shop, SandboxControl], str]
 State = tuple[str, str]
 
-VERBS = ("confirm", "capture", "ship", "refund", "void")
-PART = {"amount": 1000}
+ACTIONS = ("confirm", "capture", "ship", "refund", "void")
+PARTIAL_AMOUNT = {"amount": 1000}
 
 
-def bought(*asked: tuple[str, dict[str, int] | None], capture: str = "automatic") -> Reach:
-    """Return what buys and then asks for these verbs, one after the other."""
+def purchase_then(*actions: tuple[str, dict[str, int] | None], capture: str = "automatic") -> Setup:
+    """Return a function that makes a purchase and then performs these actions in order."""
 
-    def reach(shop: Shop, stripe: SandboxControl) -> str:
+    def set_up(shop: Shop, stripe: SandboxControl) -> str:
         order_id = shop.bought(capture=capture)
-        for verb, body in asked:
-            response = shop.ask(order_id, verb, body)
+        for action, body in actions:
+            response = shop.ask(order_id, action, body)
             assert response.status == 200, response.content
         return order_id
 
-    return reach
+    return set_up
 
 
-def refunded_and_turned_back(shop: Shop, stripe: SandboxControl) -> str:
-    order_id = bought(("refund", None))(shop, stripe)
+def purchase_with_failed_refund(shop: Shop, stripe: SandboxControl) -> str:
+    order_id = purchase_then(("refund", None))(shop, stripe)
     stripe.end_refund(shop.operations(order_id=order_id)[0]["reference"], "failed")
     shop.hear_all(stripe, "refund.failed")
     return order_id
 
 
-# Every pair that can be reached, and the merchant (confirming by itself or not) and way to it.
-WAYS: dict[State, tuple[str, Reach]] = {
-    ("created", "authorized"): ("automatic", bought(capture="manual")),
-    ("created", "captured"): ("manual", bought()),
-    ("created", "partially_refunded"): ("manual", bought(("refund", PART))),
-    ("confirmed", "captured"): ("automatic", bought()),
-    ("confirmed", "partially_refunded"): ("automatic", bought(("refund", PART))),
-    ("shipped", "captured"): ("automatic", bought(("ship", None))),
-    ("shipped", "partially_refunded"): ("automatic", bought(("ship", None), ("refund", PART))),
-    ("shipped", "refunded"): ("automatic", bought(("ship", None), ("refund", None))),
-    ("cancelled", "voided"): ("automatic", bought(("void", None), capture="manual")),
-    ("refunded", "refunded"): ("automatic", bought(("refund", None))),
-    ("refunded", "captured"): ("automatic", refunded_and_turned_back),
+# For each reachable (order status, payment status): the merchant's confirm mode and the setup.
+SETUPS: dict[State, tuple[str, Setup]] = {
+    ("created", "authorized"): ("automatic", purchase_then(capture="manual")),
+    ("created", "captured"): ("manual", purchase_then()),
+    ("created", "partially_refunded"): ("manual", purchase_then(("refund", PARTIAL_AMOUNT))),
+    ("confirmed", "captured"): ("automatic", purchase_then()),
+    ("confirmed", "partially_refunded"): ("automatic", purchase_then(("refund", PARTIAL_AMOUNT))),
+    ("shipped", "captured"): ("automatic", purchase_then(("ship", None))),
+    ("shipped", "partially_refunded"): (
+        "automatic",
+        purchase_then(("ship", None), ("refund", PARTIAL_AMOUNT)),
+    ),
+    ("shipped", "refunded"): ("automatic", purchase_then(("ship", None), ("refund", None))),
+    ("cancelled", "voided"): ("automatic", purchase_then(("void", None), capture="manual")),
+    ("refunded", "refunded"): ("automatic", purchase_then(("refund", None))),
+    ("refunded", "captured"): ("automatic", purchase_with_failed_refund),
 }
-# What is allowed, and where it leads.
+# The allowed actions and their resulting states.
 ALLOWED: dict[tuple[State, str], State] = {
     (("created", "authorized"), "capture"): ("confirmed", "captured"),
     (("created", "authorized"), "void"): ("cancelled", "voided"),
@@ -69,50 +72,49 @@ ALLOWED: dict[tuple[State, str], State] = {
     (("shipped", "partially_refunded"), "refund"): ("shipped", "refunded"),
     (("refunded", "captured"), "refund"): ("refunded", "refunded"),
 }
-CELLS = [(state, verb) for state in WAYS for verb in VERBS]
-REFUSED = [cell for cell in CELLS if cell not in ALLOWED]
+CASES = [(state, action) for state in SETUPS for action in ACTIONS]
+FORBIDDEN = [case for case in CASES if case not in ALLOWED]
 
 
 def in_state(state: State, stripe: SandboxControl) -> tuple[Shop, str]:
-    """Return a merchant of its own and an order that is in the state."""
-    confirm, reach = WAYS[state]
+    """Return a new merchant and the id of an order in this state."""
+    confirm, set_up = SETUPS[state]
     shop = open_shop("acme", confirm=confirm)
-    order_id = reach(shop, stripe)
+    order_id = set_up(shop, stripe)
     assert state_of(shop, order_id) == state
     return shop, order_id
 
 
 def state_of(shop: Shop, order_id: str) -> State:
-    """Return an order's status and its payment's."""
     order = shop.order(order_id)
     return order["status"], order["payment"]["status"]
 
 
-class TestAVerb:
-    @pytest.mark.parametrize(("state", "verb"), ALLOWED)
-    def test_that_is_allowed_leads_where_it_should(
-        self, stripe: SandboxControl, state: State, verb: str
+class TestOrderAction:
+    @pytest.mark.parametrize(("state", "action"), ALLOWED)
+    def test_allowed_action_reaches_the_expected_state(
+        self, stripe: SandboxControl, state: State, action: str
     ) -> None:
         shop, order_id = in_state(state, stripe)
 
-        response = shop.ask(order_id, verb)
+        response = shop.ask(order_id, action)
 
         assert response.status == 200, response.content
-        assert state_of(shop, order_id) == ALLOWED[state, verb]
-        lines = shop.mutations(order_id=order_id)
-        assert [one["local_status"] for one in lines if one["mutation_type"] == verb][-1:] == [
-            "succeeded"
-        ]
+        assert state_of(shop, order_id) == ALLOWED[state, action]
+        entries = shop.mutations(order_id=order_id)
+        assert [entry["local_status"] for entry in entries if entry["mutation_type"] == action][
+            -1:
+        ] == ["succeeded"]
 
-    @pytest.mark.parametrize(("state", "verb"), REFUSED)
-    def test_that_is_not_is_refused_in_words_noted_and_not_sent(
-        self, stripe: SandboxControl, state: State, verb: str
+    @pytest.mark.parametrize(("state", "action"), FORBIDDEN)
+    def test_forbidden_action_is_explained_audited_and_not_sent(
+        self, stripe: SandboxControl, state: State, action: str
     ) -> None:
         shop, order_id = in_state(state, stripe)
         before = shop.order(order_id)
-        sent = stripe.summary(shop.account).requests
+        request_count = stripe.summary(shop.account).requests
 
-        response = shop.ask(order_id, verb)
+        response = shop.ask(order_id, action)
 
         assert response.status == 409
         problem = response.json()
@@ -121,16 +123,16 @@ class TestAVerb:
         assert problem["violations"]
         assert problem["order_id"] == order_id
         assert shop.order(order_id) == before
-        assert stripe.summary(shop.account).requests == sent
-        line = shop.mutations(order_id=order_id)[-1]
-        assert (line["mutation_type"], line["local_status"]) == (verb, "refused")
-        assert line["from_status"] == state[0]
-        assert line["to_status"]
-        assert line["actor"].startswith("merchant:")
-        assert line["error_message"] == problem["detail"]
-        assert any(not one["passed"] for one in line["preconditions"])
+        assert stripe.summary(shop.account).requests == request_count
+        entry = shop.mutations(order_id=order_id)[-1]
+        assert (entry["mutation_type"], entry["local_status"]) == (action, "refused")
+        assert entry["from_status"] == state[0]
+        assert entry["to_status"]
+        assert entry["actor"].startswith("merchant:")
+        assert entry["error_message"] == problem["detail"]
+        assert any(not check["passed"] for check in entry["preconditions"])
 
-    def test_is_tried_in_every_state(self) -> None:
-        assert {status for status, _ in WAYS} == set(Order.Status.values)
-        assert {payment for _, payment in WAYS} == set(Order.Payment.values)
-        assert len(CELLS) == len(ALLOWED) + len(REFUSED) == 55
+    def test_every_state_is_covered(self) -> None:
+        assert {status for status, _ in SETUPS} == set(Order.Status.values)
+        assert {payment for _, payment in SETUPS} == set(Order.Payment.values)
+        assert len(CASES) == len(ALLOWED) + len(FORBIDDEN) == 55

@@ -1,4 +1,4 @@
-"""The price table reads as the store lists its prices, and adds up."""
+"""The price table matches the store's listed prices, and adds up."""
 
 import orjson
 import pytest

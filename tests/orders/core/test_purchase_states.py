@@ -1,4 +1,4 @@
-"""What is said of a purchase, for all that can be true of it."""
+"""The label, headline and advice shown for each purchase status flag."""
 
 from __future__ import annotations
 
@@ -30,8 +30,8 @@ PAID = PurchaseFacts(
     differs="captured 10.00 USD",
     refusal="The card has insufficient funds.",
 )
-# Each state with its word, and what its headline and its advice must say.
-SAID = {
+# For each flag: the label, and fragments of the headline and the advice.
+EXPECTED_TEXT = {
     Sign.CHARGED_TWICE: ("Charged twice", "13.00 USD was paid a second time", "Refund the extra"),
     Sign.CHARGED_WITHOUT_ORDER: ("Charged, no order", "13.00 USD was taken", "Create the order"),
     Sign.DISPUTED: ("Disputed: do not ship", "since 3 December", "dashboard by 17 December"),
@@ -67,35 +67,37 @@ SAID = {
 }
 
 
-class TestTheStateOfAPurchase:
-    @pytest.mark.parametrize("sign", Sign)
-    def test_is_a_word_a_sentence_and_what_to_do_next(self, sign: Sign) -> None:
-        word, headline, advice = SAID[sign]
+class TestPurchaseState:
+    @pytest.mark.parametrize("flag", Sign)
+    def test_has_a_label_headline_and_advice(self, flag: Sign) -> None:
+        label, headline, advice = EXPECTED_TEXT[flag]
 
-        state = state_of(replace(PAID, signs=frozenset({sign})))
+        state = state_of(replace(PAID, signs=frozenset({flag})))
 
-        assert (state.code, state.word) == (sign.value, word)
+        assert (state.code, state.word) == (flag.value, label)
         assert headline.casefold() in state.headline.casefold()
         assert advice in state.advice
         assert bool(advice) == bool(state.advice)
 
-    def test_is_the_gravest_of_all_that_is_true(self) -> None:
-        for graver, other in combinations(Sign, 2):
-            assert state_of(replace(PAID, signs=frozenset({other, graver}))).code == graver
+    def test_uses_the_most_severe_flag(self) -> None:
+        for more_severe, other in combinations(Sign, 2):
+            assert (
+                state_of(replace(PAID, signs=frozenset({other, more_severe}))).code == more_severe
+            )
 
-    def test_is_told_of_every_sign(self) -> None:
+    def test_is_defined_for_every_flag(self) -> None:
         assert list(STATES) == list(Sign)
 
-    def test_has_the_days_of_the_reader(self) -> None:
+    def test_shows_dates_in_the_readers_time_zone(self) -> None:
         disputed = replace(PAID, signs=frozenset({Sign.DISPUTED}))
 
         assert "by 18 December" in state_of(disputed, zone=ZoneInfo("Asia/Tokyo")).advice
 
     @pytest.mark.parametrize(
-        "sign", [Sign.DISPUTED, Sign.DISPUTE_LOST, Sign.REFUND_PENDING, Sign.BEING_CHECKED]
+        "flag", [Sign.DISPUTED, Sign.DISPUTE_LOST, Sign.REFUND_PENDING, Sign.BEING_CHECKED]
     )
-    def test_does_not_warn_of_shipping_what_is_shipped(self, sign: Sign) -> None:
-        shipped = replace(PAID, signs=frozenset({sign}), is_unshipped=False)
+    def test_omits_the_shipping_warning_once_shipped(self, flag: Sign) -> None:
+        shipped = replace(PAID, signs=frozenset({flag}), is_unshipped=False)
 
         state = state_of(shipped)
 

@@ -39,7 +39,7 @@ def calls(monkeypatch):
 @pytest.mark.parametrize("amount", [7, 2000])
 def test_processes_and_threads_share_one_limit(subject, amount):
     counters = [RateCounter("test"), RateCounter("test")]
-    take = [partial(allowed, each, subject, amount, tries=amount) for each in counters * 4]
+    take = [partial(allowed, counter, subject, amount, tries=amount) for counter in counters * 4]
 
     # One more round uses what a thread took from Redis after the others had finished.
     assert sum(at_once(*take)) + sum(call() for call in take[:2]) == amount

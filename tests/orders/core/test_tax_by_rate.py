@@ -92,12 +92,14 @@ def test_a_catalogue_orders_rates_and_receipt_add_up(lines, flags, shares):
 
     split, prices = tax_by_rate(order.checkout, account), charged_prices(order)
 
-    movements = [(split.refunds[each.id], each.amount, each.tax) for each in account.refunds]
+    movements = [
+        (split.refunds[refund.id], refund.amount, refund.tax) for refund in account.refunds
+    ]
     for by_rate, amount, tax in [
         (split.captured, order.amount_captured, account.tax_captured),
         *movements,
     ]:
-        assert sum(each.tax for each in by_rate.values()) == tax
+        assert sum(rate_total.tax for rate_total in by_rate.values()) == tax
         assert sum(map(sum, by_rate.values())) == amount
         assert UNSTATED not in by_rate
     assert sum(row.amount for row in (*prices.lines, *prices.sums)) == order.amount_captured

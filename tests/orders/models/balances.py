@@ -1,4 +1,4 @@
-"""Balance transactions, written straight into their table, and what would break their rules."""
+"""A factory for balance transactions, and violations of the balance and rollup constraints."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ from tests.orders.models.rows import a_merchant
 NOW = timezone.now()
 
 
-def a_balance_transaction(**facts: Any) -> BalanceTransaction:
-    """Write down a charge."""
-    facts.setdefault("merchant", a_merchant())
+def a_balance_transaction(**fields: Any) -> BalanceTransaction:
+    """Insert a balance transaction, by default for a charge."""
+    fields.setdefault("merchant", a_merchant())
     amounts = {"gross": 3500, "fee": 131, "fee_tax": 0, "net": 3369, "currency": "usd"}
     row = BalanceTransaction(
         **{
@@ -33,23 +33,23 @@ def a_balance_transaction(**facts: Any) -> BalanceTransaction:
             **amounts,
             "made_at": NOW,
             "available_at": NOW,
-            **facts,
+            **fields,
         }
     )
     row.save(force_insert=True)
     return row
 
 
-def the_same_twice() -> None:
+def duplicate_transaction() -> None:
     a_balance_transaction(merchant=a_balance_transaction().merchant)
 
 
-def changed_later(**changes: Any) -> None:
+def update_transaction(**changes: Any) -> None:
     row = a_balance_transaction(payout="po_1")
     BalanceTransaction.objects.filter(id=row.id).update(**changes)
 
 
-def read_in_two_places() -> None:
+def duplicate_reading() -> None:
     merchant: Merchant = a_merchant()
     for _ in range(2):
         BalanceReading(
@@ -75,19 +75,19 @@ def two_attempt_cursors() -> None:
         AttemptRollupCursor.objects.create(merchant=merchant, rolled_until=NOW)
 
 
-STAND = "balance_transactions_stand"
+IMMUTABLE = "balance_transactions_stand"
 VIOLATIONS = [
     Violation(
         "one_attempt_rollup_per_period_and_currency", "counted twice", attempts_counted_twice
     ),
     Violation("one_attempt_cursor_per_merchant", "a second cursor", two_attempt_cursors),
     Violation("one_rollup_per_day_and_kind", "a day summed twice", rolled_up_twice),
-    Violation("one_row_per_balance_transaction", "one written twice", the_same_twice),
-    Violation(STAND, "another amount", lambda: changed_later(gross=1)),
-    Violation(STAND, "another fee", lambda: changed_later(fee=100, net=3400)),
-    Violation(STAND, "another payout", lambda: changed_later(payout="po_2")),
-    Violation(STAND, "one deleted", lambda: a_balance_transaction().delete()),
+    Violation("one_row_per_balance_transaction", "a duplicate", duplicate_transaction),
+    Violation(IMMUTABLE, "another amount", lambda: update_transaction(gross=1)),
+    Violation(IMMUTABLE, "another fee", lambda: update_transaction(fee=100, net=3400)),
+    Violation(IMMUTABLE, "another payout", lambda: update_transaction(payout="po_2")),
+    Violation(IMMUTABLE, "a deletion", lambda: a_balance_transaction().delete()),
     Violation(
-        "one_balance_reading_per_merchant_and_provider", "a second reading", read_in_two_places
+        "one_balance_reading_per_merchant_and_provider", "a second reading", duplicate_reading
     ),
 ]

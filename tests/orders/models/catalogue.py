@@ -1,4 +1,4 @@
-"""Catalogue entries that break a constraint, written straight into their tables."""
+"""Violations of the constraints on catalogue entries."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Comments written straight into their table, and every way to break their rules."""
+"""A factory for comments, and violations of their constraints."""
 
 from __future__ import annotations
 
@@ -12,34 +12,34 @@ from tests.audit.rules import Violation
 from tests.orders.models.rows import a_checkout, a_name
 
 NOW = timezone.now()
-DONE = {"follow_up_at": NOW, "followed_up_at": NOW, "followed_up_by": "staff:bob"}
+FOLLOWED_UP = {"follow_up_at": NOW, "followed_up_at": NOW, "followed_up_by": "staff:bob"}
 
 
-def a_comment(**facts: Any) -> Comment:
-    """Write a comment by staff."""
-    checkout = facts.setdefault("checkout", a_checkout())
-    written = Comment(
+def a_comment(**fields: Any) -> Comment:
+    """Insert a staff comment."""
+    checkout = fields.setdefault("checkout", a_checkout())
+    comment = Comment(
         **{
             "id": a_name("com_"),
             "merchant": checkout.merchant,
             "is_by_staff": True,
             "author": "staff:ann",
             "text": "He calls again on Monday",
-            **facts,
+            **fields,
         }
     )
-    written.save(force_insert=True)
-    return written
+    comment.save(force_insert=True)
+    return comment
 
 
 VIOLATIONS = [
-    Violation("comments_say_something", "an empty one", partial(a_comment, text="")),
+    Violation("comments_say_something", "empty text", partial(a_comment, text="")),
     *(
         Violation(
             "follow_ups_say_by_whom_and_when",
-            f"one without {name}",
-            partial(a_comment, **{**DONE, name: "" if name == "followed_up_by" else None}),
+            f"a missing {name}",
+            partial(a_comment, **{**FOLLOWED_UP, name: "" if name == "followed_up_by" else None}),
         )
-        for name in DONE
+        for name in FOLLOWED_UP
     ),
 ]

@@ -1,4 +1,4 @@
-"""Findings and runs, written straight into their tables, and what would break their rules."""
+"""A factory for findings, and violations of the finding and reconciliation run constraints."""
 
 from __future__ import annotations
 
@@ -16,9 +16,9 @@ ENDED = {"ended_at": NOW, "ended_as": "gone"}
 CLOSED = {"closed_at": NOW, "closed_by": "staff:ann", "closed_because": "He wanted two"}
 
 
-def a_finding(**facts: Any) -> Finding:
-    """Write a finding that is open."""
-    facts.setdefault("merchant", a_merchant())
+def a_finding(**fields: Any) -> Finding:
+    """Insert an open finding."""
+    fields.setdefault("merchant", a_merchant())
     finding = Finding(
         **{
             "kind": "likely_duplicate",
@@ -26,51 +26,50 @@ def a_finding(**facts: Any) -> Finding:
             "detail": "Bought twice.",
             "evidence": {"order_ids": [], "operation_ids": []},
             "occurred_at": NOW,
-            **facts,
+            **fields,
         }
     )
     finding.save(force_insert=True)
     return finding
 
 
-def found_twice(**facts: Any) -> None:
-    """Write the same finding down again while the first one is there."""
-    first = a_finding(**facts)
+def duplicate_finding(**fields: Any) -> None:
+    first = a_finding(**fields)
     a_finding(merchant=first.merchant, subject=first.subject)
 
 
-def changed_after_its_end() -> None:
-    """Open a finding again that has ended."""
+def reopen_ended_finding() -> None:
     ended = a_finding(**ENDED)
     Finding.objects.filter(id=ended.id).update(ended_at=None, ended_as="")
 
 
-def a_day_in_two_runs() -> None:
-    """Begin a day's comparison anew beside an unfinished one."""
+def duplicate_unfinished_run() -> None:
     day: dict[str, Any] = {"merchant": a_merchant(), "handler": "stripe", "begins_at": NOW}
     for _ in range(2):
         ComparisonRun(**day, compared_until=NOW).save(force_insert=True)
 
 
 VIOLATIONS = [
-    Violation("one_present_finding_per_subject", "one seen twice", found_twice),
+    Violation("one_present_finding_per_subject", "a duplicate", duplicate_finding),
     Violation(
-        "one_present_finding_per_subject", "one beside a closed one", partial(found_twice, **CLOSED)
+        "one_present_finding_per_subject",
+        "a duplicate of a closed finding",
+        partial(duplicate_finding, **CLOSED),
     ),
     Violation(
-        "ended_findings_say_why", "an end without a reason", partial(a_finding, ended_at=NOW)
+        "ended_findings_say_why", "ended_at without a reason", partial(a_finding, ended_at=NOW)
     ),
     Violation(
-        "ended_findings_say_why", "a reason without an end", partial(a_finding, ended_as="gone")
+        "ended_findings_say_why", "a reason without ended_at", partial(a_finding, ended_as="gone")
     ),
     *(
         Violation(
             "closed_findings_say_who_and_why",
-            f"a closing without {name}",
+            f"closing without {name}",
             partial(a_finding, **{**CLOSED, name: None if name == "closed_at" else ""}),
         )
         for name in CLOSED
     ),
-    Violation("ended_findings_stand", "one that is opened again", changed_after_its_end),
-    Violation("one_unfinished_run_per_day", "a day in two runs", a_day_in_two_runs),
+    Violation("ended_findings_stand", "reopening", reopen_ended_finding),
+    Violation("one_unfinished_run_per_day", "a second run", duplicate_unfinished_run),
 ]

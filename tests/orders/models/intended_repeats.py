@@ -1,4 +1,4 @@
-"""Pairs of purchases that were meant, written straight into their table, and what breaks them."""
+"""A factory for intended repeat purchases, and violations of their constraints."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from tests.orders.models.rows import a_checkout
 def a_repeat(
     *pair: CheckoutSession, confirmed_by: str = "staff:ann", reason: str = "He wanted two"
 ) -> IntendedRepeat:
-    """Write down that two purchases were meant."""
+    """Record that two similar purchases were both intended."""
     first, second = pair or (a_checkout(), a_checkout())
     repeat = IntendedRepeat(
         merchant=first.merchant,
@@ -25,19 +25,19 @@ def a_repeat(
     return repeat
 
 
-def one_pair_twice() -> None:
+def duplicate_pair() -> None:
     repeat = a_repeat()
     a_repeat(repeat.first, repeat.second)
 
 
-def the_other_way() -> None:
+def reversed_pair() -> None:
     first, second = a_checkout(), a_checkout()
     a_repeat(second, first)
 
 
 VIOLATIONS = [
-    Violation("one_intended_repeat_per_pair", "one pair twice", one_pair_twice),
-    Violation("intended_repeats_are_written_in_one_way", "the other way round", the_other_way),
+    Violation("one_intended_repeat_per_pair", "a duplicate pair", duplicate_pair),
+    Violation("intended_repeats_are_written_in_one_way", "a reversed pair", reversed_pair),
     Violation("intended_repeats_say_who_and_why", "no name", partial(a_repeat, confirmed_by="")),
     Violation("intended_repeats_say_who_and_why", "no reason", partial(a_repeat, reason="")),
 ]

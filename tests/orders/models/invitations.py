@@ -1,4 +1,4 @@
-"""Invitations written straight into their table, and every way to break their constraints."""
+"""A factory for invitations, and violations of their constraints."""
 
 from __future__ import annotations
 

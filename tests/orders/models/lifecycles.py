@@ -1,4 +1,4 @@
-"""The two machines and the checkout's, as ARCHITECTURE.md and MISSION.md draw them."""
+"""The state machines of orders, operations and checkouts, and violations of their triggers."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Any
 from orders.models import CheckoutSession, Operation, Order
 from tests.audit.rules import Violation, sql
 from tests.orders.models.rows import (
-    WAYS,
+    STATUS_PATHS,
     Row,
     a_checkout,
     a_merchant,
@@ -51,23 +51,23 @@ EDGES: dict[str, set[Edge]] = {
         ("completed", "open"),
     },
 }
-# An order is written when its money is there, an operation on the request's path as submitting.
-BEGINNINGS = {
+# An order is inserted after its payment succeeds. A synchronous operation starts as submitting.
+INITIAL_STATUSES = {
     ORDERS: {"created", "confirmed"},
     OPERATIONS: {"accepted", "submitting"},
     CHECKOUTS: {"open"},
 }
-WRITE: dict[str, Callable[..., Row]] = {
+FACTORIES: dict[str, Callable[..., Row]] = {
     ORDERS: an_order,
     OPERATIONS: an_operation,
     CHECKOUTS: a_checkout,
 }
 STATUSES = {
-    ORDERS: list(WAYS[Order]),
-    OPERATIONS: list(WAYS[Operation]),
-    CHECKOUTS: list(WAYS[CheckoutSession]),
+    ORDERS: list(STATUS_PATHS[Order]),
+    OPERATIONS: list(STATUS_PATHS[Operation]),
+    CHECKOUTS: list(STATUS_PATHS[CheckoutSession]),
 }
-AGREED: dict[str, dict[str, Any]] = {
+IMMUTABLE_COLUMNS: dict[str, dict[str, Any]] = {
     ORDERS: {
         "merchant_id": None,
         "checkout_id": None,
@@ -87,40 +87,39 @@ AGREED: dict[str, dict[str, Any]] = {
     },
     CHECKOUTS: {"merchant_id": None, "currency": "eur", "line_items": '[{"sku": "another"}]'},
 }
-ANOTHER: dict[str, Callable[[], Row | Any]] = {
+RELATED_FACTORIES: dict[str, Callable[[], Row | Any]] = {
     "merchant_id": a_merchant,
     "checkout_id": a_checkout,
 }
 
 
-def times_of(rule: str, status: str) -> dict[str, Any]:
-    """Return what a row of a status has to say so that no other rule refuses it."""
+def required_timestamps(rule: str, status: str) -> dict[str, Any]:
+    """Return the timestamps that other constraints require for this status."""
     if rule != OPERATIONS:
         return {}
     row = brought_to(an_operation(), status)
     return {name: getattr(row, name) for name in ("submitted_at", "settled_at", "next_look_at")}
 
 
-def go(rule: str, old: str, new: str) -> None:
-    """Bring a row to one status by the legal way, and then put it into another."""
-    move(brought_to(WRITE[rule](), old), new)
+def transition(rule: str, old: str, new: str) -> None:
+    """Move a new row to `old` through allowed transitions, then set its status to `new`."""
+    move(brought_to(FACTORIES[rule](), old), new)
 
 
-def begin(rule: str, status: str) -> None:
-    """Write a row that begins in a status."""
-    WRITE[rule](status=status, **times_of(rule, status))
+def insert_with_status(rule: str, status: str) -> None:
+    FACTORIES[rule](status=status, **required_timestamps(rule, status))
 
 
 def change(rule: str, column: str, value: Any) -> None:
-    """Change what was agreed at the database's prompt."""
-    row = an_operation(order=an_order()) if column == "type" else WRITE[rule]()
-    new = ANOTHER[column]().pk if value is None else value
+    """Update an immutable column with raw SQL."""
+    row = an_operation(order=an_order()) if column == "type" else FACTORIES[rule]()
+    new = RELATED_FACTORIES[column]().pk if value is None else value
     table, key = row._meta.db_table, row._meta.pk.column
     sql(f"UPDATE {table} SET {column} = %s WHERE {key} = %s", new, row.pk)  # noqa: S608
 
 
-def change_the_price() -> None:
-    """Change a checkout's price and its parts, so that the sum is right."""
+def change_price() -> None:
+    """Change a checkout's total and subtotal together, so that the sum constraint still holds."""
     sql(
         "UPDATE orders_checkoutsession SET amount_subtotal = 1, amount_total = 1 WHERE id = %s",
         a_checkout().pk,
@@ -128,8 +127,8 @@ def change_the_price() -> None:
 
 
 def delete(rule: str, status: str) -> None:
-    """Delete a row at the database's prompt."""
-    row = brought_to(WRITE[rule](), status)
+    """Delete a row with raw SQL."""
+    row = brought_to(FACTORIES[rule](), status)
     table, key = row._meta.db_table, row._meta.pk.column
     sql(f"DELETE FROM {table} WHERE {key} = %s", row.pk)  # noqa: S608
 
@@ -143,22 +142,22 @@ PAIRS = [
 ]
 FORBIDDEN = [
     *(
-        Violation(rule, f"{old} to {new}", partial(go, rule, old, new))
+        Violation(rule, f"{old} to {new}", partial(transition, rule, old, new))
         for rule, old, new in PAIRS
         if (old, new) not in EDGES[rule]
     ),
     *(
-        Violation(rule, f"beginning {status}", partial(begin, rule, status))
+        Violation(rule, f"inserting as {status}", partial(insert_with_status, rule, status))
         for rule, statuses in STATUSES.items()
         for status in statuses
-        if status not in BEGINNINGS[rule]
+        if status not in INITIAL_STATUSES[rule]
     ),
     *(
         Violation(rule, f"another {column}", partial(change, rule, column, value))
-        for rule, columns in AGREED.items()
+        for rule, columns in IMMUTABLE_COLUMNS.items()
         for column, value in columns.items()
     ),
-    Violation(CHECKOUTS, "another price", change_the_price),
+    Violation(CHECKOUTS, "another price", change_price),
     *(
         Violation(rule, f"a deletion when {status}", partial(delete, rule, status))
         for rule, statuses in STATUSES.items()

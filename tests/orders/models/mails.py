@@ -1,4 +1,4 @@
-"""Mails written straight into their table, and every way to break their rules."""
+"""A factory for emails, and violations of their constraints."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ from tests.orders.models.rows import a_merchant
 NOW = timezone.now()
 
 
-def a_mail(**facts: Any) -> Mail:
-    """Write a mail that is queued."""
-    facts.setdefault("merchant", a_merchant())
+def a_mail(**fields: Any) -> Mail:
+    """Insert a queued email."""
+    fields.setdefault("merchant", a_merchant())
     mail = Mail(
         **{
             "id": new_mail_id(),
@@ -27,24 +27,24 @@ def a_mail(**facts: Any) -> Mail:
             "text": "Paid",
             "html": "<p>Paid</p>",
             "requested_by": "staff:ann",
-            **facts,
+            **fields,
         }
     )
     mail.save(force_insert=True)
     return mail
 
 
-def sent_again(status: str) -> None:
-    """Queue a mail that has ended."""
+def requeue(status: str) -> None:
+    """Requeue an email that has a final status."""
     mail = a_mail(status=status, ended_at=NOW)
     Mail.objects.filter(id=mail.id).update(status="queued", ended_at=None)
 
 
 VIOLATIONS = [
-    Violation("ended_mails_say_when", "no time", partial(a_mail, status="sent")),
-    Violation("ended_mails_say_when", "an early time", partial(a_mail, ended_at=NOW)),
+    Violation("ended_mails_say_when", "sent without ended_at", partial(a_mail, status="sent")),
+    Violation("ended_mails_say_when", "queued with ended_at", partial(a_mail, ended_at=NOW)),
     *(
-        Violation("mails_are_sent_once", f"one that is {status}", partial(sent_again, status))
+        Violation("mails_are_sent_once", f"requeuing when {status}", partial(requeue, status))
         for status in ("sent", "refused", "unknown")
     ),
 ]

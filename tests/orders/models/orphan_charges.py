@@ -1,4 +1,4 @@
-"""Orphan charges, written straight into their table, and what would break their rules."""
+"""A factory for orphan charges, and violations of their constraints."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from tests.audit.rules import Violation
 from tests.orders.models.rows import a_merchant, a_name, an_operation
 
 
-def an_orphan_charge(**facts: Any) -> OrphanCharge:
-    """Write a charge of 3500 usd whose operation the database has lost."""
-    facts.setdefault("merchant", a_merchant())
+def an_orphan_charge(**fields: Any) -> OrphanCharge:
+    """Insert a charge of 35.00 USD whose operation the database has lost."""
+    fields.setdefault("merchant", a_merchant())
     orphan = OrphanCharge(
         **{
             "handler": "stripe",
@@ -22,35 +22,34 @@ def an_orphan_charge(**facts: Any) -> OrphanCharge:
             "amount": 3500,
             "currency": "usd",
             "made_at": timezone.now(),
-            **facts,
+            **fields,
         }
     )
     orphan.save(force_insert=True)
     return orphan
 
 
-def found_twice() -> None:
-    """Write one charge down two times."""
+def duplicate_charge() -> None:
     first = an_orphan_charge()
     an_orphan_charge(merchant=first.merchant, reference=first.reference)
 
 
-def released_with_its_order() -> None:
-    """Release a charge whose order was made."""
+def release_adopted_charge() -> None:
+    """Release a charge that already has an order."""
     an_orphan_charge(operation=an_operation(), released_at=timezone.now())
 
 
-def renamed() -> None:
-    """Give an operation another name than the provider was told."""
+def change_root_id() -> None:
+    """Change the operation id that was sent to the provider."""
     Operation.objects.filter(id=an_operation().id).update(root_id=a_name("op"))
 
 
 VIOLATIONS = [
-    Violation("one_row_per_orphan_charge", "one charge found twice", found_twice),
+    Violation("one_row_per_orphan_charge", "a duplicate", duplicate_charge),
     Violation(
         "released_orphan_charges_have_no_operation",
-        "a release of an order",
-        released_with_its_order,
+        "releasing an adopted charge",
+        release_adopted_charge,
     ),
-    Violation("operations_keep_their_names", "another name", renamed),
+    Violation("operations_keep_their_names", "another root_id", change_root_id),
 ]

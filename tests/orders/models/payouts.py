@@ -49,12 +49,12 @@ VIOLATIONS = [
     ),
     Violation(DESTINATIONS, "another provider", partial(update, a_beneficiary, {"handler": "x"})),
     Violation(DESTINATIONS, "a deletion", delete_beneficiary),
-    Violation(SAVED, "an active one without", partial(a_beneficiary, destination="")),
-    Violation(SAVED, "a failed one with", partial(a_beneficiary, status="failed")),
+    Violation(SAVED, "active without a destination", partial(a_beneficiary, destination="")),
+    Violation(SAVED, "failed with a destination", partial(a_beneficiary, status="failed")),
     *(
         Violation(
             "one_live_payout_per_reference",
-            f"a second while one is {status}",
+            f"a second payout while the first is {status}",
             partial(a_second_payout_while, status),
         )
         for status in ("pending", "indeterminate", "paid")
@@ -62,7 +62,7 @@ VIOLATIONS = [
     Violation(FORWARD, "failing when paid", partial(update, a_payout, PAID, {"status": "failed"})),
     Violation(FORWARD, "another reference", partial(update, a_payout, {"reference": "INV-2"})),
     Violation(FORWARD, "another amount", partial(update, a_payout, {"amount": 1})),
-    Violation(RETURNS, "a payout of nothing", partial(a_payout, amount=0)),
+    Violation(RETURNS, "a zero amount", partial(a_payout, amount=0)),
     Violation(RETURNS, "a return before it is paid", partial(a_payout, amount_returned=1)),
     Violation(RETURNS, "too much", partial(update, a_payout, PAID, {"amount_returned": 101})),
     Violation("one_orphan_per_provider_payout", "a second row", one_orphan_twice),

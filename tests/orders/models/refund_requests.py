@@ -1,4 +1,4 @@
-"""Refund requests written straight into their table, and every way to break their rules."""
+"""A factory for refund requests, and violations of their constraints."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ FORWARD = "refund_requests_move_forward_only"
 DECIDED = "decided_refund_requests_say_by_whom_and_when"
 STATUSES = ["waiting", "approved", "refused"]
 ALLOWED = {("waiting", "approved"), ("waiting", "refused")}
-AGREED: dict[str, Any] = {
+IMMUTABLE_COLUMNS: dict[str, Any] = {
     "amount": 1001,
     "currency": "eur",
     "reason": "another",
@@ -28,9 +28,9 @@ AGREED: dict[str, Any] = {
 }
 
 
-def a_refund_request(**facts: Any) -> RefundRequest:
-    """Write a request for 10.00 that ann waits with."""
-    order = facts.setdefault("order", an_order())
+def a_refund_request(**fields: Any) -> RefundRequest:
+    """Insert a request by ann for 10.00 USD that awaits approval."""
+    order = fields.setdefault("order", an_order())
     request = RefundRequest(
         **{
             "id": new_refund_request_id(),
@@ -42,7 +42,7 @@ def a_refund_request(**facts: Any) -> RefundRequest:
             "idempotency_key": a_name("sarvex:staff:"),
             "asked_by": "staff:ann",
             "asked_at": timezone.now(),
-            **facts,
+            **fields,
         }
     )
     request.save(force_insert=True)
@@ -50,10 +50,10 @@ def a_refund_request(**facts: Any) -> RefundRequest:
 
 
 def decide(request: RefundRequest, status: str, by: str = "staff:bob") -> None:
-    """Decide a request at the database's prompt."""
-    decided = "NULL" if status == "waiting" else "now()"
+    """Set a request's status and reviewer with raw SQL."""
+    decided_at = "NULL" if status == "waiting" else "now()"
     sql(
-        f"UPDATE orders_refundrequest SET status = %s, decided_by = %s, decided_at = {decided}"  # noqa: S608
+        f"UPDATE orders_refundrequest SET status = %s, decided_by = %s, decided_at = {decided_at}"  # noqa: S608
         " WHERE id = %s",
         status,
         "" if status == "waiting" else by,
@@ -61,21 +61,18 @@ def decide(request: RefundRequest, status: str, by: str = "staff:bob") -> None:
     )
 
 
-def decided(old: str, new: str) -> None:
-    """Bring a request to one status, and then to another."""
+def transition(old: str, new: str) -> None:
     request = a_refund_request()
     if old != "waiting":
         decide(request, old)
     decide(request, new)
 
 
-def begun(status: str) -> None:
-    """Write a request that begins decided."""
+def insert_with_status(status: str) -> None:
     a_refund_request(status=status, decided_by="staff:bob", decided_at=timezone.now())
 
 
-def changed(column: str, value: Any) -> None:
-    """Change what was asked."""
+def update_column(column: str, value: Any) -> None:
     sql(
         f"UPDATE orders_refundrequest SET {column} = %s WHERE id = %s",  # noqa: S608
         value,
@@ -83,24 +80,24 @@ def changed(column: str, value: Any) -> None:
     )
 
 
-def twice(*same: str) -> Callable[[], None]:
-    """Return what writes two requests of which some members are the same."""
+def duplicate(*shared_fields: str) -> Callable[[], None]:
+    """Return a function that inserts two requests with equal values in the named fields."""
 
-    def breaks() -> None:
+    def violate() -> None:
         first = a_refund_request()
-        a_refund_request(**{name: getattr(first, name) for name in same})
+        a_refund_request(**{name: getattr(first, name) for name in shared_fields})
 
-    return breaks
+    return violate
 
 
-def two_under_one_key() -> None:
+def duplicate_key() -> None:
     first = a_refund_request()
     decide(first, "refused")
     a_refund_request(order=first.order, idempotency_key=first.idempotency_key)
 
 
-def without(column: str, value: str) -> None:
-    """Decide a request without saying who, or when."""
+def reject_with_only(column: str, value: str) -> None:
+    """Reject a request, but set only one of `decided_by` and `decided_at`."""
     sql(
         f"UPDATE orders_refundrequest SET status = 'refused', {column} = {value} WHERE id = %s",  # noqa: S608
         a_refund_request().id,
@@ -108,35 +105,39 @@ def without(column: str, value: str) -> None:
 
 
 VIOLATIONS = [
-    Violation("one_refund_request_per_key", "two under one key", two_under_one_key),
-    Violation("one_waiting_refund_request_per_order", "two at once", twice("order")),
-    Violation("refund_requests_ask_for_something", "nothing", partial(a_refund_request, amount=0)),
-    Violation(DECIDED, "nobody", partial(without, "decided_at", "now()")),
-    Violation(DECIDED, "no time", partial(without, "decided_by", "'staff:bob'")),
-    Violation(DECIDED, "an early name", partial(a_refund_request, decided_by="staff:bob")),
+    Violation("one_refund_request_per_key", "a duplicate key", duplicate_key),
+    Violation("one_waiting_refund_request_per_order", "a second request", duplicate("order")),
+    Violation(
+        "refund_requests_ask_for_something", "a zero amount", partial(a_refund_request, amount=0)
+    ),
+    Violation(DECIDED, "no decided_by", partial(reject_with_only, "decided_at", "now()")),
+    Violation(DECIDED, "no decided_at", partial(reject_with_only, "decided_by", "'staff:bob'")),
+    Violation(
+        DECIDED, "decided_by while waiting", partial(a_refund_request, decided_by="staff:bob")
+    ),
     Violation(
         "nobody_approves_their_own_refund_request",
-        "its own author",
+        "self-approval",
         lambda: decide(a_refund_request(), "approved", by="staff:ann"),
     ),
     Violation(
         "support_refund_limits_are_amounts",
-        "less than nothing",
+        "a negative limit",
         partial(a_merchant, support_refund_limits={"usd": -1}),
     ),
     *(
-        Violation(FORWARD, f"{old} to {new}", partial(decided, old, new))
+        Violation(FORWARD, f"{old} to {new}", partial(transition, old, new))
         for old in STATUSES
         for new in STATUSES
         if old != new and (old, new) not in ALLOWED
     ),
     *(
-        Violation(FORWARD, f"beginning {status}", partial(begun, status))
+        Violation(FORWARD, f"inserting as {status}", partial(insert_with_status, status))
         for status in ("approved", "refused")
     ),
     *(
-        Violation(FORWARD, f"another {column}", partial(changed, column, value))
-        for column, value in AGREED.items()
+        Violation(FORWARD, f"another {column}", partial(update_column, column, value))
+        for column, value in IMMUTABLE_COLUMNS.items()
     ),
     Violation(
         FORWARD,

@@ -1,4 +1,4 @@
-"""Merchants, checkouts, operations and orders, written straight into their tables."""
+"""Factories that insert merchants, checkouts, operations and orders, bypassing the API."""
 
 from __future__ import annotations
 
@@ -26,8 +26,8 @@ from orders.models.operations import new_operation_id
 from tests.audit.rules import sql
 from tests.idempotency.rows import a_record
 
-# The shortest legal way from a first status to each of the others.
-WAYS: dict[type, dict[str, list[str]]] = {
+# The shortest sequence of allowed transitions from the initial status to each status.
+STATUS_PATHS: dict[type, dict[str, list[str]]] = {
     Order: {
         "created": [],
         "confirmed": ["confirmed"],
@@ -53,30 +53,28 @@ WAYS: dict[type, dict[str, list[str]]] = {
 }
 
 
-def a_name(beginning: str) -> str:
-    """Return a name that no other test has."""
-    return f"{beginning}-{secrets.token_hex(6)}"
+def a_name(prefix: str) -> str:
+    """Return a unique name."""
+    return f"{prefix}-{secrets.token_hex(6)}"
 
 
-def a_merchant(**facts: Any) -> Merchant:
-    """Write a merchant."""
-    merchant = Merchant(**{"id": a_name("acme"), "name": "Acme", "currency": "usd", **facts})
+def a_merchant(**fields: Any) -> Merchant:
+    merchant = Merchant(**{"id": a_name("acme"), "name": "Acme", "currency": "usd", **fields})
     merchant.save(force_insert=True)
     return merchant
 
 
-def an_api_key(**facts: Any) -> ApiKey:
-    """Write a key."""
+def an_api_key(**fields: Any) -> ApiKey:
     _, prefix, digest = new_api_key("agent")
-    facts.setdefault("merchant", a_merchant())
-    key = ApiKey(**{"role": "agent", "name": "bot", "prefix": prefix, "hash": digest, **facts})
+    fields.setdefault("merchant", a_merchant())
+    key = ApiKey(**{"role": "agent", "name": "bot", "prefix": prefix, "hash": digest, **fields})
     key.save(force_insert=True)
     return key
 
 
-def a_checkout(**facts: Any) -> CheckoutSession:
-    """Write an open checkout of 3500 usd."""
-    facts.setdefault("merchant", a_merchant())
+def a_checkout(**fields: Any) -> CheckoutSession:
+    """Insert an open checkout of 35.00 USD."""
+    fields.setdefault("merchant", a_merchant())
     checkout = CheckoutSession(
         **{
             "id": new_checkout_id(),
@@ -85,23 +83,23 @@ def a_checkout(**facts: Any) -> CheckoutSession:
             "amount_subtotal": 3500,
             "amount_total": 3500,
             "expires_at": timezone.now() + timedelta(days=1),
-            **facts,
+            **fields,
         }
     )
     checkout.save(force_insert=True)
     return checkout
 
 
-def an_operation(**facts: Any) -> Operation:
-    """Write an accepted operation of 3500 usd, a charge unless it says otherwise."""
-    checkout = facts.setdefault("checkout", a_checkout())
+def an_operation(**fields: Any) -> Operation:
+    """Insert an accepted operation of 35.00 USD, by default a charge."""
+    checkout = fields.setdefault("checkout", a_checkout())
     if checkout:
-        facts.setdefault("merchant", checkout.merchant)
-    facts.setdefault("record", a_record(merchant=facts["merchant"].id))
-    key = facts["record"].key
-    facts.setdefault("handler_key", f"{facts['merchant'].id}:{key}")
-    if facts.get("type") in ("capture", "refund", "void") and "order" not in facts:
-        facts["order"] = an_order(checkout=checkout)
+        fields.setdefault("merchant", checkout.merchant)
+    fields.setdefault("record", a_record(merchant=fields["merchant"].id))
+    key = fields["record"].key
+    fields.setdefault("handler_key", f"{fields['merchant'].id}:{key}")
+    if fields.get("type") in ("capture", "refund", "void") and "order" not in fields:
+        fields["order"] = an_order(checkout=checkout)
     operation_id = new_operation_id()
     operation = Operation(
         **{
@@ -119,16 +117,16 @@ def an_operation(**facts: Any) -> Operation:
             "actor": "agent:bot",
             "request_id": "req_1",
             "created_at": timezone.now(),
-            **facts,
+            **fields,
         }
     )
     operation.save(force_insert=True)
     return operation
 
 
-def an_order(**facts: Any) -> Order:
-    """Write a created order of 3500 usd, captured in full."""
-    checkout = facts.setdefault("checkout", a_checkout())
+def an_order(**fields: Any) -> Order:
+    """Insert a created order of 35.00 USD, captured in full."""
+    checkout = fields.setdefault("checkout", a_checkout())
     order = Order(
         **{
             "id": secrets.token_hex(12),
@@ -136,24 +134,24 @@ def an_order(**facts: Any) -> Order:
             "status": "created",
             "currency": "usd",
             "amount_total": 3500,
-            "amount_captured": 0 if facts.get("status") == "cancelled" else 3500,
+            "amount_captured": 0 if fields.get("status") == "cancelled" else 3500,
             "idempotency_key": a_name("key"),
             "generation": 0,
             "actor": "agent:bot",
             "payment_handler": "stripe",
             "payment_reference": a_name("pi"),
             "line_items": [],
-            **facts,
+            **fields,
         }
     )
-    if "payment_status" not in facts:
-        tell_payment_status(order)
+    if "payment_status" not in fields:
+        set_payment_status(order)
     order.save(force_insert=True)
     return order
 
 
-def tell_payment_status(order: Order) -> None:
-    """Let an order's payment be what its amounts say."""
+def set_payment_status(order: Order) -> None:
+    """Derive the payment status from the order's status and amounts."""
     if order.status == "cancelled":
         order.payment_status = "voided"
     elif order.amount_captured <= 0:
@@ -162,9 +160,9 @@ def tell_payment_status(order: Order) -> None:
         order.tell_payment_status()
 
 
-def an_external_movement(**facts: Any) -> ExternalMovement:
-    """Write a refund of 1000 usd that was made at the provider's own desk."""
-    order = facts.setdefault("order", an_order())
+def an_external_movement(**fields: Any) -> ExternalMovement:
+    """Insert a refund of 10.00 USD that was made in the provider's dashboard."""
+    order = fields.setdefault("order", an_order())
     movement = ExternalMovement(
         **{
             "merchant": order.merchant,
@@ -174,16 +172,15 @@ def an_external_movement(**facts: Any) -> ExternalMovement:
             "amount": 1000,
             "currency": "usd",
             "status": "succeeded",
-            **facts,
+            **fields,
         }
     )
     movement.save(force_insert=True)
     return movement
 
 
-def a_provider_event(**facts: Any) -> ProviderEvent:
-    """Write an event of a provider."""
-    facts.setdefault("merchant", a_merchant())
+def a_provider_event(**fields: Any) -> ProviderEvent:
+    fields.setdefault("merchant", a_merchant())
     event = ProviderEvent(
         **{
             "handler": "stripe",
@@ -191,24 +188,24 @@ def a_provider_event(**facts: Any) -> ProviderEvent:
             "type": "payment_intent.succeeded",
             "body_sha256": "0" * 64,
             "received_at": timezone.now(),
-            **facts,
+            **fields,
         }
     )
     event.save(force_insert=True)
     return event
 
 
-def a_provider_credential(**facts):
-    facts.setdefault("merchant", a_merchant())
-    return ProviderCredential.objects.create(handler="paypal", **facts)
+def a_provider_credential(**fields):
+    fields.setdefault("merchant", a_merchant())
+    return ProviderCredential.objects.create(handler="paypal", **fields)
 
 
-def a_provider_comparison(**facts: Any) -> ProviderComparison:
-    """Write how far a merchant's payments have been compared."""
-    facts.setdefault("merchant", a_merchant())
+def a_provider_comparison(**fields: Any) -> ProviderComparison:
+    """Insert a merchant's reconciliation cursor."""
+    fields.setdefault("merchant", a_merchant())
     now = timezone.now()
     comparison = ProviderComparison(
-        **{"handler": "stripe", "compared_until": now, "due_at": now, **facts}
+        **{"handler": "stripe", "compared_until": now, "due_at": now, **fields}
     )
     comparison.save(force_insert=True)
     return comparison
@@ -219,28 +216,28 @@ AnyRow = TypeVar("AnyRow", bound=Row)
 
 
 def move(row: Row, status: str) -> None:
-    """Put a row into a status at the database's prompt, with the times that belong to it."""
+    """Set a row's status with raw SQL, together with the columns that the status requires."""
     table, key = row._meta.db_table, row._meta.pk.column
-    times = ""
+    assignments = ""
     if isinstance(row, Operation):
         ended = status in {"succeeded", "failed", "cancelled"}
         sent = status not in {"accepted", "cancelled"}
-        times = (
+        assignments = (
             f", submitted_at = {'now()' if sent else 'NULL'}"
             f", settled_at = {'now()' if ended else 'NULL'}"
             f", next_look_at = {'now()' if status == 'indeterminate' else 'NULL'}"
         )
     if isinstance(row, Order) and status == "cancelled":
-        times = ", payment_status = 'voided', amount_captured = 0"
+        assignments = ", payment_status = 'voided', amount_captured = 0"
     elif isinstance(row, Order) and row.status == "cancelled":
-        times = ", payment_status = 'captured', amount_captured = amount_total"
-    statement = f"UPDATE {table} SET status = %s{times} WHERE {key} = %s"  # noqa: S608
+        assignments = ", payment_status = 'captured', amount_captured = amount_total"
+    statement = f"UPDATE {table} SET status = %s{assignments} WHERE {key} = %s"  # noqa: S608
     assert sql(statement, status, row.pk) == 1
 
 
 def brought_to(row: AnyRow, status: str) -> AnyRow:
-    """Bring a fresh row to a status by its shortest legal way, and read it again."""
-    for step in WAYS[type(row)][status]:
+    """Move a new row to a status through allowed transitions, and reload it."""
+    for step in STATUS_PATHS[type(row)][status]:
         move(row, step)
     row.refresh_from_db()
     return row

@@ -1,4 +1,4 @@
-"""The lifecycles: which step leads where, what a step asks for, and who wins a race."""
+"""Status transitions: allowed edges, preconditions and concurrent updates."""
 
 from __future__ import annotations
 
@@ -14,30 +14,30 @@ from orders.core.rules.transitions import REACHED_FROM, can_transition, precondi
 from orders.models import CheckoutSession, Operation, Order
 from tests.audit.rules import refused_by, undone
 from tests.orders.models.lifecycles import (
-    BEGINNINGS,
     CHECKOUTS,
     EDGES,
+    INITIAL_STATUSES,
     OPERATIONS,
     ORDERS,
     STATUSES,
-    begin,
-    go,
+    insert_with_status,
+    transition,
 )
 from tests.orders.models.rows import Row, a_checkout, an_operation, an_order, brought_to
 
-Step = Callable[[Any], object]
+TransitionMethod = Callable[[Any], object]
 
-# What the money has to be for an order's step; every other step asks for nothing.
+# The amounts that order transitions require. Other models' transitions have no preconditions.
 CAPTURED = {"amount_captured": 3500}
 UNCAPTURED = {"amount_captured": 0}
-ALL_BACK = {"amount_captured": 3500, "amount_refunded": 3500}
+FULLY_REFUNDED = {"amount_captured": 3500, "amount_refunded": 3500}
 
-STEPS: dict[str, dict[str, tuple[Step, str, dict[str, int]]]] = {
+TRANSITIONS: dict[str, dict[str, tuple[TransitionMethod, str, dict[str, int]]]] = {
     ORDERS: {
         "confirm": (Order.confirm, "confirmed", CAPTURED),
         "ship": (lambda row: row.ship(carrier="post", tracking_number="1"), "shipped", CAPTURED),
         "cancel": (Order.cancel, "cancelled", UNCAPTURED),
-        "refund": (Order.refund, "refunded", ALL_BACK),
+        "refund": (Order.refund, "refunded", FULLY_REFUNDED),
     },
     OPERATIONS: {
         "begin": (Operation.begin, "submitting", {}),
@@ -54,60 +54,62 @@ STEPS: dict[str, dict[str, tuple[Step, str, dict[str, int]]]] = {
     },
 }
 MODELS: dict[str, type[Row]] = {ORDERS: Order, OPERATIONS: Operation, CHECKOUTS: CheckoutSession}
-TRIED = [
+CASES = [
     (rule, name, status)
-    for rule, steps in STEPS.items()
-    for name in steps
+    for rule, methods in TRANSITIONS.items()
+    for name in methods
     for status in STATUSES[rule]
 ]
 
 
-class TestSteps:
-    @pytest.mark.parametrize(("rule", "name", "status"), TRIED)
-    def test_are_taken_along_the_drawn_edges_only(self, rule: str, name: str, status: str) -> None:
-        step, target, money = STEPS[rule][name]
-        row = MODELS[rule](status=status, **money)
+class TestTransitions:
+    @pytest.mark.parametrize(("rule", "name", "status"), CASES)
+    def test_follow_only_allowed_edges(self, rule: str, name: str, status: str) -> None:
+        method, target, amounts = TRANSITIONS[rule][name]
+        row = MODELS[rule](status=status, **amounts)
 
         if (status, target) in EDGES[rule]:
-            step(row)
+            method(row)
             assert row.status == target
         else:
             with pytest.raises(TransitionNotAllowed):
-                step(row)
+                method(row)
             assert row.status == status
 
-    @pytest.mark.parametrize("rule", STEPS)
-    def test_are_all_tried_here(self, rule: str) -> None:
+    @pytest.mark.parametrize("rule", TRANSITIONS)
+    def test_are_all_covered(self, rule: str) -> None:
         row = MODELS[rule]()
 
-        assert {step.name for step in row.get_all_status_transitions()} == set(STEPS[rule])
+        assert {method.name for method in row.get_all_status_transitions()} == set(
+            TRANSITIONS[rule]
+        )
         assert [str(status) for status in MODELS[rule].Status] == STATUSES[rule]
 
     @pytest.mark.parametrize(
         ("rule", "old", "new"), [(rule, *edge) for rule in EDGES for edge in sorted(EDGES[rule])]
     )
-    def test_along_the_drawn_edges_pass_the_trigger(self, rule: str, old: str, new: str) -> None:
-        assert refused_by(partial(go, rule, old, new)) == ""
+    def test_trigger_accepts_allowed_edges(self, rule: str, old: str, new: str) -> None:
+        assert refused_by(partial(transition, rule, old, new)) == ""
 
     @pytest.mark.parametrize(
-        ("rule", "status"), [(rule, one) for rule in BEGINNINGS for one in sorted(BEGINNINGS[rule])]
+        ("rule", "status"),
+        [(rule, status) for rule in INITIAL_STATUSES for status in sorted(INITIAL_STATUSES[rule])],
     )
-    def test_begin_where_the_trigger_lets_them(self, rule: str, status: str) -> None:
-        assert refused_by(partial(begin, rule, status)) == ""
+    def test_trigger_accepts_initial_statuses(self, rule: str, status: str) -> None:
+        assert refused_by(partial(insert_with_status, rule, status)) == ""
 
     @pytest.mark.parametrize(
-        ("rule", "status"), [(rule, one) for rule in EDGES for one in STATUSES[rule]]
+        ("rule", "status"), [(rule, status) for rule in EDGES for status in STATUSES[rule]]
     )
-    def test_may_lead_nowhere(self, rule: str, status: str) -> None:
-        """A row that is saved as it is stays what it is: only a change of status is a step."""
-        assert refused_by(partial(go, rule, status, status)) == ""
+    def test_trigger_accepts_an_unchanged_status(self, rule: str, status: str) -> None:
+        assert refused_by(partial(transition, rule, status, status)) == ""
 
 
 class TestRace:
-    """Two people hold the same row, and both take a step; the second to save is told."""
+    """When two copies of a row both change status, the second save fails."""
 
     @pytest.mark.parametrize(
-        ("write", "status", "first", "second"),
+        ("factory", "status", "first", "second"),
         [
             (an_order, "created", "confirm", "confirm"),
             (an_order, "confirmed", "ship", "ship"),
@@ -122,33 +124,33 @@ class TestRace:
         ],
     )
     def test_has_one_winner(
-        self, write: Callable[[], Row], status: str, first: str, second: str
+        self, factory: Callable[[], Row], status: str, first: str, second: str
     ) -> None:
         with undone():
-            row = brought_to(write(), status)
+            row = brought_to(factory(), status)
             winner, loser = (type(row).objects.get(pk=row.pk) for _ in range(2))
-            take(winner, first)
+            apply_transition(winner, first)
             with pytest.raises(ConcurrentTransition), transaction.atomic():
-                take(loser, second)
+                apply_transition(loser, second)
 
             row.refresh_from_db()
             assert row.status == winner.status
 
-    def test_is_not_lost_by_who_read_the_row_afterwards(self) -> None:
+    def test_does_not_affect_a_copy_loaded_after_the_first_save(self) -> None:
         with undone():
             row = brought_to(an_operation(), "submitting")
-            take(row, "lose_sight")
-            take(type(row).objects.get(pk=row.pk), "succeed")
+            apply_transition(row, "lose_sight")
+            apply_transition(type(row).objects.get(pk=row.pk), "succeed")
 
             row.refresh_from_db()
             assert row.status == "succeeded"
 
 
-def take(row: Row, name: str) -> None:
-    """Take a step and save it, with the times that belong to the new status."""
+def apply_transition(row: Row, name: str) -> None:
+    """Apply a transition and save it, with the timestamps that the new status requires."""
     rule = next(rule for rule, model in MODELS.items() if isinstance(row, model))
-    step, target, _ = STEPS[rule][name]
-    step(row)
+    method, target, _ = TRANSITIONS[rule][name]
+    method(row)
     changed = ["status"]
     if isinstance(row, Operation):
         row.submitted_at = row.created_at
@@ -158,14 +160,13 @@ def take(row: Row, name: str) -> None:
     row.save(update_fields=changed)
 
 
-def an_unwritten_order(status: str, **facts: Any) -> Order:
-    """Return an order that is in no table."""
-    return Order(status=status, amount_total=3500, **facts)
+def an_unsaved_order(status: str, **fields: Any) -> Order:
+    return Order(status=status, amount_total=3500, **fields)
 
 
 class TestPreconditions:
     @pytest.mark.parametrize(
-        ("step", "facts"),
+        ("method", "fields"),
         [
             ("confirm", {"amount_captured": 0}),
             ("confirm", {"amount_captured": 3500, "stock_available": False}),
@@ -175,23 +176,23 @@ class TestPreconditions:
             ("refund", {"amount_captured": 3500, "amount_refund_pending": 3500}),
         ],
     )
-    def test_keep_an_order_where_it_is(self, step: str, facts: dict[str, Any]) -> None:
-        order = an_unwritten_order("created", **facts)
+    def test_block_the_transition_when_unmet(self, method: str, fields: dict[str, Any]) -> None:
+        order = an_unsaved_order("created", **fields)
 
         with pytest.raises(TransitionNotAllowed):
-            getattr(order, step)()
+            getattr(order, method)()
         assert order.status == "created"
 
     def test_let_a_partly_captured_order_be_confirmed_and_refunded(self) -> None:
-        order = an_unwritten_order("created", amount_captured=1000)
+        order = an_unsaved_order("created", amount_captured=1000)
         order.confirm()
         order.amount_refunded = 1000
         order.refund()
 
         assert order.status == "refunded"
 
-    def test_are_told_by_name_whether_they_hold(self) -> None:
-        order = an_unwritten_order("shipped", amount_captured=3500, stock_available=False)
+    def test_are_reported_by_name_with_their_result(self) -> None:
+        order = an_unsaved_order("shipped", amount_captured=3500, stock_available=False)
 
         assert preconditions(order, "confirmed") == [
             {"name": "status", "passed": False},
@@ -200,8 +201,8 @@ class TestPreconditions:
         ]
         assert preconditions(order, "shipped") == [{"name": "status", "passed": False}]
 
-    def test_come_with_what_a_shipment_says(self) -> None:
-        order = an_unwritten_order("confirmed", amount_captured=3500)
+    def test_shipping_stores_the_carrier_and_tracking_number(self) -> None:
+        order = an_unsaved_order("confirmed", amount_captured=3500)
         order.ship(carrier="post", tracking_number="1")
 
         assert (order.carrier, order.tracking_number) == ("post", "1")
@@ -210,21 +211,23 @@ class TestPreconditions:
 class TestCanTransition:
     @pytest.mark.parametrize("to", sorted(REACHED_FROM))
     @pytest.mark.parametrize("status", STATUSES[ORDERS])
-    @pytest.mark.parametrize("facts", [CAPTURED, UNCAPTURED, ALL_BACK])
-    def test_agrees_with_the_steps(self, status: str, to: str, facts: dict[str, int]) -> None:
-        [step] = [step for step, target, _ in STEPS[ORDERS].values() if target == to]
-        order = an_unwritten_order(status, **facts)
+    @pytest.mark.parametrize("fields", [CAPTURED, UNCAPTURED, FULLY_REFUNDED])
+    def test_agrees_with_the_transition_methods(
+        self, status: str, to: str, fields: dict[str, int]
+    ) -> None:
+        [method] = [method for method, target, _ in TRANSITIONS[ORDERS].values() if target == to]
+        order = an_unsaved_order(status, **fields)
         violations = can_transition(order, to)
 
         try:
-            step(order)
+            method(order)
         except TransitionNotAllowed:
             assert violations != []
         else:
             assert violations == []
 
-    def test_says_from_where_an_order_may_go(self) -> None:
-        order = an_unwritten_order("shipped", **ALL_BACK)
+    def test_names_the_allowed_source_statuses(self) -> None:
+        order = an_unsaved_order("shipped", **FULLY_REFUNDED)
 
         assert can_transition(order, "refunded") == [
             (
@@ -234,7 +237,7 @@ class TestCanTransition:
         ]
 
     @pytest.mark.parametrize(
-        ("to", "facts", "words"),
+        ("to", "fields", "reason"),
         [
             ("confirmed", UNCAPTURED, "the payment has not been captured"),
             (
@@ -246,12 +249,14 @@ class TestCanTransition:
             ("refunded", CAPTURED, "the captured amount has not been fully refunded"),
         ],
     )
-    def test_says_what_stands_in_the_way(self, to: str, facts: dict[str, Any], words: str) -> None:
-        order = an_unwritten_order("created", **facts)
+    def test_explains_an_unmet_precondition(
+        self, to: str, fields: dict[str, Any], reason: str
+    ) -> None:
+        order = an_unsaved_order("created", **fields)
 
-        assert can_transition(order, to) == [f"The order's status cannot change to {to}: {words}."]
+        assert can_transition(order, to) == [f"The order's status cannot change to {to}: {reason}."]
 
-    def test_names_everything_that_stands_in_the_way(self) -> None:
-        order = an_unwritten_order("refunded", amount_captured=0, stock_available=False)
+    def test_lists_every_unmet_precondition(self) -> None:
+        order = an_unsaved_order("refunded", amount_captured=0, stock_available=False)
 
         assert len(can_transition(order, "confirmed")) == 3

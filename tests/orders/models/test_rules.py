@@ -1,4 +1,4 @@
-"""The rules of money, each broken once with the rule and once without it."""
+"""Database constraints and triggers. Each violation is tried with its rule and without it."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ from tests.orders.models.violations import NOW, VIOLATIONS
 
 pytestmark = pytest.mark.slow
 
-# What the database itself holds of MISSION.md's invariants. What it cannot hold (that no provider
-# is called inside a transaction, that Redis may be empty) has its tests beside the code.
+# The rules that enforce each payment invariant. Invariants that the database cannot enforce (no
+# provider call inside a transaction, Redis may be empty) are tested elsewhere.
 INVARIANTS = {
     1: {
         "one_order_per_key_and_generation",
@@ -53,82 +53,82 @@ COPYING_TRIGGERS = {
 }
 
 
-class TestRulesOfMoney:
+class TestDatabaseRules:
     @pytest.mark.fast
     @pytest.mark.parametrize("violation", VIOLATIONS, ids=str)
-    def test_refuse_what_breaks_them(self, violation: Violation) -> None:
+    def test_reject_each_violation(self, violation: Violation) -> None:
         assert refused_by(violation.breaks) == (violation.says or violation.rule)
 
     @pytest.mark.parametrize("violation", VIOLATIONS, ids=str)
-    def test_are_all_that_refuses_it(self, violation: Violation) -> None:
+    def test_violation_succeeds_without_its_rule(self, violation: Violation) -> None:
         assert refused_without(violation) == ""
 
     @pytest.mark.fast
-    def test_are_all_tried_here(self) -> None:
+    def test_are_all_covered(self) -> None:
         assert {violation.rule for violation in VIOLATIONS} == rules_of("orders") - COPYING_TRIGGERS
 
     @pytest.mark.parametrize("number", INVARIANTS)
-    def test_hold_the_invariants(self, number: int) -> None:
+    def test_exist_for_each_invariant(self, number: int) -> None:
         assert INVARIANTS[number] <= rules_of("orders")
 
 
-def refused(breaks: Callable[[], object]) -> bool:
-    """Whether some rule refuses; leaves nothing behind."""
-    return bool(refused_by(breaks))
+def is_rejected(write: Callable[[], object]) -> bool:
+    """Whether a constraint or trigger rejects the write, which is always rolled back."""
+    return bool(refused_by(write))
 
 
 class TestCheckout:
     @pytest.mark.parametrize("status", ["failed", "cancelled"])
-    def test_may_be_charged_again_once_its_charge_moved_nothing(self, status: str) -> None:
-        def again() -> None:
+    def test_may_be_charged_again_after_a_failed_or_cancelled_charge(self, status: str) -> None:
+        def insert_both() -> None:
             first = brought_to(an_operation(), status)
             an_operation(checkout=first.checkout)
 
-        assert not refused(again)
+        assert not is_rejected(insert_both)
 
     @pytest.mark.parametrize("kind", ["refund", "capture", "void"])
     def test_may_have_other_operations_beside_its_charge(self, kind: str) -> None:
-        def beside() -> None:
+        def insert_both() -> None:
             first = brought_to(an_operation(), "succeeded")
             an_operation(checkout=first.checkout, type=kind)
 
-        assert not refused(beside)
+        assert not is_rejected(insert_both)
 
     def test_may_be_charged_again_once_its_charge_is_released(self) -> None:
-        def again() -> None:
+        def insert_both() -> None:
             first = brought_to(an_operation(), "succeeded")
             first.released_at = NOW
             first.save(update_fields=["released_at"])
             an_operation(checkout=first.checkout)
 
-        assert not refused(again)
+        assert not is_rejected(insert_both)
 
     def test_may_have_a_new_order_once_its_order_is_cancelled(self) -> None:
-        def again() -> None:
+        def insert_both() -> None:
             first = brought_to(an_order(amount_captured=0), "cancelled")
             an_order(checkout=first.checkout)
 
-        assert not refused(again)
+        assert not is_rejected(insert_both)
 
     @pytest.mark.parametrize("total", [1, 99_999_999])
-    def test_may_come_to_the_least_and_the_most(self, total: int) -> None:
-        assert not refused(partial(a_checkout, amount_subtotal=total, amount_total=total))
+    def test_accepts_small_and_large_totals(self, total: int) -> None:
+        assert not is_rejected(partial(a_checkout, amount_subtotal=total, amount_total=total))
 
 
 class TestOperation:
-    def test_may_be_tried_again_under_its_handler_key_once_it_failed(self) -> None:
-        def again() -> None:
+    def test_may_be_retried_under_its_handler_key_after_a_failure(self) -> None:
+        def insert_both() -> None:
             first = brought_to(an_operation(), "failed")
             an_operation(checkout=first.checkout, handler_key=first.handler_key, retry_count=1)
 
-        assert not refused(again)
+        assert not is_rejected(insert_both)
 
     def test_may_share_its_handler_key_with_another_merchants(self) -> None:
-        def of_two_merchants() -> None:
+        def insert_both() -> None:
             an_operation(handler_key="key")
             an_operation(handler_key="key")
 
-        assert not refused(of_two_merchants)
+        assert not is_rejected(insert_both)
 
     def test_may_share_its_reference_with_an_operation_of_another_type(self) -> None:
         def charge_and_capture() -> None:
@@ -137,19 +137,19 @@ class TestOperation:
                 operation = an_operation(checkout=checkout, type=kind, reference="pi_1")
                 brought_to(operation, "succeeded")
 
-        assert not refused(charge_and_capture)
+        assert not is_rejected(charge_and_capture)
 
 
 class TestOrder:
     def test_may_share_its_key_and_payment_with_another_merchants(self) -> None:
-        def of_two_merchants() -> None:
+        def insert_both() -> None:
             for _ in range(2):
                 an_order(idempotency_key="key", payment_reference="pi_1")
 
-        assert not refused(of_two_merchants)
+        assert not is_rejected(insert_both)
 
-    def test_may_share_its_key_with_an_order_of_an_earlier_life(self) -> None:
-        def of_two_lives() -> None:
+    def test_may_share_its_key_with_an_order_of_an_earlier_generation(self) -> None:
+        def insert_both() -> None:
             first = an_order()
             an_order(
                 checkout=a_checkout(merchant=first.merchant),
@@ -157,12 +157,12 @@ class TestOrder:
                 generation=1,
             )
 
-        assert not refused(of_two_lives)
+        assert not is_rejected(insert_both)
 
-    def test_may_be_shipped_after_money_went_back(self) -> None:
+    def test_may_be_shipped_after_a_refund(self) -> None:
         def ship() -> None:
             order = brought_to(an_order(amount_refunded=3000, amount_refund_pending=500), "created")
             move(order, "confirmed")
             move(order, "shipped")
 
-        assert not refused(ship)
+        assert not is_rejected(ship)

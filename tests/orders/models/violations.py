@@ -1,4 +1,4 @@
-"""Every way to break the rules of money."""
+"""Violations of every constraint and trigger in the orders app."""
 
 from __future__ import annotations
 
@@ -47,50 +47,52 @@ from tests.orders.models.rows import (
     an_order,
     brought_to,
 )
-from tests.orders.models.wrong_amounts import AMOUNTS, TOLD_WRONGLY
+from tests.orders.models.wrong_amounts import AMOUNTS, WRONG_PAYMENT_STATUSES
 
 ONE_CHARGE = "one_live_charge_per_checkout"
-ENDS = "ended_operations_say_when"
+SETTLED_AT = "ended_operations_say_when"
 NOW = timezone.now()
 
 
-def twice(write: Callable[..., Any], *same: str, **different: Any) -> Callable[[], None]:
-    """Return what writes two rows of which some members are the same."""
+def duplicate(
+    factory: Callable[..., Any], *shared_fields: str, **overrides: Any
+) -> Callable[[], None]:
+    """Return a function that inserts two rows with equal values in the named fields."""
 
-    def breaks() -> None:
-        first = write()
-        write(**{name: getattr(first, name) for name in same}, **different)
+    def violate() -> None:
+        first = factory()
+        factory(**{name: getattr(first, name) for name in shared_fields}, **overrides)
 
-    return breaks
+    return violate
 
 
 def another_charge_while(status: str) -> Violation:
-    """Return the violation of charging a checkout whose charge is in a status."""
+    """Return a violation that charges a checkout again while its first charge has `status`."""
 
-    def breaks() -> None:
+    def violate() -> None:
         first = brought_to(an_operation(), status)
         an_operation(checkout=first.checkout)
 
-    return Violation(ONE_CHARGE, f"another charge while one is {status}", breaks)
+    return Violation(ONE_CHARGE, f"another charge while one is {status}", violate)
 
 
 def another_order_while(status: str) -> Violation:
-    """Return the violation of a second order for a checkout whose order is in a status."""
+    """Return a violation that adds an order to a checkout whose first order has `status`."""
 
-    def breaks() -> None:
+    def violate() -> None:
         first = brought_to(an_order(), status)
         an_order(checkout=first.checkout)
 
     name = "one_live_order_per_checkout"
-    return Violation(name, f"another order while one is {status}", breaks)
+    return Violation(name, f"another order while one is {status}", violate)
 
 
-def the_same_try_again() -> None:
+def duplicate_attempt() -> None:
     first = brought_to(an_operation(), "failed")
     an_operation(checkout=first.checkout, handler_key=first.handler_key)
 
 
-def the_next_try_while_one_is_live() -> None:
+def retry_unresolved_attempt() -> None:
     first = brought_to(an_operation(type="refund"), "indeterminate")
     an_operation(
         type="refund",
@@ -101,49 +103,48 @@ def the_next_try_while_one_is_live() -> None:
     )
 
 
-def one_refund_told_twice() -> None:
+def duplicate_refund_reference() -> None:
     order = an_order()
     for _ in range(2):
         refund = an_operation(type="refund", checkout=order.checkout, order=order, reference="re_1")
         brought_to(refund, "succeeded")
 
 
-def another_way_out_while(first: str, status: str, second: str) -> Violation:
-    """Return the violation of a capture or void beside another one of the same order."""
+def second_capture_or_void(first: str, status: str, second: str) -> Violation:
 
-    def breaks() -> None:
-        one = brought_to(an_operation(type=first), status)
-        an_operation(type=second, checkout=one.checkout, order=one.order)
+    def violate() -> None:
+        operation = brought_to(an_operation(type=first), status)
+        an_operation(type=second, checkout=operation.checkout, order=operation.order)
 
     name = "one_live_capture_or_void_per_order"
-    return Violation(name, f"a {second} while a {first} is {status}", breaks)
+    return Violation(name, f"a {second} while a {first} is {status}", violate)
 
 
-def marked(kind: str, status: str, **mark: Any) -> None:
-    """Mark an operation as released or reversed that cannot have been."""
+def mark_operation(kind: str, status: str, **timestamps: Any) -> None:
+    """Insert an operation, then set its `released_at` or `reversed_at`."""
     operation = brought_to(an_operation(type=kind), status)
-    for name, value in mark.items():
+    for name, value in timestamps.items():
         setattr(operation, name, value)
-    operation.save(update_fields=[*mark])
+    operation.save(update_fields=[*timestamps])
 
 
-def cancelled_with_its_money_reserved() -> None:
+def cancel_without_voiding() -> None:
     order = an_order(amount_captured=0)
     order.cancel()
     order.save(update_fields=["status"])
 
 
-def submitting_without_a_time() -> None:
+def submit_without_timestamp() -> None:
     an_operation(status="submitting", submitted_at=None)
 
 
-def an_end_without_a_time() -> None:
+def fail_without_timestamp() -> None:
     operation = brought_to(an_operation(), "submitting")
     operation.fail()
     operation.save(update_fields=["status"])
 
 
-def unknown_without_a_look() -> None:
+def indeterminate_without_look_up() -> None:
     operation = brought_to(an_operation(), "submitting")
     operation.lose_sight()
     operation.save(update_fields=["status"])
@@ -167,7 +168,7 @@ def a_member_of_an_unknown_role() -> None:
     Member(user=user, merchant=a_merchant(), role="owner").save(force_insert=True)
 
 
-WORDS = [
+INVALID_VALUES = [
     Violation("checkout_capture_is_known", "later", partial(a_checkout, capture="later")),
     Violation("merchant_ids_are_plain", "capitals", partial(a_merchant, id=a_name("Acme"))),
     Violation("merchant_ids_are_plain", "a colon", partial(a_merchant, id=a_name("a:b"))),
@@ -178,8 +179,10 @@ WORDS = [
     ),
     Violation(
         "one_paid_checkout_per_merchant_order",
-        "two checkouts that are paid for one order of a shop",
-        twice(partial(a_checkout, pays_merchant_order="A-2"), "merchant", "pays_merchant_order"),
+        "two paid checkouts for one merchant order",
+        duplicate(
+            partial(a_checkout, pays_merchant_order="A-2"), "merchant", "pays_merchant_order"
+        ),
     ),
     Violation("api_key_role_is_known", "root", partial(an_api_key, role="root")),
     Violation("member_role_is_known", "owner", a_member_of_an_unknown_role),
@@ -193,33 +196,33 @@ VIOLATIONS = [
     Violation(
         "one_live_charge_per_exclusive_token",
         "one token for two checkouts",
-        twice(partial(an_operation, token_digest="digest")),
+        duplicate(partial(an_operation, token_digest="digest")),
     ),
     Violation(
         "one_credential_per_merchant_and_handler",
         "two rows for one handler",
-        twice(a_provider_credential, "merchant"),
+        duplicate(a_provider_credential, "merchant"),
     ),
     Violation("lost_spends_count_once", "one payment twice", a_lost_payment_counted_twice),
     Violation("one_probe_run_per_merchant_and_handler", "two runs for one handler", two_probe_runs),
-    Violation("one_operation_per_handler_key_and_try", "the same try again", the_same_try_again),
+    Violation("one_operation_per_handler_key_and_try", "a duplicate attempt", duplicate_attempt),
     Violation(
         "one_live_operation_per_handler_key",
-        "the next try while one is live",
-        the_next_try_while_one_is_live,
+        "a retry of an unresolved attempt",
+        retry_unresolved_attempt,
     ),
     Violation(
-        "one_operation_per_provider_reference", "one refund told twice", one_refund_told_twice
+        "one_operation_per_provider_reference", "a duplicate reference", duplicate_refund_reference
     ),
     *(
-        another_way_out_while(first, status, second)
+        second_capture_or_void(first, status, second)
         for first, second in (("capture", "void"), ("void", "capture"), ("capture", "capture"))
         for status in ("accepted", "submitting", "indeterminate", "succeeded")
     ),
     *(
         Violation(
             "captures_voids_and_refunds_have_an_order",
-            f"a {kind} of no order",
+            f"a {kind} without an order",
             partial(an_operation, type=kind, order=None),
         )
         for kind in ("capture", "void", "refund")
@@ -228,7 +231,7 @@ VIOLATIONS = [
         Violation(
             "only_made_charges_are_released",
             f"a {status} {kind} that is released",
-            partial(marked, kind, status, released_at=NOW),
+            partial(mark_operation, kind, status, released_at=NOW),
         )
         for kind, status in (
             ("charge", "failed"),
@@ -240,27 +243,27 @@ VIOLATIONS = [
         Violation(
             "only_made_refunds_are_reversed",
             f"a {status} {kind} that is reversed",
-            partial(marked, kind, status, reversed_at=NOW),
+            partial(mark_operation, kind, status, reversed_at=NOW),
         )
         for kind, status in (("refund", "failed"), ("charge", "succeeded"))
     ),
     *(
         Violation(
             "payment_status_says_what_the_amounts_say",
-            f"{told} with {amounts}",
-            partial(an_order, payment_status=told, **amounts),
+            f"{status} with {amounts}",
+            partial(an_order, payment_status=status, **amounts),
         )
-        for told, amounts in TOLD_WRONGLY
+        for status, amounts in WRONG_PAYMENT_STATUSES
     ),
     Violation(
         "cancelled_orders_are_voided",
-        "a cancelled order whose money is reserved",
-        cancelled_with_its_money_reserved,
+        "a cancelled order that is still authorised",
+        cancel_without_voiding,
     ),
     Violation(
         "one_row_per_movement_of_an_order",
-        "one movement told twice",
-        twice(an_external_movement, "order", "reference"),
+        "a duplicate reference",
+        duplicate(an_external_movement, "order", "reference"),
     ),
     *(
         Violation(
@@ -270,15 +273,15 @@ VIOLATIONS = [
         )
         for kind, status in (("refund", "lost"), ("refund", "open"), ("dispute", "succeeded"))
     ),
-    Violation("sent_operations_say_when", "a send without a time", submitting_without_a_time),
-    Violation(ENDS, "an end without a time", an_end_without_a_time),
-    Violation(ENDS, "a time without an end", partial(an_operation, settled_at=NOW)),
+    Violation("sent_operations_say_when", "no submitted_at", submit_without_timestamp),
+    Violation(SETTLED_AT, "failed without settled_at", fail_without_timestamp),
+    Violation(SETTLED_AT, "accepted with settled_at", partial(an_operation, settled_at=NOW)),
     Violation(
-        "indeterminate_operations_are_looked_up", "one nobody looks up", unknown_without_a_look
+        "indeterminate_operations_are_looked_up", "no next_look_at", indeterminate_without_look_up
     ),
     Violation(
         "one_order_per_key_and_generation",
-        "a second order of one key",
+        "a second order with the same key",
         lambda: an_order(
             checkout=a_checkout(merchant=(first := an_order()).merchant),
             idempotency_key=first.idempotency_key,
@@ -292,25 +295,28 @@ VIOLATIONS = [
             payment_reference=first.payment_reference,
         ),
     ),
-    Violation("one_api_key_per_prefix", "a second key", twice(an_api_key, "prefix")),
-    Violation("one_api_key_per_secret", "a second key", twice(an_api_key, "hash")),
+    Violation("one_api_key_per_prefix", "a second key", duplicate(an_api_key, "prefix")),
+    Violation("one_api_key_per_secret", "a second key", duplicate(an_api_key, "hash")),
     Violation(
         "one_row_per_provider_event",
-        "one event told twice",
-        twice(a_provider_event, "merchant", "event_id"),
+        "a duplicate event",
+        duplicate(a_provider_event, "merchant", "event_id"),
     ),
     Violation(
         "one_comparison_per_merchant_and_provider",
-        "a merchant that is compared twice",
-        twice(a_provider_comparison, "merchant"),
+        "a second reconciliation cursor",
+        duplicate(a_provider_comparison, "merchant"),
     ),
-    *(Violation(rule, how, partial(write, **amounts)) for rule, how, write, amounts in AMOUNTS),
+    *(
+        Violation(rule, label, partial(factory, **amounts))
+        for rule, label, factory, amounts in AMOUNTS
+    ),
     Violation(
         "confirmed_orders_are_captured",
-        "an order confirmed without its money",
+        "an order confirmed before capture",
         partial(an_order, status="confirmed", amount_captured=0),
     ),
-    *WORDS,
+    *INVALID_VALUES,
     *FORBIDDEN,
     *refund_requests.VIOLATIONS,
     *order_requests.VIOLATIONS,

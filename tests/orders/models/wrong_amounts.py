@@ -1,4 +1,4 @@
-"""Amounts that the rules of money refuse."""
+"""Amounts that violate a database constraint."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from functools import partial
 from tests.orders.models.rows import a_checkout, an_operation, an_order
 
 IN_RANGE = "order_amounts_are_in_range"
-NO_MORE_BACK = "refunds_never_exceed_what_was_captured"
+NO_OVER_REFUND = "refunds_never_exceed_what_was_captured"
 CHARGEABLE = "checkout_total_is_chargeable"
 SUM_OF_PARTS = "checkout_total_is_the_sum_of_its_parts"
 NOT_NEGATIVE = "checkout_parts_are_not_negative"
@@ -16,33 +16,33 @@ AMOUNTS: list[tuple[str, str, Callable[..., object], dict[str, int]]] = [
     (IN_RANGE, "a negative total", an_order, {"amount_total": -1, "amount_captured": 0}),
     (
         IN_RANGE,
-        "less than nothing back",
+        "a negative refund",
         partial(an_order, payment_status="captured"),
         {"amount_refunded": -1},
     ),
-    (IN_RANGE, "less than nothing on its way", an_order, {"amount_refund_pending": -1}),
-    (IN_RANGE, "less than nothing disputed", an_order, {"amount_disputed": -1}),
-    (IN_RANGE, "less than nothing back elsewhere", an_order, {"amount_refunded_externally": -1}),
-    (IN_RANGE, "more back elsewhere than back", an_order, {"amount_refunded_externally": 1}),
+    (IN_RANGE, "a negative pending refund", an_order, {"amount_refund_pending": -1}),
+    (IN_RANGE, "a negative dispute", an_order, {"amount_disputed": -1}),
+    (IN_RANGE, "a negative external refund", an_order, {"amount_refunded_externally": -1}),
+    (IN_RANGE, "external refunds above all refunds", an_order, {"amount_refunded_externally": 1}),
     (
         IN_RANGE,
-        "less than nothing captured",
+        "a negative capture",
         an_order,
         {"amount_captured": -1, "amount_refunded": -1},
     ),
     (
-        NO_MORE_BACK,
-        "one cent too much on its way",
+        NO_OVER_REFUND,
+        "a pending refund one cent too large",
         an_order,
         {"amount_refunded": 3000, "amount_refund_pending": 501},
     ),
     (
-        NO_MORE_BACK,
-        "a refund of what is only reserved",
+        NO_OVER_REFUND,
+        "a refund of an uncaptured payment",
         an_order,
         {"amount_captured": 0, "amount_refund_pending": 1},
     ),
-    ("operations_move_something", "an amount of nothing", an_operation, {"amount": 0}),
+    ("operations_move_something", "a zero amount", an_operation, {"amount": 0}),
     ("operations_move_something", "a negative amount", an_operation, {"amount": -3500}),
     (
         CHARGEABLE,
@@ -80,7 +80,7 @@ AMOUNTS: list[tuple[str, str, Callable[..., object], dict[str, int]]] = [
         {"amount_subtotal": -1, "shipping_amount": 3501},
     ),
 ]
-TOLD_WRONGLY: list[tuple[str, dict[str, int]]] = [
+WRONG_PAYMENT_STATUSES: list[tuple[str, dict[str, int]]] = [
     ("authorized", {}),
     ("voided", {}),
     ("captured", {"amount_captured": 0}),

@@ -1,4 +1,4 @@
-"""Where webhooks may go: into the internet, and not into the network that Sarvex runs in."""
+"""Webhooks may be sent only to public addresses, never to a private network."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from orders.webhooks.post import post
 
 @pytest.fixture(autouse=True)
 def production(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Allow what is allowed outside of development."""
+    """Forbid private addresses, as in production."""
     monkeypatch.setattr(settings, "SARVEX_WEBHOOK_ALLOW_PRIVATE", False)
 
 
-class TestAUrl:
+class TestCheckedUrl:
     @pytest.mark.parametrize(
         "url",
         [
@@ -28,7 +28,7 @@ class TestAUrl:
             "https://[2606:2800:21f:cb07:6820:80da:af6b:8b2c]/",
         ],
     )
-    def test_may_lead_into_the_internet(self, url: str) -> None:
+    def test_accepts_a_public_https_url(self, url: str) -> None:
         checked_url(url)
 
     @pytest.mark.parametrize(
@@ -60,17 +60,17 @@ class TestAUrl:
             "https://169.254.169.254/latest/meta-data/",
         ],
     )
-    def test_may_lead_nowhere_else(self, url: str) -> None:
+    def test_rejects_an_invalid_or_private_url(self, url: str) -> None:
         with pytest.raises(AddressRefused):
             checked_url(url)
 
 
-class TestAnAddress:
+class TestIsPublic:
     @pytest.mark.parametrize(
         "address",
         ["8.8.8.8", "2001:4860:4860::8888", "64:ff9b::808:808", "::ffff:8.8.8.8", "2002:808:808::"],
     )
-    def test_is_public(self, address: str) -> None:
+    def test_accepts_a_public_address(self, address: str) -> None:
         assert is_public(address)
 
     @pytest.mark.parametrize(
@@ -108,13 +108,13 @@ class TestAnAddress:
             "ff02::1",
         ],
     )
-    def test_is_of_some_network_or_machine(self, address: str) -> None:
+    def test_rejects_a_private_or_reserved_address(self, address: str) -> None:
         assert not is_public(address)
 
 
-class TestAName:
-    def test_that_leads_into_the_own_network_is_refused_when_something_is_sent(self) -> None:
-        """Every machine's own name has an address that is not public, or none."""
+class TestHostName:
+    def test_is_rejected_at_send_time_if_it_resolves_to_a_private_address(self) -> None:
+        """Assumes that the local host name does not resolve to a public address."""
         url = f"https://{socket.gethostname()}/webhooks"
         checked_url(url)
 
@@ -123,7 +123,7 @@ class TestAName:
         assert outcome.status is None
         assert outcome.error == "The URL is not allowed. Must not point to a private network."
 
-    def test_that_has_a_public_and_a_private_address_is_refused(
+    def test_is_rejected_if_any_of_its_addresses_is_private(
         self, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         def look_up(*_: object, **__: object) -> list[tuple[object, ...]]:

@@ -1,4 +1,4 @@
-"""What workers, staff and restores do to payouts."""
+"""Simulate workers, staff actions and database restores in payout tests."""
 
 from datetime import timedelta
 
@@ -33,11 +33,11 @@ def look_up(shop, operation_id, *, after=0):
     return shop.call("POST", path, {}, role="operator").json()
 
 
-def run_guardian(shop):
+def run_recovery(shop):
     """Deliver the shop's recovery events, and those that they cause."""
-    events, seen = OutboxEvent.objects.filter(merchant=shop.id, topic=ORDER_INTENT), []
-    while event := events.exclude(id__in=seen).order_by("id").first():
-        seen.append(event.id)
+    events, delivered = OutboxEvent.objects.filter(merchant=shop.id, topic=ORDER_INTENT), []
+    while event := events.exclude(id__in=delivered).order_by("id").first():
+        delivered.append(event.id)
         guard_intention(event)
 
 
@@ -74,7 +74,7 @@ def resolve(shop, operation_id, verdict, reference="", *, accept=True):
 
 
 def transfer_late(payee, operation_id, amount=2500):
-    """Have Stripe carry out an operation's request that Sarvex has given up on."""
+    """Make Stripe execute a transfer request after Sarvex has abandoned it."""
     shop = payee.shop
     return connect(shop).request(
         "POST",
@@ -88,7 +88,7 @@ def transfer_late(payee, operation_id, amount=2500):
 
 
 def lose_payouts(payee):
-    """Have the database forget every payout under a mandate, as a restore does."""
+    """Delete every payout under a mandate, as a database restore would."""
     names = {"merchant": payee.shop.id, "mandate": payee.mandate}
     with transaction.atomic(), connection.cursor() as cursor:
         for table in LOST:

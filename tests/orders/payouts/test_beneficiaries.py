@@ -11,7 +11,7 @@ from orders.models import Operation
 from orders.payments.settle import settle
 from tests.confirmations import approved, require_confirmations
 from tests.mandates import new_mandate
-from tests.orders.payouts.steps import look_up, run_guardian
+from tests.orders.payouts.steps import look_up, run_recovery
 from tests.patience import PATIENCE
 from tests.payouts import connect, execute, new_beneficiary, post_beneficiary
 from tests.shop import new_key, open_shop
@@ -96,7 +96,7 @@ class TestExistingAccount:
         connect(acme).restrict(listed(acme)[0]["destination"])
         payee.pay()
 
-        run_guardian(acme)
+        run_recovery(acme)
 
         assert listed(acme)[0]["status_reason"] == "requirements.past_due"
 
@@ -148,7 +148,10 @@ class TestNewAccount:
         first, again = (post_beneficiary(acme, key=key).json() for _ in range(2))
         extra = post_link(acme, first["id"]).json()
 
-        links = {each["onboarding_url"].rpartition("/")[2] for each in (first, again, extra)}
+        links = {
+            beneficiary["onboarding_url"].rpartition("/")[2]
+            for beneficiary in (first, again, extra)
+        }
 
         assert (again["id"], len(links), len(connect(acme).accounts())) == (first["id"], 3, 1)
         assert is_stored(first["destination"])
@@ -207,7 +210,7 @@ class TestNewAccount:
         late = Outcome(result=Result.SUCCEEDED, reference=account, amount=0, currency="usd")
 
         settle(first["id"], late, actor="system:tests", now=timezone.now())
-        run_guardian(acme)
+        run_recovery(acme)
 
         assert listed(acme)[0]["destination"] == account
 

@@ -45,7 +45,9 @@ class TestInvoice:
     def test_is_paid_once_by_simultaneous_requests(self, acme, payee):
         references = ["INV-1", "inv-1", "#INV-1", "INV 1", "INV1", "INV-1"]
 
-        responses = at_once(*[partial(payee.saved_again().pay, each) for each in references])
+        responses = at_once(
+            *[partial(payee.saved_again().pay, reference) for reference in references]
+        )
 
         assert sorted(response.status for response in responses) == [200] + [409] * 5
         assert len(connect(acme).transfers()) == 1

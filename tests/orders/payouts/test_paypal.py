@@ -15,7 +15,7 @@ from orders.payouts.reconcile import reconcile_payouts
 from orders.payouts.repeat_payout import NotRepeatable, repeat_payout
 from orders.reconciliation.possible_verdicts import ProviderSaysOtherwise
 from tests.mandates import change_mandate
-from tests.orders.payouts.steps import look_up, reconcile, resolve, run_guardian, staff_claim
+from tests.orders.payouts.steps import look_up, reconcile, resolve, run_recovery, staff_claim
 from tests.payouts import connect, new_payee
 from tests.shop import new_key, open_shop
 
@@ -132,25 +132,25 @@ class TestPayout:
 
 
 class TestLostResponse:
-    def test_is_never_taken_for_not_sent(self, shop, payee):
+    def test_is_never_treated_as_not_sent(self, shop, payee):
         operation_id = unknown(payee, "drop_before")
 
         assert look_up(shop, operation_id, after=40 * 86400)["status"] == "indeterminate"
         assert (payee.spent_and_held(), len(shop.provider().requests(**SEND))) == ((0, 2500), 1)
 
-    def test_is_ended_by_its_webhook(self, shop, payee):
+    def test_is_resolved_by_its_webhook(self, shop, payee):
         unknown(payee, "drop_after")
 
         shop.catch_up()
 
         assert (payee.statuses(), len(shop.provider().requests(**SEND))) == (["paid"], 1)
 
-    def test_without_a_webhook_is_ended_by_reconciliation(self, shop, payee):
+    def test_without_a_webhook_is_resolved_by_reconciliation(self, shop, payee):
         unknown(payee, "drop_after")
 
         assert (reconcile(shop), payee.statuses()) == (["payout_synced"], ["paid"])
 
-    def test_is_ended_by_staff_with_the_batchs_id(self, shop, payee):
+    def test_is_resolved_by_staff_with_the_batch_id(self, shop, payee):
         operation_id = unknown(payee, "drop_after")
 
         resolve(shop, operation_id, "succeeded", batches(shop)[0]["id"])
@@ -163,13 +163,13 @@ class TestLostResponse:
         assert payee.spent_and_held() == (0, 0)
 
         shop.catch_up()
-        run_guardian(shop)
+        run_recovery(shop)
 
         assert (payee.statuses(), payee.spent_and_held()) == (["pending"], (0, 2500))
         assert payee.pay().status == 409
         set_status(shop, "RETURNED")
         shop.catch_up()
-        run_guardian(shop)
+        run_recovery(shop)
         assert (payee.statuses(), payee.spent_and_held()) == (["failed"], (0, 0))
 
 
@@ -206,7 +206,7 @@ class TestFailingByHand:
             assert reconcile_payouts(merchant, "paypal", later, later, "system:tests") == []
 
         reconcile_payouts(merchant, "paypal", later, later, "system:tests")
-        run_guardian(shop)
+        run_recovery(shop)
 
         assert payee.spent_and_held() == counted
 

@@ -7,7 +7,7 @@ from orders.models import Merchant
 from orders.payments.submit import submit_accepted
 from orders.payouts.sync import read_payout, sync_payout
 from tests.mandates import change_mandate
-from tests.orders.payouts.steps import look_up, reconcile, resolve, run_guardian, transfer_late
+from tests.orders.payouts.steps import look_up, reconcile, resolve, run_recovery, transfer_late
 from tests.payouts import connect, new_payee
 from tests.shop import new_key
 
@@ -20,7 +20,7 @@ def sends(shop):
     return len(connect(shop).requests(kind="payout"))
 
 
-def given_up(payee, key=""):
+def unsent_operation(payee, key=""):
     """Return the id of an operation that a look-up has proven not to have arrived."""
     connect(payee.shop).fault("drop_before", kind="payout")
     operation_id = payee.pay(key=key).json()["id"]
@@ -42,7 +42,7 @@ class TestLostResponse:
         assert (again.status, again.json()["id"]) == (200, first.json()["id"])
         assert (payee.statuses(), payee.spent_and_held(), sends(acme)) == (["paid"], (2500, 0), 1)
 
-    def test_is_ended_by_the_webhook(self, acme, payee):
+    def test_is_resolved_by_the_webhook(self, acme, payee):
         connect(acme).fault("drop_after", kind="payout")
         payee.pay()
 
@@ -72,7 +72,7 @@ class TestLostResponse:
         assert look_up(acme, operation_id, after=300)["status"] == "indeterminate"
 
     @pytest.mark.fast
-    def test_of_another_amount_is_not_believed(self, acme, payee):
+    def test_with_another_amount_is_not_accepted(self, acme, payee):
         connect(acme).fault("wrong_amount", kind="payout")
 
         assert (payee.pay().status, payee.spent_and_held()) == (202, (0, 2500))
@@ -82,7 +82,7 @@ class TestLostResponse:
 class TestRequestThatNeverArrived:
     def test_is_sent_by_a_retry_as_the_same_payout(self, acme, payee):
         key = new_key()
-        operation_id = given_up(payee, key)
+        operation_id = unsent_operation(payee, key)
         assert (payee.statuses(), payee.spent_and_held()) == (["failed"], (0, 0))
 
         assert payee.pay(key=key).status == 200
@@ -94,7 +94,7 @@ class TestRequestThatNeverArrived:
 
     def test_is_not_sent_by_a_retry_once_its_reference_is_paid(self, acme, payee):
         key = new_key()
-        given_up(payee, key)
+        unsent_operation(payee, key)
         assert payee.pay().status == 200
 
         assert payee.pay(key=key).json()["code"] == "payout_reference_used"
@@ -109,48 +109,48 @@ class TestRequestThatNeverArrived:
 class TestLateTransfer:
     def test_holds_its_reference_counts_and_ends_as_paid_unsent(self, acme, payee):
         key = new_key()
-        transfer = transfer_late(payee, given_up(payee, key))
+        transfer = transfer_late(payee, unsent_operation(payee, key))
 
         acme.deliver_events()
 
         assert (payee.pay().status, payee.spent_and_held()) == (409, (2500, 0))
         change_mandate(acme, payee.mandate, "revoke")
-        run_guardian(acme)
+        run_recovery(acme)
         assert (payee.statuses(), payee.spent_and_held(), sends(acme)) == (["paid"], (2500, 0), 1)
         assert payee.payouts()[0]["provider_reference"] == transfer["id"]
         assert payee.pay(key=key).json()["status"] == "succeeded"
 
     @pytest.mark.fast
-    def test_is_taken_over_by_a_retry_even_under_a_revoked_mandate(self, acme, payee):
+    def test_is_adopted_by_a_retry_even_under_a_revoked_mandate(self, acme, payee):
         key = new_key()
-        transfer_late(payee, given_up(payee, key))
+        transfer_late(payee, unsent_operation(payee, key))
         assert reconcile(acme) == ["late_payout"]
         change_mandate(acme, payee.mandate, "revoke")
 
         assert payee.pay(key=key).status == 200
 
-        run_guardian(acme)
+        run_recovery(acme)
         assert (payee.statuses(), payee.spent_and_held(), sends(acme)) == (["paid"], (2500, 0), 1)
 
     def test_is_recorded_above_the_limit_beside_a_payout_that_took_its_reference(self, acme):
         payee = new_payee(acme, max_total=2500)
-        operation_id = given_up(payee)
+        operation_id = unsent_operation(payee)
         payee.pay()
         transfer_late(payee, operation_id)
 
         acme.deliver_events()
-        run_guardian(acme)
+        run_recovery(acme)
 
         assert (payee.statuses(), payee.spent_and_held()) == (["paid", "paid"], (5000, 0))
 
     def test_stops_a_queued_payout_that_took_its_reference(self, acme, payee):
-        operation_id = given_up(payee)
+        operation_id = unsent_operation(payee)
         queued = payee.pay("inv 1", headers={"Prefer": "respond-async"}).json()["id"]
         transfer_late(payee, operation_id)
         acme.deliver_events()
 
         submit_accepted(queued)
-        run_guardian(acme)
+        run_recovery(acme)
 
         assert (payee.statuses(), len(connect(acme).transfers())) == (["paid", "failed"], 1)
 
@@ -162,7 +162,7 @@ class TestLateTransfer:
         transfer_late(payee, operation_id)
 
         acme.deliver_events()
-        run_guardian(acme)
+        run_recovery(acme)
 
         assert (payee.statuses(), payee.spent_and_held(), sends(acme)) == (["paid"], (2500, 0), 1)
 
@@ -205,7 +205,7 @@ class TestReversal:
         OutboxEvent.objects.filter(subject=operation_id).delete()  # as if delivered long ago
 
         look_up(acme, operation_id)
-        run_guardian(acme)
+        run_recovery(acme)
 
         assert payee.payouts()[0]["amount_returned"] == 300
 
@@ -228,5 +228,5 @@ class TestReconciliation:
         assert (reconcile(acme), payee.statuses()) == (["payout_unreadable"], ["paid"])
 
     @pytest.mark.fast
-    def test_asks_nothing_for_a_merchant_without_beneficiaries(self, acme):
+    def test_sends_no_request_for_a_merchant_without_beneficiaries(self, acme):
         assert (reconcile(acme), connect(acme).requests()) == ([], [])

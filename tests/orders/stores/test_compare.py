@@ -19,17 +19,17 @@ TAXED = {"quote": Quote(currency="usd", lines=()), "tax_amount": 300}
 
 
 def an_order(**changes):
-    facts = {"order_id": "o", "currency": "usd", "total": 3000, "kept": 3000, "line_items": []}
-    return OrderSnapshot(**facts | changes, created_at=datetime(2026, 1, 1, tzinfo=UTC))
+    defaults = {"order_id": "o", "currency": "usd", "total": 3000, "kept": 3000, "line_items": []}
+    return OrderSnapshot(**defaults | changes, created_at=datetime(2026, 1, 1, tzinfo=UTC))
 
 
 def a_copy(**changes):
-    facts = {"status": StoredStatus.OPEN, "is_paid": True, "currency": "usd", "total": 3000}
-    return StoredOrder(**facts | changes, id="1", number="1", order_id="o")
+    defaults = {"status": StoredStatus.OPEN, "is_paid": True, "currency": "usd", "total": 3000}
+    return StoredOrder(**defaults | changes, id="1", number="1", order_id="o")
 
 
 @pytest.mark.parametrize(
-    ("order", "copy", "words"),
+    ("order", "copy", "fragment"),
     [
         ({}, {}, ""),
         ({}, {"total": 3240}, "total is 32.40 USD, but the payment is 30.00 USD"),
@@ -58,10 +58,10 @@ def a_copy(**changes):
         ({}, {"problems": ("Uncounted.",)}, "Uncounted."),
     ],
 )
-def test_differences(order, copy, words):
+def test_differences(order, copy, fragment):
     sentences = differences(an_order(**order), a_copy(**copy))
 
-    assert [words in sentence for sentence in sentences] == ([True] if words else [])
+    assert [fragment in sentence for sentence in sentences] == ([True] if fragment else [])
 
 
 @pytest.mark.parametrize(

@@ -73,12 +73,12 @@ class TestFirstStore:
         assert store.secret not in f"{entry}{row.sealed}"
 
     def test_is_checked_outside_a_transaction(self, acme, store):
-        caller, seen = connections["default"], []
-        store.edit("ping", lambda _: seen.append(caller.in_atomic_block))
+        caller, in_transaction = connections["default"], []
+        store.edit("ping", lambda _: in_transaction.append(caller.in_atomic_block))
 
         run(acme.id, "http", store.options)
 
-        assert seen == [False]
+        assert in_transaction == [False]
 
     def test_may_be_woocommerce(self, acme, woo):
         output = run(acme.id, "woocommerce", woo.credentials())

@@ -1,4 +1,4 @@
-"""What the sync relies on from any connector. Each one runs against its own server over HTTP."""
+"""The store connector contract. Each connector runs against its own server over HTTP."""
 
 from __future__ import annotations
 
@@ -302,7 +302,7 @@ class TestOrder:
 @pytest.mark.fast
 @pytest.mark.parametrize("after", [False, True])
 class TestLostResponse:
-    """The write is not repeated, and a look shows whether it happened."""
+    """The write is not repeated, and a read shows whether it happened."""
 
     def test_of_a_creation(self, connector, staff, order, after):
         staff.drop("create", after=after)

@@ -121,8 +121,12 @@ class TestAnAddressInWooCommerce:
 
         [order] = woo.orders()
         assert (order["shipping"]["address_1"], order["shipping"]["state"]) == ("9 Elm St", "OR")
-        back = {"address_1": "1 Market St", "city": "San Francisco", "postcode": "94105"}
-        woo.edit_order(order["id"], shipping=back | {"state": "CA"})
+        original_address = {
+            "address_1": "1 Market St",
+            "city": "San Francisco",
+            "postcode": "94105",
+        }
+        woo.edit_order(order["id"], shipping=original_address | {"state": "CA"})
         do(shop, order_id, "ship")
         sync(order_id)
         assert woo.orders()[0]["shipping"]["address_1"] == "1 Market St"

@@ -59,7 +59,7 @@ class TestWooCommerce:
         assert (woo.stock("MUG"), woo.stock("TEE")) == (10, 10)
         assert net_tax(woo) == {"State": 0, "City": 0}
 
-    def test_is_told_the_tax_of_the_assigned_items(self, acme, woo):
+    def test_gets_a_note_with_the_tax_of_the_assigned_items(self, acme, woo):
         woo.edit_product("TEE", tax_status="none")
         order_id = take_amount(acme, "refund")
         sync(order_id)
@@ -69,7 +69,7 @@ class TestWooCommerce:
 
         assert "their tax is 0.00 USD" in notes(woo)[-1]
 
-    def test_is_told_not_to_pack_a_free_sample(self, acme, woo):
+    def test_gets_a_note_not_to_pack_a_free_sample(self, acme, woo):
         woo.add_product("SAMPLE", "0", name="Sample")
         order_id = buy(acme, items(MUG=1, SAMPLE=1))
         sync(order_id)
@@ -134,5 +134,7 @@ class TestHttpStore:
         sync(order_id)
         sync(order_id)
 
-        codes = [each["items"]["returned_codes"] for each in store.received("order.update_items")]
+        codes = [
+            update["items"]["returned_codes"] for update in store.received("order.update_items")
+        ]
         assert codes == ([] if is_shipped else [["WELCOME10"]])

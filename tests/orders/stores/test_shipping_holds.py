@@ -1,4 +1,4 @@
-"""A store's packers learn what not to ship, and the merchant learns what they shipped anyway."""
+"""Shipping holds are sent to the store, and the merchant is warned if it ships despite them."""
 
 import pytest
 from django.utils import timezone
@@ -117,7 +117,9 @@ class TestHttpStore:
     def test_ships_without_the_units_of_a_failed_refund(self, acme, stripe, store, way):
         order_id = fail_refund(acme, stripe, way)
         sync(order_id)
-        assert [(codes(each), each["pack_at_most"]) for each in updates(store)] == [([], NO_MUGS)]
+        assert [(codes(update), update["pack_at_most"]) for update in updates(store)] == [
+            ([], NO_MUGS)
+        ]
 
         store.ship(order_id)
         sync(order_id)
@@ -130,7 +132,9 @@ class TestHttpStore:
         acme.ask(order_id, "refund", MUGS)
         sync(order_id)
 
-    def test_that_shipped_before_it_was_told_has_shipped_everything(self, acme, stripe, store):
+    def test_that_shipped_before_receiving_the_hold_has_shipped_everything(
+        self, acme, stripe, store
+    ):
         order_id = acme.bought("pm_card_pendingRefund", **BEANS_AND_MUGS)
         sync(order_id)
         store.ship(order_id)
@@ -187,13 +191,13 @@ class TestWooCommerce:
         assert "names no items" in changed
         assert ended.startswith("No longer on hold")
 
-    def test_is_told_to_leave_out_the_units_of_a_failed_refund(self, acme, stripe, woo):
+    def test_gets_a_note_to_leave_out_the_units_of_a_failed_refund(self, acme, stripe, woo):
         sync(fail_refund(acme, stripe, "pending"))
 
         [note] = notes(woo)
         assert "Do not pack Mug." in note
 
-    def test_is_told_again_after_a_restore(self, acme, woo):
+    def test_gets_the_note_again_after_a_restore(self, acme, woo):
         order_id, merchant = buy(acme), Merchant.objects.get(id=acme.id)
         requested(acme, order_id)
         sync(order_id)

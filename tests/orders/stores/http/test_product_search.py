@@ -1,4 +1,4 @@
-"""Searching a store whose own search wants every word as it was typed."""
+"""Searching a store whose own search requires an exact match of every word."""
 
 import pytest
 

@@ -191,7 +191,9 @@ class TestNoticesAndCaches:
             (200, []),
         ],
     )
-    def test_takes_only_woocommerces_word_for_a_missing_order(self, proxy, proxied, status, body):
+    def test_an_order_is_missing_only_if_woocommerce_itself_reports_it(
+        self, proxy, proxied, status, body
+    ):
         proxy.before(lambda exchange: exchange.respond(body, status))
 
         with pytest.raises(StoreUnavailable):

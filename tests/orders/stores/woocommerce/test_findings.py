@@ -1,4 +1,4 @@
-"""What the merchant and the shop's staff are told when the shop's order is not as it was paid."""
+"""Findings and order notes for a WooCommerce order that differs from its payment."""
 
 from datetime import timedelta
 

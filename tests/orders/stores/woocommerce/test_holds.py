@@ -85,7 +85,7 @@ def test_variations_share_their_stock(acme, woo, skus):
     assert (message["code"], skus[1] in message["message"]) == ("out_of_stock", True)
 
 
-def test_an_acp_agent_hears_of_a_backorder(acme, woo):
+def test_an_acp_agent_is_notified_of_a_backorder(acme, woo):
     woo.edit_product("MUG", stock=0, backorders="notify")
 
     messages = Acp(acme).create().json()["messages"]
