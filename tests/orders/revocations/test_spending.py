@@ -340,9 +340,9 @@ class TestAnUnreadProvider:
     def test_has_its_older_authorisations_read_too(self, acme, stripe, skip):
         stripe.shift_clock(-24 * 3600)
         _, _, order = bought(acme, capture="manual")
-        stripe.right_clock()
         backup = Backup()
-        stripe.expire(order["payment"]["reference"])
+        stripe.expire(order["payment"]["reference"])  # in no list of the lost period
+        stripe.right_clock()
         skip(backup)
         stripe.clear_faults()
 
