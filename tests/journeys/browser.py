@@ -1,8 +1,7 @@
-"""A real browser for journeys: Chromium from the machine, and axe to look at every page.
+"""Drive Chromium in browser tests, and check pages with axe.
 
-A `Visitor` is one person at one screen. What a person would not see is noticed for them: errors
-in the console (a script or style that the content security policy refused is one), scripts that
-threw, and requests that left for anywhere but the service. All of these end the test.
+A `Visitor` is one user's browser session. It records console errors (including content security
+policy violations), uncaught exceptions and requests to other hosts. Any of these fails the test.
 """
 
 from __future__ import annotations
@@ -23,12 +22,12 @@ from tests.journeys.accessibility import violations
 
 DESKTOP = ViewportSize(width=1280, height=860)
 PHONE = ViewportSize(width=390, height=844)
-# Where a tour examines every page. At a phone's width the rules are the same, but for the layout.
+# Viewports for the page tours. Only the layout differs on a phone.
 WIDTHS = [
     pytest.param(DESKTOP, id="desktop"),
     pytest.param(PHONE, id="phone", marks=pytest.mark.full_proof),
 ]
-NAMES = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
+EXECUTABLES = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
 FLAGS = [
     "--no-sandbox",  # tests may run as root, where Chromium's own sandbox refuses to start
     "--disable-gpu",
@@ -38,59 +37,57 @@ FLAGS = [
     "--no-first-run",
     "--js-flags=--max-opt=1",  # pages close before optimising their scripts pays off
     "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",  # nothing leaves the machine
-    "--font-render-hinting=none",  # the same picture on every machine
+    "--font-render-hinting=none",  # identical screenshots on every machine
 ]
-# Chromium reports every answer of 400 and above here as well; journeys look at those themselves.
-ANSWERED = "Failed to load resource: the server responded with a status of"
-HIGHEST = 1_400  # pixels of a page that a picture holds
-PATIENCE = patience.PATIENCE * 1000  # milliseconds that something may take to appear
+# Chromium also logs 4xx and 5xx responses to the console. Tests check those statuses themselves.
+HTTP_ERROR_PREFIX = "Failed to load resource: the server responded with a status of"
+MAX_SCREENSHOT_HEIGHT = 1_400  # pixels
+TIMEOUT_MS = patience.PATIENCE * 1000  # how long to wait for an element
 
 
 class Inaccessible(AssertionError):
-    """Somebody cannot use the page: axe names what stands in the way, and where."""
+    """The page has accessibility violations. The message lists each rule and element."""
 
 
-def program() -> str:
-    """Return the browser's path. Raises `AssertionError` with the line that says what to do."""
-    given = os.environ.get("CHROMIUM")
-    found = next(filter(None, map(shutil.which, [given] if given else NAMES)), None)
-    assert found, "no Chromium on this machine: run `sh sarvex/dev/chromium.sh`"
-    return found
+def chromium_path() -> str:
+    """Return Chromium's path, or raise `AssertionError` with installation instructions."""
+    configured = os.environ.get("CHROMIUM")
+    path = next(filter(None, map(shutil.which, [configured] if configured else EXECUTABLES)), None)
+    assert path, "no Chromium on this machine: run `sh sarvex/dev/chromium.sh`"
+    return path
 
 
 def launch(playwright: Playwright) -> Browser:
     """Start a headless Chromium."""
-    return playwright.chromium.launch(executable_path=program(), args=FLAGS, headless=True)
+    return playwright.chromium.launch(executable_path=chromium_path(), args=FLAGS, headless=True)
 
 
 @dataclass
 class Visitor:
-    """One person with a browser window of their own: cookies, history, and nobody else's."""
+    """One user's browser session, with isolated cookies and history."""
 
     page: Page
     url: str
     complaints: list[str] = field(default_factory=list)
-    clicks: int = 0  # on buttons and links, and searches that were sent
+    clicks: int = 0  # buttons, links and submitted searches
     password: str = ""  # typed into each form that asks for it
 
     def go(self, path: str) -> int:
-        """Open an address of the service, and return the status that it answered with."""
+        """Open a path, and return the response status."""
         response = self.page.goto(self.url + path)
         assert response is not None
         return response.status
 
     def see(self, text: str) -> Locator:
-        """Return what shows the text, having waited until it is visible."""
-        found = self.page.get_by_text(text).first
-        found.wait_for(state="visible")
-        return found
+        """Wait until the text is visible, and return its element."""
+        element = self.page.get_by_text(text).first
+        element.wait_for(state="visible")
+        return element
 
     def fill(self, label: str, value: str) -> None:
-        """Write into the field that is labelled so."""
         self.page.get_by_label(label, exact=True).fill(value)
 
     def choose(self, label: str, option: str) -> None:
-        """Choose an option of the list that is labelled so."""
         self.page.get_by_label(label, exact=True).select_option(label=option)
 
     def search(self, text: str) -> None:
@@ -102,7 +99,6 @@ class Visitor:
         self.clicks += 1
 
     def press(self, name: str | re.Pattern[str]) -> None:
-        """Press the button of that name, once."""
         self.clicks += 1
         button = self.page.get_by_role("button", name=name, exact=True).first
         self._type_password(button)
@@ -117,20 +113,20 @@ class Visitor:
             button.scroll_into_view_if_needed()
 
     def press_twice(self, name: str, *, between: Callable[[], object] = lambda: None) -> None:
-        """Press the button as an impatient hand does: twice, a tenth of a second apart.
+        """Click a button twice, 100 ms apart.
 
-        Playwright's own double click is so fast that Chromium sends a form only once.
+        Playwright's own double click is so fast that Chromium submits a form only once.
         """
         button = self.page.get_by_role("button", name=name, exact=True)
         self._type_password(button)
-        button.hover()  # scrolls to it, and waits until it stands still
+        button.hover()  # scrolls to the button and waits until it is stable
         box = button.bounding_box()
         assert box is not None
-        at = (box["x"] + box["width"] / 2, box["y"] + box["height"] / 2)
-        self.page.mouse.click(*at)
+        centre = (box["x"] + box["width"] / 2, box["y"] + box["height"] / 2)
+        self.page.mouse.click(*centre)
         self.page.wait_for_timeout(100)
         between()
-        self.page.mouse.click(*at)
+        self.page.mouse.click(*centre)
 
     def follow(self, name: str | re.Pattern[str]) -> None:
         """Follow the link of that name. It may be in the menu, or in one of the menu's groups."""
@@ -153,11 +149,11 @@ class Visitor:
 
     @property
     def text(self) -> str:
-        """All that the page shows."""
+        """The page's visible text."""
         return self.page.locator("body").inner_text()
 
     def sign_in(self, path: str, username: str, password: str) -> None:
-        """Sign in at one of the two web faces; the fields are labelled alike at both."""
+        """Sign in to either UI. Both use the same field labels."""
         self.go(path)
         self.fill("Email or username", username)
         self.fill("Password", password)
@@ -171,29 +167,25 @@ class Visitor:
         self.password = person.password
 
     def examine(self) -> None:
-        """Demand that everybody can use this page, and that it fits.
-
-        Raises:
-            Inaccessible
-        """
+        """Check the page for horizontal overflow, and raise `Inaccessible` on axe violations."""
         # The dark colours are the same at any width.
         if found := violations(self.page, also_dark=self.page.viewport_size != PHONE):
             raise Inaccessible(f"{self.page.url}:\n" + "\n".join(found))
-        wide = self.page.evaluate(
+        overflow = self.page.evaluate(
             "document.documentElement.scrollWidth - document.documentElement.clientWidth"
         )
-        assert wide <= 0, f"{self.page.url} is {wide} pixels wider than the window"
+        assert overflow <= 0, f"{self.page.url} is {overflow} pixels wider than the window"
 
     def picture(self, path: Path) -> None:
-        """Write down what the page looks like, as far down as one would scroll once."""
+        """Save a screenshot, cropped to `MAX_SCREENSHOT_HEIGHT`."""
         path.parent.mkdir(parents=True, exist_ok=True)
-        high = self.page.evaluate("document.documentElement.scrollHeight")
+        height = self.page.evaluate("document.documentElement.scrollHeight")
         size = self.page.viewport_size or DESKTOP
-        clip = FloatRect(x=0, y=0, width=size["width"], height=min(high, HIGHEST))
+        clip = FloatRect(x=0, y=0, width=size["width"], height=min(height, MAX_SCREENSHOT_HEIGHT))
         self.page.screenshot(path=path, full_page=True, clip=clip, animations="disabled")
 
     def show(self, name: str) -> None:
-        """Keep a picture for the documents, when they are being made (`make screenshots`)."""
+        """Save a screenshot for the docs during `make screenshots`."""
         if folder := os.environ.get("SARVEX_PICTURES"):
             width = "phone" if self.page.viewport_size == PHONE else "desktop"
             self.picture(Path(folder) / f"{name}-{width}.png")
@@ -202,7 +194,7 @@ class Visitor:
 def visitor(
     browser: Browser, url: str, *, size: ViewportSize = DESKTOP, scripts: bool = True
 ) -> Visitor:
-    """Give somebody a window. `scripts=False` is a browser that runs none."""
+    """Open a browser session. `scripts=False` disables JavaScript."""
     context = browser.new_context(
         viewport=size,
         java_script_enabled=scripts,
@@ -211,22 +203,23 @@ def visitor(
         locale="en-GB",
         timezone_id="UTC",
     )
-    context.set_default_timeout(PATIENCE)
+    context.set_default_timeout(TIMEOUT_MS)
     page = context.new_page()
-    someone = Visitor(page=page, url=url)
+    session = Visitor(page=page, url=url)
 
-    def notice(request: Request) -> None:
+    def record_external_request(request: Request) -> None:
         if not request.url.startswith(url):
-            someone.complaints.append(f"asked elsewhere: {request.url}")
+            session.complaints.append(f"external request: {request.url}")
 
-    page.on("request", notice)
-    page.on("pageerror", lambda error: someone.complaints.append(f"a script threw: {error}"))
+    page.on("request", record_external_request)
+    page.on("pageerror", lambda error: session.complaints.append(f"uncaught exception: {error}"))
     page.on(
         "console",
-        lambda line: (
-            someone.complaints.append(f"the console says: {line.text}")
-            if line.type in {"error", "warning"} and not line.text.startswith(ANSWERED)
+        lambda message: (
+            session.complaints.append(f"console: {message.text}")
+            if message.type in {"error", "warning"}
+            and not message.text.startswith(HTTP_ERROR_PREFIX)
             else None
         ),
     )
-    return someone
+    return session

@@ -1,4 +1,4 @@
-"""Browsers for journeys, and a picture of what they showed when one fails."""
+"""Browser fixtures. A failed test saves a screenshot of each window."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from playwright.sync_api import Browser, ViewportSize, sync_playwright
 from sarvex.dev.servers import CHECKOUT
 from tests.journeys import browser as browsers
 from tests.journeys.browser import DESKTOP, PHONE, Visitor
-from tests.journeys.goods import Bought, buy
+from tests.journeys.goods import SampleOrder, buy
 from tests.people import member_of
 from tests.shop import Shop
 
@@ -26,7 +26,7 @@ Visit = Callable[..., Visitor]
 def pytest_runtest_makereport(
     item: pytest.Item, call: pytest.CallInfo[None]
 ) -> Generator[None, Any, Any]:
-    """Let fixtures know whether the test that they served has failed."""
+    """Record whether the test failed, for fixture teardown."""
     report = yield
     item.stash[FAILED] = item.stash.get(FAILED, False) or report.failed
     return report
@@ -34,15 +34,14 @@ def pytest_runtest_makereport(
 
 @pytest.fixture(scope="package")
 def browser() -> Iterator[Browser]:
-    """Run one Chromium for all journeys of a process.
+    """Share one Chromium among a process's browser tests.
 
-    Playwright's synchronous interface keeps an event loop in this thread for as long as it is
-    started, and Django refuses SQL where a loop runs, lest a coroutine hold it up. Nothing here is
-    a coroutine: a test asks the browser and the database in turn. So Django is told to allow it,
-    and both end with the last journey, before a test that brings a loop of its own.
+    Playwright's synchronous API runs an event loop in this thread, and Django blocks SQL under a
+    running loop. These tests use no coroutines, so it is safe to disable that check. The loop and
+    the override end with this package, before any test that starts its own loop.
 
-    Where a loop runs, Django's connection is another one: that from before goes back to the pool,
-    or nobody would close it.
+    Django opens a new connection under a running loop, so the current one is returned to the pool
+    first. It would leak otherwise.
     """
     connection.close()
     with pytest.MonkeyPatch.context() as patch, sync_playwright() as playwright:
@@ -54,50 +53,47 @@ def browser() -> Iterator[Browser]:
 
 @pytest.fixture
 def visit(browser: Browser, web: str, request: pytest.FixtureRequest) -> Iterator[Visit]:
-    """Give out windows at the real web server; nobody may have had a complaint in any of them."""
-    opened: list[Visitor] = []
+    """Yield a factory of browser sessions, and fail the test if any of them recorded an error."""
+    sessions: list[Visitor] = []
 
     def open_window(*, size: ViewportSize = DESKTOP, scripts: bool = True) -> Visitor:
-        opened.append(browsers.visitor(browser, web, size=size, scripts=scripts))
-        return opened[-1]
+        sessions.append(browsers.visitor(browser, web, size=size, scripts=scripts))
+        return sessions[-1]
 
     yield open_window
-    for number, someone in enumerate(opened):
+    for number, session in enumerate(sessions):
         if request.node.stash.get(FAILED, False):
             path = PICTURES / f"{request.node.name}-{number}.png"
-            someone.picture(path)
-            print(f"{someone.page.url} looked like {path}")
-        someone.page.context.close()
-    assert [line for someone in opened for line in someone.complaints] == []
+            session.picture(path)
+            print(f"{session.page.url}: screenshot saved to {path}")
+        session.page.context.close()
+    assert [error for session in sessions for error in session.complaints] == []
 
 
 @pytest.fixture
 def visitor(visit: Visit) -> Visitor:
-    """Sit somebody down at a desk."""
+    """Open a desktop browser session."""
     return visit()
 
 
 @pytest.fixture
 def phone(visit: Visit) -> Visitor:
-    """Give somebody a phone."""
     return visit(size=PHONE)
 
 
 @pytest.fixture
-def order(acme: Shop) -> Bought:
-    """Sell something for 35.00 USD."""
+def order(acme: Shop) -> SampleOrder:
+    """Create an order for 35.00 USD."""
     return buy(acme, buyer={"name": "Åsa Lindqvist", "email": "asa@example.com"})
 
 
 @pytest.fixture
 def manager(acme: Shop, visitor: Visitor) -> Visitor:
-    """Sit a manager down, signed in."""
     visitor.act_as(member_of(acme, "manager"))
     return visitor
 
 
 @pytest.fixture
 def viewer(acme: Shop, visitor: Visitor) -> Visitor:
-    """Sit a viewer down, signed in."""
     visitor.act_as(member_of(acme, "viewer"))
     return visitor

@@ -10,12 +10,14 @@ from tests.shop import new_key
 
 def double_click_refund(visitor, button, stripe, shop):
     """Press a refund button twice, and return the URLs of the forms that the browser sent."""
-    gate, sent = new_key("gate"), []
-    visitor.page.on("request", lambda one: sent.append(one.url) if one.method == "POST" else None)
+    gate, urls = new_key("gate"), []
+    visitor.page.on(
+        "request", lambda request: urls.append(request.url) if request.method == "POST" else None
+    )
     stripe.gate(gate, account=shop.account, method="POST", path="/v1/refunds")
     try:
-        with visitor.page.expect_request(lambda _: len(sent) == 2, timeout=PATIENCE * 1000):
+        with visitor.page.expect_request(lambda _: len(urls) == 2, timeout=PATIENCE * 1000):
             visitor.press_twice(button, between=partial(stripe.waiting_at, gate, at_least=1))
     finally:
         stripe.open_gate(gate)
-    return sent
+    return urls

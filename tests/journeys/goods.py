@@ -1,4 +1,4 @@
-"""A shop with something in it: orders in every state, as a tour of the pages needs them."""
+"""Sample orders in every state, for the page tours."""
 
 from __future__ import annotations
 
@@ -43,8 +43,8 @@ ADDRESS = {
 
 
 @dataclass(frozen=True)
-class Bought:
-    """An order and the names under which one may look for it."""
+class SampleOrder:
+    """An order's searchable identifiers."""
 
     id: str
     key: str
@@ -53,28 +53,28 @@ class Bought:
     name: str
 
 
-def buy(shop: Shop, **changes: Any) -> Bought:
-    """Have an agent buy something."""
+def buy(shop: Shop, **changes: Any) -> SampleOrder:
+    """Create and complete a checkout as an agent."""
     checkout, key = shop.checkout(**changes), new_key("purchase")
     response = shop.complete(checkout, key)
     assert response.status == 200, response.content
     order = response.json()
     payment, name = order["payment"]["reference"], f"#{order['number']}"
-    return Bought(order["order_id"], key, checkout, payment, name)
+    return SampleOrder(order["order_id"], key, checkout, payment, name)
 
 
-def do(shop: Shop, order: Bought, verb: str, **body: Any) -> Any:
-    """Have the merchant's server do something to an order."""
-    path = f"/merchants/{shop.id}/orders/{order.id}/{verb}"
-    response = shop.call("POST", path, body, role="merchant", key=new_key(verb))
+def do(shop: Shop, order: SampleOrder, action: str, **body: Any) -> Any:
+    """Run an order action with the merchant's API key."""
+    path = f"/merchants/{shop.id}/orders/{order.id}/{action}"
+    response = shop.call("POST", path, body, role="merchant", key=new_key(action))
     assert response.status in {200, 202}, response.content
     return response.json()
 
 
-def fill(shop: Shop, stripe: SandboxControl) -> dict[str, Bought]:
-    """Sell something in every state, and return the orders by their states."""
+def fill(shop: Shop, stripe: SandboxControl) -> dict[str, SampleOrder]:
+    """Create an order in every state, and return them keyed by state."""
     basket = {"line_items": GOODS, "shipping_address": ADDRESS, "tax_amount": 2210}
-    sold = {
+    orders = {
         "shipped": buy(shop, buyer=BUYERS[0], **basket),
         "to ship": buy(shop, buyer=BUYERS[3], line_items=GOODS[1:2], shipping_address=ADDRESS),
         "reserved": buy(shop, buyer=BUYERS[1], line_items=GOODS[3:], capture="manual"),
@@ -89,19 +89,18 @@ def fill(shop: Shop, stripe: SandboxControl) -> dict[str, Bought]:
         ),
         "unknown": buy(shop, buyer=BUYERS[5], line_items=GOODS[:2], shipping_address=ADDRESS),
     }
-    do(shop, sold["shipped"], "ship", carrier="PostNord", tracking_number="373501234567890")
-    do(shop, sold["shipped"], "refund", amount=1890, reason="Mug arrived broken")
-    do(shop, sold["released"], "void")
-    do(shop, sold["refunded"], "refund")
+    do(shop, orders["shipped"], "ship", carrier="PostNord", tracking_number="373501234567890")
+    do(shop, orders["shipped"], "refund", amount=1890, reason="Mug arrived broken")
+    do(shop, orders["released"], "void")
+    do(shop, orders["refunded"], "refund")
     stripe.fault("drop_before", account=shop.account, method="POST", path="/v1/refunds")
-    do(shop, sold["unknown"], "refund", amount=500, reason="Buyer found it cheaper")
-    for days, order in enumerate(sold.values()):
-        set_back(order, days=days * days)
-    return sold
+    do(shop, orders["unknown"], "refund", amount=500, reason="Buyer found it cheaper")
+    for days, order in enumerate(orders.values()):
+        backdate(order, days=days * days)
+    return orders
 
 
-def set_back(order: Bought, *, days: int) -> None:
-    """Let an order have been made some days ago."""
+def backdate(order: SampleOrder, *, days: int) -> None:
     with connection.cursor() as cursor:
         cursor.execute(
             "UPDATE orders_order SET created_at = created_at - make_interval(days => %s)"
@@ -111,7 +110,7 @@ def set_back(order: Bought, *, days: int) -> None:
 
 
 def webhook_of(shop: Shop) -> WebhookDelivery:
-    """Return a webhook that a shop's disabled endpoint has refused."""
+    """Create a failed delivery to a disabled endpoint."""
     merchant = Merchant.objects.get(id=shop.id)
     endpoint = an_endpoint(merchant=merchant, disabled_at=timezone.now(), disabled_reason="gone")
     event = a_merchant_event(merchant=a_stream(merchant=merchant).merchant)

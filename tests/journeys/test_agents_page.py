@@ -12,7 +12,7 @@ class TestManager:
         manager = visit(size=size)
         member_of(acme, "manager").enter(manager)
 
-        def stop(name):
+        def check_page(name):
             manager.examine()
             manager.show(f"pages-agents-{name}")
 
@@ -20,15 +20,15 @@ class TestManager:
         manager.follow("Set up agent protocols")
         manager.follow("Edit Stripe settings")
         manager.fill("Publishable key", "pk_test_" + "a" * 99)
-        stop("stripe")
+        check_page("stripe")
         manager.press("Save")
         manager.follow("Add a platform")
         manager.fill("Name", "shopper")
         manager.fill("UCP profile URL", "https://platform.example/.well-known/ucp")
         manager.page.get_by_label("UCP requests need").select_option("none")
         manager.press("Save")
-        stop("platform")
+        check_page("platform")
         manager.page.get_by_label("Allow requests without credentials").check()
         manager.press("Save")
         manager.see("Anyone can act as this platform")
-        stop("overview")
+        check_page("overview")

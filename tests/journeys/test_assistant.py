@@ -77,7 +77,7 @@ def assistant_at(url):
 def buyer(phone, stripe):
     """A phone that may also reach the simulators and the client's loopback callback."""
     yield phone
-    loopback = re.compile(r"asked elsewhere: http://(127\.0\.0\.1|localhost):")
+    loopback = re.compile(r"external request: http://(127\.0\.0\.1|localhost):")
     phone.complaints[:] = [line for line in phone.complaints if not loopback.match(line)]
 
 

@@ -27,5 +27,5 @@ def test_a_buyer_authenticates_after_a_failed_attempt(acme, stripe, phone, monke
     phone.examine()
     [order] = acme.orders()
     phone.see(f"#{order['number']}")
-    bank = f"asked elsewhere: {stripe.base_url}/"
+    bank = f"external request: {stripe.base_url}/"
     phone.complaints[:] = [line for line in phone.complaints if not line.startswith(bank)]

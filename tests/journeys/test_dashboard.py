@@ -17,18 +17,18 @@ def test_a_manager_goes_from_a_bar_to_its_orders(stripe, visit, size):
     shop, visitor = open_shop("nordljus", time_zone="Europe/Stockholm"), visit(size=size)
     member_of(shop, "manager").enter(visitor)
 
-    def look(name, path):
+    def check_page(name, path):
         visitor.go(path)
         visitor.examine()
         visitor.show(name)
 
-    look("dashboard-empty", "/orders/dashboard")
+    check_page("dashboard-empty", "/orders/dashboard")
     call_command(
         "seed_orders", "100", f"--merchant={shop.id}", "--days=60", "--yes", stdout=StringIO()
     )
-    look("dashboard-bad-range", "/orders/dashboard?since=2024-02-02&until=2024-02-01")
-    look("dashboard-year", "/orders/dashboard?range=12m")
-    look("dashboard", "/orders/dashboard")
+    check_page("dashboard-bad-range", "/orders/dashboard?since=2024-02-02&until=2024-02-01")
+    check_page("dashboard-year", "/orders/dashboard?range=12m")
+    check_page("dashboard", "/orders/dashboard")
 
     bars = visitor.page.get_by_role("group", name="Gross volume by day").get_by_role("link")
     first_url = bars.first.get_attribute("href")
@@ -43,4 +43,4 @@ def test_a_manager_goes_from_a_bar_to_its_orders(stripe, visit, size):
 
     visitor = visit(size=size)
     staff_of("support").enter(visitor)
-    look("office-dashboard", f"/admin/purchases/dashboard/?merchant={shop.id}&range=today")
+    check_page("office-dashboard", f"/admin/purchases/dashboard/?merchant={shop.id}&range=today")

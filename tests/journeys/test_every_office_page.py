@@ -1,6 +1,6 @@
-"""A tour of the back office, by desk and by phone: everybody can use each of its pages.
+"""Accessibility and layout of every back office page, on a desktop and a phone.
 
-`make screenshots` takes the tour and keeps the screenshots that the docs embed.
+`make screenshots` runs this tour to take the screenshots for the docs.
 """
 
 from __future__ import annotations
@@ -14,11 +14,11 @@ from orders.sandbox.client import SandboxControl
 from tests import proof
 from tests.journeys.browser import WIDTHS
 from tests.journeys.conftest import Visit
-from tests.journeys.goods import Bought, buy, fill, webhook_of
+from tests.journeys.goods import SampleOrder, buy, fill, webhook_of
 from tests.people import staff_of
 from tests.shop import open_shop
 
-# All lists are one page with other columns; the full proof looks at each.
+# The lists share one template, so only a full run checks all of them.
 LISTS = (
     "orders/order",
     "orders/operation",
@@ -46,9 +46,9 @@ EVERY_LIST = (
 )
 
 
-def addresses(sold: dict[str, Bought], shop_id: str) -> dict[str, str]:
-    """Return every page of the tour by the name of its picture."""
-    order, unknown = sold["shipped"], sold["unknown"]
+def page_paths(orders: dict[str, SampleOrder], shop_id: str) -> dict[str, str]:
+    """Return each page's path, keyed by screenshot name."""
+    order, unknown = orders["shipped"], orders["unknown"]
     operation = Operation.objects.get(order_id=unknown.id, status="indeterminate")
     watch_anomalies()
     finding = Finding.still_open().filter(merchant=shop_id).latest("id")
@@ -71,43 +71,41 @@ def addresses(sold: dict[str, Bought], shop_id: str) -> dict[str, str]:
         "password": "/admin/password/",
         "nothing": "/admin/orders/order/000000000000000000000000/",
         **{
-            f"list-{one.partition('/')[2]}": f"/admin/{one}/?merchant={shop_id}"
-            for one in (EVERY_LIST if proof.IS_FULL else LISTS)
+            f"list-{model.partition('/')[2]}": f"/admin/{model}/?merchant={shop_id}"
+            for model in (EVERY_LIST if proof.IS_FULL else LISTS)
         },
     }
 
 
 @pytest.mark.timeout(300)
-class TestEveryPageOfTheOffice:
-    """What axe and the ruler say."""
+class TestEveryPageOfTheBackOffice:
+    """`make screenshots` selects this class by its name."""
 
     @pytest.mark.parametrize("size", WIDTHS)
-    def test_can_be_used_by_everybody(
-        self, stripe: SandboxControl, visit: Visit, size: ViewportSize
-    ) -> None:
+    def test_is_accessible(self, stripe: SandboxControl, visit: Visit, size: ViewportSize) -> None:
         shop = open_shop("nordljus", time_zone="Europe/Stockholm")
-        sold = fill(shop, stripe)
+        orders = fill(shop, stripe)
         for _ in range(2):
             buy(shop, buyer={"name": "Noor Haddad", "email": "noor.h@example.com"})
         Merchant.objects.filter(id=shop.id).update(support_refund_limits={"usd": 1000})
-        asker, someone = visit(size=size), visit(size=size)
-        asker.go("/admin/")
-        asker.examine()
-        asker.show("office-sign-in")
-        asker.act_as(staff_of("support"))
-        asker.go(f"/admin/purchases/{sold['to ship'].id}/refund/")
-        asker.fill("Reason", "Never arrived")
-        asker.press("Ask finance to refund 23.90 USD")
-        asker.see("is awaiting approval")
-        request = RefundRequest.objects.get(order_id=sold["to ship"].id)
-        someone.act_as(staff_of("finance"))
-        pages = addresses(sold, shop.id)
+        support, finance = visit(size=size), visit(size=size)
+        support.go("/admin/")
+        support.examine()
+        support.show("office-sign-in")
+        support.act_as(staff_of("support"))
+        support.go(f"/admin/purchases/{orders['to ship'].id}/refund/")
+        support.fill("Reason", "Never arrived")
+        support.press("Ask finance to refund 23.90 USD")
+        support.see("is awaiting approval")
+        request = RefundRequest.objects.get(order_id=orders["to ship"].id)
+        finance.act_as(staff_of("finance"))
+        pages = page_paths(orders, shop.id)
         webhook = webhook_of(shop)
         pages["webhook"] = f"/admin/orders/webhookendpoint/{webhook.endpoint_id}/"
         pages["webhook-delivery"] = f"/admin/orders/webhookdelivery/{webhook.id}/"
         pages["request"] = f"/admin/orders/refundrequest/{request.id}/"
 
-        for name, address in pages.items():
-            assert someone.go(address) == (404 if name == "nothing" else 200), address
-            someone.examine()
-            someone.show(f"office-{name}")
+        for name, path in pages.items():
+            assert finance.go(path) == (404 if name == "nothing" else 200), path
+            finance.examine()
+            finance.show(f"office-{name}")

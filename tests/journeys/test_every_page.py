@@ -1,6 +1,6 @@
-"""A tour of the merchants' pages, by desk and by phone: everybody can use each of them.
+"""Accessibility and layout of every merchant page, on a desktop and a phone.
 
-`make screenshots` takes the tour and keeps the screenshots that the docs embed.
+`make screenshots` runs this tour to take the screenshots for the docs.
 """
 
 from __future__ import annotations
@@ -13,60 +13,57 @@ from playwright.sync_api import ViewportSize
 from orders.sandbox.client import SandboxControl
 from tests.journeys.browser import WIDTHS, Visitor
 from tests.journeys.conftest import Visit
-from tests.journeys.goods import Bought, fill, webhook_of
+from tests.journeys.goods import SampleOrder, fill, webhook_of
 from tests.people import member_of
 from tests.shop import Shop, open_shop
 
 SECTIONS = ("totals", "what-happened", "keys", "settings")
-Stop = Callable[[str], None]
+CheckPage = Callable[[str], None]
 
 
 @pytest.fixture
 def shop(stripe: SandboxControl) -> Shop:
-    """Open a shop in Stockholm."""
     return open_shop("nordljus", time_zone="Europe/Stockholm")
 
 
 @pytest.fixture
-def sold(shop: Shop, stripe: SandboxControl) -> dict[str, Bought]:
-    """Sell something in every state."""
+def orders(shop: Shop, stripe: SandboxControl) -> dict[str, SampleOrder]:
     return fill(shop, stripe)
 
 
 @pytest.fixture(params=WIDTHS)
 def size(request: pytest.FixtureRequest) -> ViewportSize:
-    """Look by desk, and by phone."""
     size: ViewportSize = request.param
     return size
 
 
 @pytest.fixture
-def seen(visit: Visit, size: ViewportSize) -> tuple[Visitor, Stop]:
-    """Return somebody, and what they do at every stop: look around, and take a picture."""
-    someone = visit(size=size)
+def tour(visit: Visit, size: ViewportSize) -> tuple[Visitor, CheckPage]:
+    """Return a visitor, and a function that checks the current page and takes a screenshot."""
+    visitor = visit(size=size)
 
-    def stop(name: str) -> None:
-        someone.examine()
-        someone.show(f"pages-{name}")
+    def check_page(name: str) -> None:
+        visitor.examine()
+        visitor.show(f"pages-{name}")
 
-    return someone, stop
+    return visitor, check_page
 
 
 @pytest.mark.timeout(300)
 class TestEveryPage:
-    """What axe and the ruler say."""
+    """`make screenshots` selects this class by its name."""
 
-    def test_of_a_manager_can_be_used_by_everybody(
-        self, shop: Shop, sold: dict[str, Bought], seen: tuple[Visitor, Stop]
+    def test_manager_pages_are_accessible(
+        self, shop: Shop, orders: dict[str, SampleOrder], tour: tuple[Visitor, CheckPage]
     ) -> None:
-        someone, stop = seen
-        someone.go("/orders/")
-        stop("sign-in")
-        member_of(shop, "manager").enter(someone)
-        stop("orders")
+        visitor, check_page = tour
+        visitor.go("/orders/")
+        check_page("sign-in")
+        member_of(shop, "manager").enter(visitor)
+        check_page("orders")
         for state in ("shipped", "reserved", "unknown"):
-            someone.go(f"/orders/{sold[state].id}")
-            stop(f"order-{state}")
+            visitor.go(f"/orders/{orders[state].id}")
+            check_page(f"order-{state}")
         for name in (
             "totals",
             "what-happened",
@@ -75,19 +72,19 @@ class TestEveryPage:
             "settings/password",
             "second-factor",
         ):
-            someone.go(f"/orders/{name}")
-            stop(name.replace("/", "-"))
-        someone.go(f"/orders/{sold['unknown'].id}/customer")
-        stop("customer")
-        someone.go("/orders/what-happened?q=nothing-of-this-name")
-        stop("what-happened-nothing")
-        someone.go("/orders/?q=nobody&status=shipped")
-        stop("orders-nothing-fits")
-        someone.go("/orders/?least=12,50")
-        stop("orders-odd-filter")
+            visitor.go(f"/orders/{name}")
+            check_page(name.replace("/", "-"))
+        visitor.go(f"/orders/{orders['unknown'].id}/customer")
+        check_page("customer")
+        visitor.go("/orders/what-happened?q=nothing-of-this-name")
+        check_page("what-happened-nothing")
+        visitor.go("/orders/?q=nobody&status=shipped")
+        check_page("orders-nothing-fits")
+        visitor.go("/orders/?least=12,50")
+        check_page("orders-odd-filter")
         webhook = webhook_of(shop)
         endpoint = f"webhooks/{webhook.endpoint_id}"
-        for name, address in {
+        for name, url in {
             "webhooks": "webhooks",
             "webhook": endpoint,
             "webhook-delivery": f"webhooks/{webhook.id}",
@@ -96,53 +93,53 @@ class TestEveryPage:
             "webhook-again": f"{endpoint}/send-again?since=2026-01-01T00:00",
             "orders-without-webhooks": "",
         }.items():
-            someone.go(f"/orders/{address}")
-            stop(name)
-        someone.go("/orders/not-a-page")
-        stop("not-found")
+            visitor.go(f"/orders/{url}")
+            check_page(name)
+        visitor.go("/orders/not-a-page")
+        check_page("not-found")
 
-    def test_of_every_step_can_be_used_by_everybody(
-        self, shop: Shop, sold: dict[str, Bought], seen: tuple[Visitor, Stop]
+    def test_action_forms_are_accessible(
+        self, shop: Shop, orders: dict[str, SampleOrder], tour: tuple[Visitor, CheckPage]
     ) -> None:
-        someone, stop = seen
-        someone.act_as(member_of(shop, "manager"))
-        for state, verb in (("shipped", "Refund"), ("to ship", "Ship"), ("reserved", "Capture")):
-            name = verb.lower()
-            someone.go(f"/orders/{sold[state].id}")
-            someone.follow(verb)
-            stop(f"{name}-form")
-            if verb == "Refund":
-                someone.fill("Amount in USD", "1.234")
-                someone.page.locator("main form button").click()
-                stop("refund-form-refused")
-                someone.fill("Amount in USD", "15.00")
-                someone.fill("Reason (optional)", "One tee came back")
-            address = someone.page.url
-            someone.page.locator("main form button").click()
-            someone.see("Payments and refunds")
-            stop(f"{name}-done")
-            someone.page.goto(address)
-            stop(f"{name}-sent-before")
-        someone.go(f"/orders/{sold['refunded'].id}/refund")
-        stop("step-impossible")
-        someone.go("/orders/keys")
-        someone.press("Create key")
-        stop("key-created")
-        someone.go("/orders/keys")
-        someone.page.get_by_role("link", name="Revoke").first.click()
-        stop("key-revoke")
-        someone.go("/orders/keys")
-        someone.page.get_by_role("link", name="signing for").first.click()
-        stop("key-signing")
+        visitor, check_page = tour
+        visitor.act_as(member_of(shop, "manager"))
+        for state, action in (("shipped", "Refund"), ("to ship", "Ship"), ("reserved", "Capture")):
+            name = action.lower()
+            visitor.go(f"/orders/{orders[state].id}")
+            visitor.follow(action)
+            check_page(f"{name}-form")
+            if action == "Refund":
+                visitor.fill("Amount in USD", "1.234")
+                visitor.page.locator("main form button").click()
+                check_page("refund-form-refused")
+                visitor.fill("Amount in USD", "15.00")
+                visitor.fill("Reason (optional)", "One tee came back")
+            url = visitor.page.url
+            visitor.page.locator("main form button").click()
+            visitor.see("Payments and refunds")
+            check_page(f"{name}-done")
+            visitor.page.goto(url)
+            check_page(f"{name}-sent-before")
+        visitor.go(f"/orders/{orders['refunded'].id}/refund")
+        check_page("step-impossible")
+        visitor.go("/orders/keys")
+        visitor.press("Create key")
+        check_page("key-created")
+        visitor.go("/orders/keys")
+        visitor.page.get_by_role("link", name="Revoke").first.click()
+        check_page("key-revoke")
+        visitor.go("/orders/keys")
+        visitor.page.get_by_role("link", name="signing for").first.click()
+        check_page("key-signing")
 
-    def test_of_a_viewer_of_an_empty_shop_can_be_used_by_everybody(
-        self, shop: Shop, seen: tuple[Visitor, Stop]
+    def test_viewer_pages_without_orders_are_accessible(
+        self, shop: Shop, tour: tuple[Visitor, CheckPage]
     ) -> None:
-        someone, stop = seen
-        member_of(shop, "viewer").enter(someone)
-        stop("orders-empty")
+        visitor, check_page = tour
+        member_of(shop, "viewer").enter(visitor)
+        check_page("orders-empty")
         for name in ("totals", "keys", "settings"):
-            someone.go(f"/orders/{name}")
-            stop(f"{name}-viewer")
-        assert someone.go(f"/orders/webhooks/we_{'0' * 32}/secret") == 403
-        stop("viewers-only-look")
+            visitor.go(f"/orders/{name}")
+            check_page(f"{name}-viewer")
+        assert visitor.go(f"/orders/webhooks/we_{'0' * 32}/secret") == 403
+        check_page("viewers-only-look")

@@ -1,4 +1,4 @@
-"""Numbers for whoever does the accounts: totals to look at, and files to take along."""
+"""Totals and accounting exports in a browser."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from tests.shop import Shop, open_shop
 
 @pytest.fixture
 def shop(stripe: SandboxControl) -> Shop:
-    """Open a shop that has sold something in every state."""
+    """Create a merchant with orders in every state."""
     shop = open_shop("nordljus", time_zone="Europe/Stockholm")
     fill(shop, stripe)
     read_balance(Merchant.objects.get(id=shop.id), at_most=timedelta(seconds=PATIENCE))
@@ -32,23 +32,23 @@ def shop(stripe: SandboxControl) -> Shop:
     return shop
 
 
-def person_of(face: str, shop: Shop) -> Person:
-    return staff_of(face) if face == "finance" else member_of(shop, face)
+def user_with_role(role: str, shop: Shop) -> Person:
+    return staff_of(role) if role == "finance" else member_of(shop, role)
 
 
 @pytest.mark.parametrize("size", WIDTHS)
-@pytest.mark.parametrize("face", ["viewer", "finance"])
-def test_totals_and_exports_can_be_used_by_everybody(
-    shop: Shop, visit: Visit, size: ViewportSize, face: str
+@pytest.mark.parametrize("role", ["viewer", "finance"])
+def test_totals_and_exports_are_accessible(
+    shop: Shop, visit: Visit, size: ViewportSize, role: str
 ) -> None:
-    someone = visit(size=size)
-    someone.act_as(person_of(face, shop))
-    base, end = ("/admin/purchases/", "/") if face == "finance" else ("/orders/", "")
+    visitor = visit(size=size)
+    visitor.act_as(user_with_role(role, shop))
+    base, suffix = ("/admin/purchases/", "/") if role == "finance" else ("/orders/", "")
     for name in ("totals", "exports"):
-        someone.go(f"{base}{name}{end}?merchant={shop.id}")
-        someone.page.locator("main details summary").first.click()
-        someone.examine()
-        someone.show(f"{name}-{face}")
+        visitor.go(f"{base}{name}{suffix}?merchant={shop.id}")
+        visitor.page.locator("main details summary").first.click()
+        visitor.examine()
+        visitor.show(f"{name}-{role}")
 
 
 def test_a_month_of_money_movements_takes_two_clicks(
@@ -57,14 +57,14 @@ def test_a_month_of_money_movements_takes_two_clicks(
     member_of(shop, "viewer").enter(visitor)
 
     visitor.follow("Exports")
-    with visitor.page.expect_download() as waiting:
+    with visitor.page.expect_download() as download:
         visitor.press("Export")
 
     last_month = timezone.localdate(timezone=ZoneInfo("Europe/Stockholm")).replace(
         day=1
     ) - timedelta(days=1)
     name = f"money-movements-{shop.id}-{last_month:%Y-%m}-01-{last_month:%Y-%m-%d}.csv"
-    assert waiting.value.suggested_filename == name
+    assert download.value.suggested_filename == name
     path = tmp_path / "movements.csv"
-    waiting.value.save_as(path)
+    download.value.save_as(path)
     assert list(csv.DictReader(path.read_text("utf-8-sig").splitlines())) == []

@@ -1,4 +1,4 @@
-"""The list of orders, for who has it before them all day."""
+"""The order list's density and keyboard shortcuts."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ ITEMS = [{"name": "Black tee", "quantity": 1, "unit_amount": 3500}]
 
 
 @pytest.fixture
-def busy(acme: Shop) -> Shop:
-    """Have a shop with thirty orders to ship."""
+def busy_shop(acme: Shop) -> Shop:
+    """Give the merchant 30 orders to ship."""
     merchant = Merchant.objects.get(id=acme.id)
     for number in range(30):
         buyer = {"name": "Maximiliane von Hohenlohe-Waldenburg", "email": f"m{number}@example.de"}
@@ -29,23 +29,25 @@ def busy(acme: Shop) -> Shop:
     return acme
 
 
-class TestAScreen:
-    @pytest.mark.parametrize("address", ["/orders/", "/admin/purchases/?queue=to_ship"])
-    def test_shows_twenty_orders(self, busy: Shop, visit: Visit, address: str) -> None:
-        someone = visit(size=SMALL_SCREEN)
-        is_office = address.startswith("/admin")
-        person = staff_of("support") if is_office else member_of(busy, "manager")
-        someone.act_as(person)
+class TestSmallScreen:
+    @pytest.mark.parametrize("path", ["/orders/", "/admin/purchases/?queue=to_ship"])
+    def test_shows_twenty_orders(self, busy_shop: Shop, visit: Visit, path: str) -> None:
+        visitor = visit(size=SMALL_SCREEN)
+        is_back_office = path.startswith("/admin")
+        person = staff_of("support") if is_back_office else member_of(busy_shop, "manager")
+        visitor.act_as(person)
 
-        someone.go(address)
+        visitor.go(path)
 
-        rows = [row.bounding_box() for row in someone.page.locator(".purchases tbody tr").all()]
-        ends = [row["y"] + row["height"] for row in rows if row]
-        assert sum(end <= SMALL_SCREEN["height"] for end in ends) >= 20
+        rows = [row.bounding_box() for row in visitor.page.locator(".purchases tbody tr").all()]
+        bottoms = [row["y"] + row["height"] for row in rows if row]
+        assert sum(bottom <= SMALL_SCREEN["height"] for bottom in bottoms) >= 20
 
 
-class TestTheKeys:
-    def test_lead_from_the_list_to_shipping_in_three(self, busy: Shop, manager: Visitor) -> None:
+class TestKeyboardShortcuts:
+    def test_open_the_ship_form_in_three_keystrokes(
+        self, busy_shop: Shop, manager: Visitor
+    ) -> None:
         manager.go("/orders/?queue=to_ship")
 
         for key in ("ArrowDown", "Enter"):
@@ -55,8 +57,8 @@ class TestTheKeys:
 
         manager.page.wait_for_url("**/ship*")
 
-    def test_go_to_the_search_and_show_a_help_in_which_they_are_switched_off(
-        self, busy: Shop, manager: Visitor
+    def test_focus_the_search_and_can_be_disabled_in_the_help(
+        self, busy_shop: Shop, manager: Visitor
     ) -> None:
         manager.go("/orders/")
         search = manager.page.get_by_role("searchbox")

@@ -1,4 +1,4 @@
-"""What people and shops write may be long: no page hides an amount behind it."""
+"""Long emails and SKUs do not push amounts out of view."""
 
 from __future__ import annotations
 
@@ -12,38 +12,41 @@ from tests.people import staff_of
 from tests.shop import Shop
 
 SKU = "SKU-" + "0123456789" * 6
-LONG = {"name": "Noor Haddad", "email": f"{'noor.' * 11}haddad@mail.customers.example.com"}
-# Boxes that show less than they hold, and would have to be scrolled sideways; a phone's tabs may.
-CUT_OFF = """[...document.querySelectorAll("main *")].filter(
-    one => !one.closest("nav") && getComputedStyle(one).overflowX === "auto"
-        && one.scrollWidth > one.clientWidth
-).map(one => one.outerHTML.slice(0, 200))"""
+LONG_EMAIL_BUYER = {
+    "name": "Noor Haddad",
+    "email": f"{'noor.' * 11}haddad@mail.customers.example.com",
+}
+# Finds elements that scroll horizontally. Navigation tabs are allowed to on a phone.
+FIND_OVERFLOWING = """[...document.querySelectorAll("main *")].filter(
+    el => !el.closest("nav") && getComputedStyle(el).overflowX === "auto"
+        && el.scrollWidth > el.clientWidth
+).map(el => el.outerHTML.slice(0, 200))"""
 
 
-def cut_off(someone: Visitor) -> list[str]:
-    """Return what of the page can be seen only by scrolling sideways."""
-    found: list[str] = someone.page.evaluate(CUT_OFF)
-    return found
+def overflowing(visitor: Visitor) -> list[str]:
+    """Return the HTML of the elements that scroll horizontally."""
+    elements: list[str] = visitor.page.evaluate(FIND_OVERFLOWING)
+    return elements
 
 
-class TestTheOffice:
+class TestBackOffice:
     @pytest.mark.parametrize("size", [DESKTOP, PHONE], ids=["desktop", "phone"])
     def test_shows_every_amount_beside_long_words(
         self, acme: Shop, visit: Visit, size: ViewportSize
     ) -> None:
         line = {"sku": SKU, "name": "Tee", "quantity": 2, "unit_amount": 1500}
-        order = buy(acme, buyer=LONG, line_items=[line], shipping_address=ADDRESS)
-        someone = visit(size=size)
-        someone.act_as(staff_of("support"))
+        order = buy(acme, buyer=LONG_EMAIL_BUYER, line_items=[line], shipping_address=ADDRESS)
+        visitor = visit(size=size)
+        visitor.act_as(staff_of("support"))
 
         buy(acme, buyer={"email": "noor.haddad@example.com"})
-        for address in (f"{order.id}/", f"?merchant={acme.id}"):
-            someone.go(f"/admin/orders/order/{address}")
-            assert cut_off(someone) == []
-            someone.examine()
-            someone.show(f"long-{'list' if '?' in address else 'order'}")
+        for path in (f"{order.id}/", f"?merchant={acme.id}"):
+            visitor.go(f"/admin/orders/order/{path}")
+            assert overflowing(visitor) == []
+            visitor.examine()
+            visitor.show(f"long-{'list' if '?' in path else 'order'}")
 
-    def test_shows_where_to_ship_and_an_address_on_one_line(
+    def test_shows_the_shipping_address_and_an_unwrapped_email(
         self, acme: Shop, visitor: Visitor
     ) -> None:
         buyer = {"name": "Noor Haddad", "email": "noor.haddad@example.com"}
@@ -54,22 +57,22 @@ class TestTheOffice:
 
         customer = visitor.page.get_by_role("region", name="Customer", exact=True)
         assert "Södra Vägen 12" in customer.inner_text().splitlines()
-        address = customer.get_by_text("noor.haddad@example.com").bounding_box()
-        assert address is not None
-        assert address["height"] < 25  # one line
+        email_box = customer.get_by_text("noor.haddad@example.com").bounding_box()
+        assert email_box is not None
+        assert email_box["height"] < 25  # one line
 
 
-class TestASearchBox:
-    def test_says_what_to_write_as_legibly_by_dark(self, visitor: Visitor) -> None:
-        """The hint has the colour of other quiet words: axe looks at those, and at no hints."""
+class TestSearchBox:
+    def test_placeholder_is_legible_in_dark_mode(self, visitor: Visitor) -> None:
+        """Compare the placeholder with muted text, because axe does not check placeholders."""
         visitor.act_as(staff_of("support"))
         visitor.go("/admin/orders/apikey/")
         visitor.page.emulate_media(color_scheme="dark")
 
-        hint, quiet = visitor.page.evaluate(
+        placeholder, muted = visitor.page.evaluate(
             """[getComputedStyle(document.querySelector("input[type=search]"), "::placeholder"),
                 getComputedStyle(document.querySelector("main .muted"))]
-                .map(one => one.color + " " + one.opacity)"""
+                .map(el => el.color + " " + el.opacity)"""
         )
 
-        assert hint == quiet
+        assert placeholder == muted

@@ -1,4 +1,4 @@
-"""A shop's people at their work: a manager, a viewer, and somebody of another shop."""
+"""Daily tasks of a merchant's managers and viewers, in a browser."""
 
 from __future__ import annotations
 
@@ -9,15 +9,13 @@ import pytest
 
 from orders.models import ApiKey, Operation
 from tests.journeys.browser import Visitor
-from tests.journeys.goods import Bought, buy, do
+from tests.journeys.goods import SampleOrder, buy, do
 from tests.shop import Shop
 
 
-class TestFinding:
-    """An order, by whatever one has of it."""
-
-    def test_leads_to_it_by_each_of_its_ids(
-        self, acme: Shop, order: Bought, manager: Visitor
+class TestSearch:
+    def test_opens_an_order_by_each_of_its_ids(
+        self, acme: Shop, order: SampleOrder, manager: Visitor
     ) -> None:
         charge = Operation.objects.get(order_id=order.id, type="charge")
         for text in (
@@ -31,7 +29,7 @@ class TestFinding:
             response = manager.page.request.get(f"{manager.url}/orders/search", params={"q": text})
             assert response.url.endswith(f"/orders/{order.id}")
 
-    def test_narrows_the_list_down(self, acme: Shop, order: Bought, manager: Visitor) -> None:
+    def test_filters_the_list(self, acme: Shop, order: SampleOrder, manager: Visitor) -> None:
         shipped = buy(acme)
         do(acme, shipped, "ship")
         manager.go("/orders/")
@@ -45,10 +43,8 @@ class TestFinding:
         manager.see(order.name)
 
 
-class TestOtherSteps:
-    """Each asked on one page."""
-
-    def test_ship_an_order(self, acme: Shop, order: Bought, manager: Visitor) -> None:
+class TestOrderActions:
+    def test_ship_an_order(self, acme: Shop, order: SampleOrder, manager: Visitor) -> None:
         manager.go(f"/orders/{order.id}")
         manager.follow("Ship")
         manager.fill("Carrier", "PostNord")
@@ -59,32 +55,32 @@ class TestOtherSteps:
             "carrier": "PostNord",
             "tracking_number": "373501",
         }
-        actors = {line["actor"] for line in acme.mutations(order_id=order.id, mutation_type="ship")}
+        actors = {
+            entry["actor"] for entry in acme.mutations(order_id=order.id, mutation_type="ship")
+        }
         assert {actor.rpartition("@")[2] for actor in actors} == {"pages"}
 
     @pytest.mark.parametrize(
-        ("leads", "button", "ends"),
+        ("link", "button", "statuses"),
         [
             ("Capture", "Capture 35.00 USD", ("confirmed", "captured")),
             ("Void", "Release 35.00 USD and cancel the order", ("cancelled", "voided")),
         ],
     )
-    def test_take_or_release_what_is_reserved(
-        self, acme: Shop, manager: Visitor, leads: str, button: str, ends: tuple[str, str]
+    def test_capture_or_void_an_authorisation(
+        self, acme: Shop, manager: Visitor, link: str, button: str, statuses: tuple[str, str]
     ) -> None:
         order = buy(acme, capture="manual")
         manager.go(f"/orders/{order.id}")
-        manager.follow(leads)
+        manager.follow(link)
         manager.press(button)
         manager.see("Payments and refunds")
-        seen = acme.order(order.id)
-        assert (seen["status"], seen["payment"]["status"]) == ends
+        updated = acme.order(order.id)
+        assert (updated["status"], updated["payment"]["status"]) == statuses
 
 
-class TestAnswering:
-    """What happened to my request?"""
-
-    def test_leads_to_the_purchase(self, order: Bought, viewer: Visitor) -> None:
+class TestRequestLookUp:
+    def test_opens_the_purchase(self, order: SampleOrder, viewer: Visitor) -> None:
         viewer.go("/orders/")
         viewer.follow("Request look-up")
         viewer.fill("Key, ID or email", order.key)
@@ -92,26 +88,24 @@ class TestAnswering:
         viewer.page.wait_for_url(f"**/orders/{order.id}")
         viewer.see("No. 35.00 USD was charged once.")
 
-    def test_says_when_there_is_nothing(self, acme: Shop, viewer: Visitor) -> None:
+    def test_reports_no_results(self, acme: Shop, viewer: Visitor) -> None:
         viewer.go("/orders/what-happened?q=never-seen")
         viewer.see("No results for this key, ID or email.")
 
 
 class TestExporting:
-    """The list, taken along."""
-
-    def test_takes_what_the_list_shows(
-        self, acme: Shop, order: Bought, viewer: Visitor, tmp_path: Path
+    def test_exports_the_filtered_list(
+        self, acme: Shop, order: SampleOrder, viewer: Visitor, tmp_path: Path
     ) -> None:
         buy(acme, buyer={"name": "Somebody Else"})
         viewer.go("/orders/?q=lindqvist&state=to_ship")
-        with viewer.page.expect_download() as waiting:
+        with viewer.page.expect_download() as download:
             viewer.press("Export")
         path = tmp_path / "orders.csv"
-        waiting.value.save_as(path)
-        assert waiting.value.suggested_filename.startswith(f"orders-{acme.id}-")
-        [line] = csv.DictReader(path.read_text("utf-8-sig").splitlines())
-        assert (line["order_id"], line["amount_total"], line["buyer_name"]) == (
+        download.value.save_as(path)
+        assert download.value.suggested_filename.startswith(f"orders-{acme.id}-")
+        [row] = csv.DictReader(path.read_text("utf-8-sig").splitlines())
+        assert (row["order_id"], row["amount_total"], row["buyer_name"]) == (
             order.id,
             "35.00",
             "Åsa Lindqvist",
@@ -119,9 +113,7 @@ class TestExporting:
 
 
 class TestApiKeys:
-    """For the shop's programs."""
-
-    def test_are_shown_once_and_revoked_for_good(self, acme: Shop, manager: Visitor) -> None:
+    def test_are_shown_once_and_can_be_revoked(self, acme: Shop, manager: Visitor) -> None:
         manager.go("/orders/keys")
         manager.choose("Role", "Operator: read-only access")
         manager.fill("Name", "reports")
@@ -129,15 +121,15 @@ class TestApiKeys:
         manager.see("API key created")
         token = manager.page.locator(".secret").inner_text()
         assert acme.call("GET", f"/merchants/{acme.id}/orders", token=token).status == 200
-        made = ApiKey.objects.filter(merchant_id=acme.id, name="reports")
-        assert [one.role for one in made] == ["operator"]
+        keys = ApiKey.objects.filter(merchant_id=acme.id, name="reports")
+        assert [key.role for key in keys] == ["operator"]
 
         manager.follow("Done")
         manager.see("operator:reports")
         assert token not in manager.page.content()
-        manager.follow(f"Revoke {made[0].prefix}")
+        manager.follow(f"Revoke {keys[0].prefix}")
         manager.press("Revoke key")
         manager.see("is revoked. It stops working within 5 seconds.")
-        assert ApiKey.objects.get(id=made[0].id).revoked_at is not None
-        lines = acme.mutations(mutation_type="revoke_api_key")
-        assert [line["handler_response"]["api_key"] for line in lines] == [made[0].prefix]
+        assert ApiKey.objects.get(id=keys[0].id).revoked_at is not None
+        entries = acme.mutations(mutation_type="revoke_api_key")
+        assert [entry["handler_response"]["api_key"] for entry in entries] == [keys[0].prefix]

@@ -24,7 +24,7 @@ AT_PAYPAL = {
 def buyer(phone, stripe):
     """A phone that may also reach the simulators."""
     yield phone
-    simulators = f"asked elsewhere: {stripe.base_url}/"
+    simulators = f"external request: {stripe.base_url}/"
     phone.complaints[:] = [line for line in phone.complaints if not line.startswith(simulators)]
 
 

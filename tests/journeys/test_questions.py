@@ -1,7 +1,6 @@
-"""What customers ask on the phone, and what a day brings, each from the sign-in to its answer.
+"""Click counts for common customer questions and daily tasks, starting at sign-in.
 
-Every journey counts its clicks; an Enter counts as one. The manual says how many each takes, and
-a journey that takes another number fails.
+Pressing Enter counts as a click. A test fails if its count differs from the one in the manual.
 """
 
 from __future__ import annotations
@@ -26,20 +25,20 @@ ROW = re.compile(
 JOHN = {"name": "Jörg Müller", "email": "jm@example.com"}
 
 
-def documented() -> dict[str, int]:
-    """Return how many clicks each journey takes, as docs/merchants/back-office.md says it."""
+def documented_clicks() -> dict[str, int]:
+    """Return each journey's click count from docs/merchants/back-office.md."""
     text = (CHECKOUT / "docs/merchants/back-office.md").read_text()
     return {row["journey"]: int(row["clicks"]) for row in ROW.finditer(text)}
 
 
 @pytest.fixture(params=["viewer", "manager", "support", "finance", "auditor"])
 def reader(request: pytest.FixtureRequest, acme: Shop, visit: Visit) -> Visitor:
-    """Sit somebody down who may look at purchases; of each role one."""
-    someone = visit()
+    """Sign in with each role that can view purchases."""
+    visitor = visit()
     role = request.param
     person = member_of(acme, role) if role in {"viewer", "manager"} else staff_of(role)
-    person.enter(someone)
-    return someone
+    person.enter(visitor)
+    return visitor
 
 
 def only_for(*roles: str) -> pytest.MarkDecorator:
@@ -49,16 +48,16 @@ def only_for(*roles: str) -> pytest.MarkDecorator:
 
 @pytest.fixture
 def number() -> str:
-    """Return the number that a shop gives an order, and that no other test has."""
+    """Return a unique merchant order number."""
     return new_key("W")
 
 
-def took(journey: str, *people: Visitor) -> None:
-    """Demand that a journey took as many clicks as the documents say."""
-    assert sum(someone.clicks for someone in people) == documented()[journey], journey
+def assert_clicks(journey: str, *visitors: Visitor) -> None:
+    """Check a journey's click count against the manual."""
+    assert sum(visitor.clicks for visitor in visitors) == documented_clicks()[journey], journey
 
 
-class TestWhatCustomersAsk:
+class TestCustomerQuestions:
     def test_was_i_charged_twice(self, acme: Shop, reader: Visitor, number: str) -> None:
         buy(acme, buyer=JOHN)
         buy(acme, buyer=JOHN, metadata={"merchant_order_id": number})
@@ -68,7 +67,7 @@ class TestWhatCustomersAsk:
 
         reader.see("with the same items for 35.00 USD within 24 hours")
         reader.see("35.00 USD was charged once")
-        took("Was I charged twice?", reader)
+        assert_clicks("Was I charged twice?", reader)
 
     @only_for("manager", "support", "viewer", "finance", "auditor")
     def test_where_is_my_money(self, acme: Shop, reader: Visitor, number: str) -> None:
@@ -78,10 +77,10 @@ class TestWhatCustomersAsk:
         reader.search(number)
 
         reader.see("Refund pending: 35.00 USD. Banks usually take 5 to 10 days.")
-        took("Where is my money?", reader)
+        assert_clicks("Where is my money?", reader)
 
     @only_for("viewer", "finance", "manager", "support", "auditor")
-    def test_why_was_my_card_refused(self, acme: Shop, reader: Visitor, number: str) -> None:
+    def test_why_was_my_card_declined(self, acme: Shop, reader: Visitor, number: str) -> None:
         acme.bought()
         checkout = acme.checkout(metadata={"merchant_order_id": number}, buyer=JOHN)
         acme.complete(checkout, new_key(), "pm_card_chargeDeclinedInsufficientFunds")
@@ -90,7 +89,7 @@ class TestWhatCustomersAsk:
         reader.follow(number)
 
         reader.see("Declined: the card has insufficient funds. No money was taken.")
-        took("Why was my card refused?", reader)
+        assert_clicks("Why was my card refused?", reader)
 
     @only_for("manager", "support", "finance")
     def test_i_got_no_confirmation(self, acme: Shop, reader: Visitor, number: str) -> None:
@@ -102,11 +101,11 @@ class TestWhatCustomersAsk:
 
         reader.see("Receipt to jm@example.com")
         assert Mail.objects.get(checkout=order.checkout).recipient == "jm@example.com"
-        took("I got no confirmation", reader)
+        assert_clicks("I got no confirmation", reader)
 
 
-class TestFinding:
-    # One role in each UI: `TestWhatCustomersAsk` searches and opens a result with every role.
+class TestSearch:
+    # One role in each UI: `TestCustomerQuestions` searches and opens a result with every role.
     @only_for("viewer", "auditor")
     @pytest.mark.parametrize(
         ("journey", "text"),
@@ -116,7 +115,7 @@ class TestFinding:
             ("Find by the last four digits", "0505"),
         ],
     )
-    def test_leads_to_the_purchase(
+    def test_finds_the_purchase(
         self, acme: Shop, reader: Visitor, number: str, journey: str, text: str
     ) -> None:
         metadata = {"merchant_order_id": number}
@@ -127,12 +126,12 @@ class TestFinding:
         reader.follow(number)
 
         reader.see(f"{number} · Jörg Müller")
-        took(journey, reader)
+        assert_clicks(journey, reader)
 
 
-class TestADaysWork:
+class TestDailyTasks:
     @only_for("manager", "finance")
-    def test_refund_in_part(self, acme: Shop, reader: Visitor, number: str) -> None:
+    def test_partial_refund(self, acme: Shop, reader: Visitor, number: str) -> None:
         order = buy(acme, metadata={"merchant_order_id": number})
 
         reader.search(number)
@@ -143,7 +142,7 @@ class TestADaysWork:
 
         reader.see("10.50 USD was refunded")
         assert acme.order(order.id)["amount_refunded"] == 1050
-        took("Refund in part", reader)
+        assert_clicks("Refund in part", reader)
 
     def test_ask_for_approval_and_approve(self, acme: Shop, visit: Visit, number: str) -> None:
         order = buy(acme, metadata={"merchant_order_id": number})
@@ -162,7 +161,7 @@ class TestADaysWork:
 
         finance.see("Approved: 35.00 USD refunded.")
         assert acme.order(order.id)["amount_refunded"] == 3500
-        took("Ask for approval, and approve", support, finance)
+        assert_clicks("Ask for approval, and approve", support, finance)
 
     @only_for("manager", "support", "finance")
     def test_ship_twenty(self, acme: Shop, reader: Visitor, number: str) -> None:
@@ -178,17 +177,17 @@ class TestADaysWork:
 
         reader.see("20 of 20 shipped")
         assert {acme.order(order.id)["status"] for order in orders} == {"shipped"}
-        took("Ship twenty orders", reader)
+        assert_clicks("Ship twenty orders", reader)
 
     @only_for("viewer", "auditor", "manager", "finance")
     def test_export_a_month(self, acme: Shop, reader: Visitor) -> None:
         buy(acme)
 
         reader.follow("Exports")
-        with reader.page.expect_download() as waiting:
+        with reader.page.expect_download() as download:
             reader.press("Export")
 
-        text = Path(waiting.value.path()).read_text("utf-8-sig")
+        text = Path(download.value.path()).read_text("utf-8-sig")
         assert {"date", "gross", "fee", "net"} <= set(next(csv.reader(text.splitlines())))
-        place = " in the back office" if "/admin/" in reader.page.url else ""
-        took(f"Export a month{place}", reader)
+        suffix = " in the back office" if "/admin/" in reader.page.url else ""
+        assert_clicks(f"Export a month{suffix}", reader)

@@ -1,4 +1,4 @@
-"""Money goes back once, whatever the hand does."""
+"""The refund form in a browser. Double clicks, retries and the Back button refund only once."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from orders.sandbox.client import SandboxControl
 from tests.journeys.browser import Visitor
 from tests.journeys.conftest import Visit
 from tests.journeys.double_click import double_click_refund
-from tests.journeys.goods import Bought
+from tests.journeys.goods import SampleOrder
 from tests.orders.admin.conftest import limit
 from tests.people import member_of, staff_of
 from tests.shop import Shop
@@ -21,18 +21,15 @@ def refunds(stripe: SandboxControl, shop: Shop) -> int:
     return stripe.summary(shop.account).refunds
 
 
-def fill_in_refund(someone: Visitor, order: Bought, amount: str) -> None:
-    """Open the form and fill it in."""
-    someone.go(f"/orders/{order.id}/refund")
-    someone.fill("Amount in USD", amount)
-    someone.fill("Reason (optional)", "Sleeve torn")
+def fill_in_refund(visitor: Visitor, order: SampleOrder, amount: str) -> None:
+    visitor.go(f"/orders/{order.id}/refund")
+    visitor.fill("Amount in USD", amount)
+    visitor.fill("Reason (optional)", "Sleeve torn")
 
 
 class TestRefunding:
-    """Money goes back once, whatever the hand does."""
-
-    def test_all_that_is_left_takes_three_keys(
-        self, acme: Shop, order: Bought, stripe: SandboxControl, manager: Visitor
+    def test_full_refund_takes_three_keystrokes(
+        self, acme: Shop, order: SampleOrder, stripe: SandboxControl, manager: Visitor
     ) -> None:
         manager.go(f"/orders/{order.id}")
         manager.page.get_by_role("link", name="Refund", exact=True).focus()
@@ -48,7 +45,7 @@ class TestRefunding:
         assert refunds(stripe, acme) == 1
 
     def test_within_the_support_limit_takes_one_press(
-        self, acme: Shop, order: Bought, stripe: SandboxControl, visitor: Visitor
+        self, acme: Shop, order: SampleOrder, stripe: SandboxControl, visitor: Visitor
     ) -> None:
         limit(acme, 2500)
         visitor.act_as(staff_of("support"))
@@ -66,8 +63,8 @@ class TestRefunding:
         visitor.see("20.00 USD refunded.")
         assert refunds(stripe, acme) == 1
 
-    def test_by_a_double_click_sends_the_money_back_once(
-        self, acme: Shop, order: Bought, stripe: SandboxControl, manager: Visitor
+    def test_double_click_refunds_once(
+        self, acme: Shop, order: SampleOrder, stripe: SandboxControl, manager: Visitor
     ) -> None:
         fill_in_refund(manager, order, "12.50")
         manager.examine()
@@ -79,26 +76,26 @@ class TestRefunding:
         assert sent == [form, form]
         assert refunds(stripe, acme) == 1
         manager.see("12.50 USD refunded.")
-        [movement] = acme.operations(order_id=order.id, status="succeeded")[:1]
-        assert (movement["type"], movement["amount"]) == ("refund", 1250)
+        [operation] = acme.operations(order_id=order.id, status="succeeded")[:1]
+        assert (operation["type"], operation["amount"]) == ("refund", 1250)
 
-    def test_asks_once_more_where_no_script_keeps_the_button_true(
-        self, acme: Shop, order: Bought, stripe: SandboxControl, visit: Visit
+    def test_changed_amount_needs_confirmation_without_javascript(
+        self, acme: Shop, order: SampleOrder, stripe: SandboxControl, visit: Visit
     ) -> None:
-        someone = visit(scripts=False)
-        someone.act_as(member_of(acme, "manager"))
-        fill_in_refund(someone, order, "12.50")
+        visitor = visit(scripts=False)
+        visitor.act_as(member_of(acme, "manager"))
+        fill_in_refund(visitor, order, "12.50")
 
-        someone.press("Refund 35.00 USD")
-        someone.see("Not done yet.")
+        visitor.press("Refund 35.00 USD")
+        visitor.see("Not done yet.")
         assert refunds(stripe, acme) == 0
-        someone.press("Refund 12.50 USD")
+        visitor.press("Refund 12.50 USD")
 
-        someone.see("12.50 USD refunded.")
+        visitor.see("12.50 USD refunded.")
         assert refunds(stripe, acme) == 1
 
-    def test_offers_nothing_to_who_goes_back(
-        self, acme: Shop, order: Bought, stripe: SandboxControl, manager: Visitor
+    def test_back_button_does_not_allow_resubmission(
+        self, acme: Shop, order: SampleOrder, stripe: SandboxControl, manager: Visitor
     ) -> None:
         fill_in_refund(manager, order, "12.50")
         manager.press("Refund 12.50 USD")
@@ -108,8 +105,8 @@ class TestRefunding:
         assert manager.page.locator("main button").count() == 0
         assert refunds(stripe, acme) == 1
 
-    def test_says_what_is_not_known(
-        self, acme: Shop, order: Bought, stripe: SandboxControl, manager: Visitor
+    def test_reports_an_unknown_outcome(
+        self, acme: Shop, order: SampleOrder, stripe: SandboxControl, manager: Visitor
     ) -> None:
         fill_in_refund(manager, order, "35.00")
         stripe.fault("drop_after", account=acme.account, method="POST", path=REFUNDS)
@@ -120,8 +117,8 @@ class TestRefunding:
         manager.see("its outcome is being checked")
         assert refunds(stripe, acme) == 1
 
-    def test_can_be_tried_again_when_nothing_was_sent(
-        self, acme: Shop, order: Bought, stripe: SandboxControl, manager: Visitor
+    def test_unsent_refund_can_be_retried(
+        self, acme: Shop, order: SampleOrder, stripe: SandboxControl, manager: Visitor
     ) -> None:
         fill_in_refund(manager, order, "35.00")
         stripe.fault("rate_limited", account=acme.account, method="POST", path=REFUNDS)
@@ -132,8 +129,8 @@ class TestRefunding:
         manager.see("35.00 USD refunded.")
         assert refunds(stripe, acme) == 1
 
-    def test_tells_who_is_late_that_the_money_has_moved(
-        self, acme: Shop, order: Bought, stripe: SandboxControl, manager: Visitor, visit: Visit
+    def test_rejects_a_stale_form_after_another_refund(
+        self, acme: Shop, order: SampleOrder, stripe: SandboxControl, manager: Visitor, visit: Visit
     ) -> None:
         colleague = visit()
         colleague.act_as(member_of(acme, "manager"))
@@ -145,7 +142,7 @@ class TestRefunding:
         colleague.see("Nothing was refunded by this request.")
         assert refunds(stripe, acme) == 1
 
-    def test_takes_no_odd_amount(self, order: Bought, manager: Visitor) -> None:
+    def test_rejects_invalid_amounts(self, order: SampleOrder, manager: Visitor) -> None:
         manager.go(f"/orders/{order.id}/refund")
         for text in ("0", "-5", "1e1", "", "٣"):
             manager.fill("Amount in USD", text)

@@ -15,22 +15,22 @@ from tests.shop import Shop
 
 
 @pytest.mark.parametrize("size", WIDTHS)
-def test_a_likely_duplicate_was_meant(acme: Shop, visit: Visit, size: ViewportSize) -> None:
+def test_staff_dismiss_a_likely_duplicate(acme: Shop, visit: Visit, size: ViewportSize) -> None:
     for _ in range(2):
         acme.bought(buyer={"email": f"zoe@{acme.id}.example.com"})
-    someone, finance = visit(size=size), staff_of("finance")
-    someone.act_as(finance)
-    someone.go("/admin/anomalies/?kind=likely_duplicate")
-    someone.see(f"zoe@{acme.id}.example.com bought the same")
+    visitor, finance = visit(size=size), staff_of("finance")
+    visitor.act_as(finance)
+    visitor.go("/admin/anomalies/?kind=likely_duplicate")
+    visitor.see(f"zoe@{acme.id}.example.com bought the same")
 
-    someone.page.get_by_role("link", name="Not a duplicate").first.click()
-    someone.see("Mark as not a duplicate")
-    someone.examine()
-    someone.show("confirm-repeat")
-    someone.page.get_by_label("Reason").fill("One is a present")
-    someone.press("Not a duplicate")
+    visitor.page.get_by_role("link", name="Not a duplicate").first.click()
+    visitor.see("Mark as not a duplicate")
+    visitor.examine()
+    visitor.show("confirm-repeat")
+    visitor.page.get_by_label("Reason").fill("One is a present")
+    visitor.press("Not a duplicate")
 
-    someone.see("Marked as not a duplicate.")
+    visitor.see("Marked as not a duplicate.")
 
 
 @pytest.mark.parametrize("size", WIDTHS)

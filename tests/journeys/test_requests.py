@@ -1,4 +1,4 @@
-"""An order goes to another address, and a part of it comes back."""
+"""A buyer requests an address change and a partial return."""
 
 from orders.core.address_confirmations import confirmation_path
 from tests.journeys.browser import PHONE

@@ -1,4 +1,4 @@
-"""Finding the purchase by what the customer says, on both web faces."""
+"""Purchase search in both UIs."""
 
 from __future__ import annotations
 
@@ -15,30 +15,30 @@ from tests.shop import Shop, new_key
 
 class TestTheSearchBox:
     @pytest.mark.parametrize("size", [DESKTOP, PHONE])
-    def test_finds_purchases_for_everybody_who_may_see_them(
+    def test_finds_purchases_only_for_authorised_users(
         self, acme: Shop, rival: Shop, stripe: SandboxControl, visit: Visit, size: object
     ) -> None:
         fill(acme, stripe)
-        refused = acme.checkout(
+        declined = acme.checkout(
             buyer={"name": "Åsa Lindqvist"}, metadata={"merchant_order_id": "W-1047"}
         )
-        acme.complete(refused, new_key(), "pm_card_chargeDeclinedInsufficientFunds")
-        someone = visit(size=size)
+        acme.complete(declined, new_key(), "pm_card_chargeDeclinedInsufficientFunds")
+        visitor = visit(size=size)
 
         for name, user in (("merchant", member_of(acme, "viewer")), ("staff", staff_of("support"))):
-            user.enter(someone)
-            someone.search("asa lindqvist")
-            someone.see("W-1047")
-            someone.see("Declined")
-            someone.examine()
-            someone.show(f"search-{name}")
-        someone.act_as(member_of(rival, "manager"))
-        someone.go("/orders/search?q=asa+lindqvist")
-        someone.see("No results")
-        someone.examine()
-        someone.show("search-nothing")
+            user.enter(visitor)
+            visitor.search("asa lindqvist")
+            visitor.see("W-1047")
+            visitor.see("Declined")
+            visitor.examine()
+            visitor.show(f"search-{name}")
+        visitor.act_as(member_of(rival, "manager"))
+        visitor.go("/orders/search?q=asa+lindqvist")
+        visitor.see("No results")
+        visitor.examine()
+        visitor.show("search-nothing")
 
-    def test_leads_straight_to_the_one_purchase_that_has_an_id(
+    def test_opens_an_exact_match_directly(
         self, acme: Shop, manager: Visitor, stripe: SandboxControl
     ) -> None:
         order = Order.objects.get(id=buy(acme, metadata={"merchant_order_id": "W-1048"}).id)
@@ -48,7 +48,7 @@ class TestTheSearchBox:
 
         manager.page.wait_for_url(f"**/{order.id}")
 
-    def test_shows_more_when_there_is_more(self, acme: Shop, manager: Visitor) -> None:
+    def test_show_more_loads_the_remaining_results(self, acme: Shop, manager: Visitor) -> None:
         for _ in range(52):
             acme.checkout()
 

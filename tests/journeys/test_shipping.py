@@ -25,31 +25,31 @@ def test_a_manager_uploads_labels_and_corrects_one(
         f"Order ID,Service,Label\n{order.id},Royal Mail,AB123456785GB\n"
         f"{twin.id},USPS,9400111899223197428490\n{damaged.id},FedEx,7.94613E+11\n"
     )
-    someone = visit(size={"width": width, "height": 800})
-    member_of(acme, "manager").enter(someone)
+    visitor = visit(size={"width": width, "height": 800})
+    member_of(acme, "manager").enter(visitor)
 
-    def stop(text: str, name: str) -> None:
-        someone.see(text)
-        someone.examine()
-        someone.show(f"shipping-{name}-{width}")
+    def check_page(text: str, name: str) -> None:
+        visitor.see(text)
+        visitor.examine()
+        visitor.show(f"shipping-{name}-{width}")
 
-    someone.go("/orders/ship")
-    stop("CSV file", "form")
-    someone.page.get_by_label("CSV file").set_input_files(file)
-    someone.press("Upload")
-    stop("Which column is which?", "columns")
-    someone.choose("Tracking number", "Label: AB123456785GB")
-    someone.press("Preview")
-    stop("Possible duplicate of", "preview")
-    someone.page.get_by_label("Ship anyway").check()
-    someone.press(re.compile("^Ship 1 order"))
-    someone.see("2 of 2 shipped")
-    someone.follow(f"#{acme.order(order.id)['number']}")
-    someone.follow("Edit shipping")
-    stop("Address line 1", "edit")
-    someone.fill("Tracking number", "AB000000014GB")
-    someone.press("Save")
-    stop("Shipping details saved.", "saved")
+    visitor.go("/orders/ship")
+    check_page("CSV file", "form")
+    visitor.page.get_by_label("CSV file").set_input_files(file)
+    visitor.press("Upload")
+    check_page("Which column is which?", "columns")
+    visitor.choose("Tracking number", "Label: AB123456785GB")
+    visitor.press("Preview")
+    check_page("Possible duplicate of", "preview")
+    visitor.page.get_by_label("Ship anyway").check()
+    visitor.press(re.compile("^Ship 1 order"))
+    visitor.see("2 of 2 shipped")
+    visitor.follow(f"#{acme.order(order.id)['number']}")
+    visitor.follow("Edit shipping")
+    check_page("Address line 1", "edit")
+    visitor.fill("Tracking number", "AB000000014GB")
+    visitor.press("Save")
+    check_page("Shipping details saved.", "saved")
 
     shipping = acme.order(order.id)["shipping"]
     assert shipping == {"carrier": "Royal Mail", "tracking_number": "AB000000014GB"}
@@ -61,31 +61,31 @@ def test_a_shipper_prints_slips_ships_two_boxes_and_sends_one_again(
 ) -> None:
     buy_items(acme)
     buy_items(acme, TEE=2)
-    someone = visit()  # the list has no checkboxes on a phone
-    member_of(acme, "shipper").enter(someone)
+    visitor = visit()  # the list has no checkboxes on a phone
+    member_of(acme, "shipper").enter(visitor)
 
-    def stop(text: str, name: str) -> None:
-        someone.see(text)
-        someone.examine()
-        someone.show(f"parcels-{name}-{width}")
+    def check_page(text: str, name: str) -> None:
+        visitor.see(text)
+        visitor.examine()
+        visitor.show(f"parcels-{name}-{width}")
 
-    someone.go("/orders/?queue=to_ship")
+    visitor.go("/orders/?queue=to_ship")
     for number in (1001, 1002):
-        someone.page.get_by_label(f"Select #{number}").check()
-    stop("Print packing slips", "list")
-    someone.press("Print packing slips")
-    someone.page.set_viewport_size({"width": width, "height": 800})
-    stop("Order #1002", "slips")
-    assert len(re.findall(rb"/Type /Page\b", someone.page.pdf())) == 2
-    someone.go("/orders/ship")
+        visitor.page.get_by_label(f"Select #{number}").check()
+    check_page("Print packing slips", "list")
+    visitor.press("Print packing slips")
+    visitor.page.set_viewport_size({"width": width, "height": 800})
+    check_page("Order #1002", "slips")
+    assert len(re.findall(rb"/Type /Page\b", visitor.page.pdf())) == 2
+    visitor.go("/orders/ship")
     rows = "Order,Tracking,SKU,Qty,Carrier\n1001,01234567891,MUG,3,GLS\n1001,01234567892,TEE,1,GLS"
-    someone.fill("Order, tracking number, carrier", rows)
-    someone.press("Preview")
-    stop("2 parcels", "preview")
-    someone.press("Ship 1 order")
-    someone.follow("#1001")
-    someone.page.get_by_role("link", name="Send again").first.click()
-    stop("The buyer pays nothing.", "resend")
-    someone.fill("The mug", "1")
-    someone.press("Send replacement")
-    stop("Partly replaced by parcel 3", "replaced")
+    visitor.fill("Order, tracking number, carrier", rows)
+    visitor.press("Preview")
+    check_page("2 parcels", "preview")
+    visitor.press("Ship 1 order")
+    visitor.follow("#1001")
+    visitor.page.get_by_role("link", name="Send again").first.click()
+    check_page("The buyer pays nothing.", "resend")
+    visitor.fill("The mug", "1")
+    visitor.press("Send replacement")
+    check_page("Partly replaced by parcel 3", "replaced")

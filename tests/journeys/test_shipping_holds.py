@@ -12,8 +12,8 @@ def test_a_manager_sees_the_holds_and_overrides_them(acme, visit, width):
     order_id = acme.bought(**BEANS_AND_MUGS)
     acme.ask(order_id, "refund", {"amount": 1800})
     requested(acme, order_id)
-    someone = visit(size={"width": width, "height": 800})
-    member_of(acme, "manager").enter(someone)
+    visitor = visit(size={"width": width, "height": 800})
+    member_of(acme, "manager").enter(visitor)
 
     for name, path, text in [
         ("list", "/?queue=to_ship", "Unassigned amount, request to cancel"),
@@ -21,12 +21,12 @@ def test_a_manager_sees_the_holds_and_overrides_them(acme, visit, width):
         ("slip", f"/{order_id}/packing-slip", "On hold: do not ship."),
         ("form", f"/{order_id}/ship", "18.00 USD of refunds or uncaptured money"),
     ]:
-        someone.go(f"/orders{path}")
-        someone.see(text)
-        someone.examine()
-        someone.show(f"holds-{name}-{width}")
+        visitor.go(f"/orders{path}")
+        visitor.see(text)
+        visitor.examine()
+        visitor.show(f"holds-{name}-{width}")
     for reason in ("unassigned amount", "request to cancel"):
-        someone.page.get_by_label(f"Ship despite the {reason}").check()
-    someone.press("Mark as shipped")
+        visitor.page.get_by_label(f"Ship despite the {reason}").check()
+    visitor.press("Mark as shipped")
 
-    someone.see("Shipping hold overridden")
+    visitor.see("Shipping hold overridden")

@@ -71,7 +71,7 @@ class TestEveryPage:
         browser.see("midnight in Europe/Stockholm")
         assert shop.complete(shop.checkout(), new_key()).json()["code"] == "mandate_required"
         mandate = shown_id(browser)
-        assert [each["id"] for each in shop.get("{m}/mandates").json()["data"]] == [mandate]
+        assert [row["id"] for row in shop.get("{m}/mandates").json()["data"]] == [mandate]
 
         browser.press("New card")
         browser.fill("Cardholder", issuing_of(shop).create_cardholder())

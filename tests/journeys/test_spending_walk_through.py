@@ -9,7 +9,7 @@ from urllib.parse import urlsplit
 from orders.merchants.credentials import save_credentials
 from sarvex.dev.servers import CHECKOUT
 from tests.databases import database_url_of
-from tests.journeys.test_tutorial import BLOCKS, MARK, Block, as_pattern, given
+from tests.journeys.test_tutorial import BLOCKS, MARK, Block, as_pattern, substitute_exports
 from tests.patience import PATIENCE
 from tests.people import member_of
 from tests.processes import api_bases
@@ -44,7 +44,7 @@ def approve_as_manager(shop, approval_url):
     assert "The request was approved." in manager.do(link)
 
 
-def test_prints_what_the_page_says_and_moves_only_that_money(acme, stripe, web, database):
+def test_output_and_money_movements_match_the_tutorial(acme, stripe, web, database):
     connect_issuing(acme, stripe, web)
     matches = BLOCKS.finditer(PAGE.read_text("utf-8"))
     exports, functions, *steps = (Block(match["lines"], match["prints"]) for match in matches)
@@ -65,7 +65,7 @@ def test_prints_what_the_page_says_and_moves_only_that_money(acme, stripe, web, 
         text=True,
     ) as shell:
         command = f'sarvex() {{ "{sys.executable}" manage.py "$@"; }}\n'
-        type_in(shell, command + given(exports, values) + functions.lines)
+        type_in(shell, command + substitute_exports(exports, values) + functions.lines)
         for step in steps:
             output = type_in(shell, step.lines)
             assert as_pattern(step.prints).fullmatch(output), f"{step.lines}\nprints\n{output}"

@@ -39,7 +39,7 @@ PICTURE = """<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 48 48">
 
 
 def serve_picture(browser):
-    """Answer for the lamp's picture in the browser itself, and return each request's headers."""
+    """Stub the lamp's image in the browser, and return each request's headers."""
     requests = []
 
     def respond(route):
@@ -129,7 +129,7 @@ class TestEveryPage:
         browser.follow("Brass table lamp")
         inspect(browser, "product-picture", "Edit LAMP-BRASS")
         browser.go(f"/orders/{sold}")
-        expected = f"asked elsewhere: {LAMP['Image URL']}"
+        expected = f"external request: {LAMP['Image URL']}"
         browser.complaints[:] = [line for line in browser.complaints if line != expected]
         inspect(browser, "priced-order", "WELCOME")
 

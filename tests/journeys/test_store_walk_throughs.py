@@ -14,7 +14,7 @@ from orders.models import Store
 from sarvex.dev.servers import CHECKOUT
 from tests.databases import database_url_of
 from tests.journeys.test_spending_walk_through import type_in
-from tests.journeys.test_tutorial import BLOCKS, Block, as_pattern, given
+from tests.journeys.test_tutorial import BLOCKS, Block, as_pattern, substitute_exports
 from tests.processes import api_bases
 from tests.stores import stop_calling
 
@@ -37,7 +37,7 @@ def walk_through(acme, stripe, web, database, tmp_path):
         matches = BLOCKS.finditer(section)
         exports, *steps = (Block(match["lines"], match["prints"]) for match in matches)
         values |= {"SARVEX": web, "MERCHANT": acme.id, "AGENT_KEY": acme.keys["agent"]}
-        type_in(shell, given(exports, values))
+        type_in(shell, substitute_exports(exports, values))
         for step in steps:
             output = type_in(shell, step.lines)
             assert as_pattern(step.prints).fullmatch(output), f"{step.lines}\nprints\n{output}"

@@ -1,8 +1,8 @@
-"""The tutorial's curl lines, run in order by a real shell against the real web server.
+"""Run the tutorial's curl examples in a shell against the web server.
 
-Every ```sh block that says curl, or sets what the curl lines need, is run in one shell. The
-```text block right after it is what the tutorial says it prints: its lines must come in that order,
-`…` stands for anything, and a line that is only `…` for any number of lines.
+All ```sh blocks that call curl or export variables run in one shell, in order. The ```text block
+after each is its expected output. `…` matches any text within a line, and a line with only `…`
+matches any number of lines.
 """
 
 from __future__ import annotations
@@ -31,32 +31,32 @@ MARK = "--- the next block ---"
 
 @dataclass(frozen=True)
 class Block:
-    """Lines of the tutorial for a shell, and what it says that they print."""
+    """A shell block and its expected output."""
 
     lines: str
     prints: str
 
 
 def blocks() -> list[Block]:
-    """Return the tutorial's blocks for a shell that asks the service, in order."""
-    found = [
+    """Return the tutorial's curl and export blocks, in order."""
+    parsed = [
         Block(match["lines"], match["prints"] or "")
         for match in BLOCKS.finditer(TUTORIAL.read_text("utf-8"))
     ]
-    return [one for one in found if "curl" in one.lines or one.lines.startswith("export")]
+    return [block for block in parsed if "curl" in block.lines or block.lines.startswith("export")]
 
 
-def given(block: Block, values: dict[str, str]) -> str:
+def substitute_exports(block: Block, values: dict[str, str]) -> str:
     """Return the exports with this run's values in place of the tutorial's."""
-    named = {match[1] for match in EXPORTED.finditer(block.lines)}
-    assert named == set(values), "the tutorial sets other variables than the journey knows"
+    names = {match[1] for match in EXPORTED.finditer(block.lines)}
+    assert names == set(values), "the tutorial exports unexpected variables"
     return EXPORTED.sub(lambda match: f"{match[1]}='{values[match[1]]}'", block.lines)
 
 
-def as_pattern(printed: str) -> re.Pattern[str]:
-    """Return what matches an output that has these lines in this order."""
+def as_pattern(expected: str) -> re.Pattern[str]:
+    """Compile expected output into a regular expression."""
     pattern = ""
-    for line in printed.splitlines():
+    for line in expected.splitlines():
         if line == "…":
             pattern += r"(?:.*\n)*?"
         else:
@@ -65,9 +65,9 @@ def as_pattern(printed: str) -> re.Pattern[str]:
 
 
 @pytest.fixture
-def printed(acme: Shop, stripe: SandboxControl, web: str, tmp_path: Path) -> list[str]:
-    """Run all of the tutorial's blocks in one shell; return what each printed."""
-    credentials = stripe.provider("paypal").credentials()  # of the demo account, as tokens are
+def outputs(acme: Shop, stripe: SandboxControl, web: str, tmp_path: Path) -> list[str]:
+    """Run the tutorial's blocks in one shell, and return the output of each."""
+    credentials = stripe.provider("paypal").credentials()  # the tokens belong to the demo account
     save_credentials(merchant_id=acme.id, handler="paypal", values=credentials)
     exports, *others = blocks()
     values = {
@@ -77,7 +77,7 @@ def printed(acme: Shop, stripe: SandboxControl, web: str, tmp_path: Path) -> lis
         "AGENT_KEY": acme.keys["agent"],
         "SANDBOX": f"{stripe.base_url}/_sandbox/",
     }
-    script = "set -eu\n" + given(exports, values)
+    script = "set -eu\n" + substitute_exports(exports, values)
     for block in others:
         script += f"{block.lines}printf '\\n%s\\n' '{MARK}'\n"
     process = subprocess.run(
@@ -94,26 +94,24 @@ def printed(acme: Shop, stripe: SandboxControl, web: str, tmp_path: Path) -> lis
 
 
 class TestTutorial:
-    """What a newcomer types first."""
-
-    def test_needs_nothing_but_curl_and_a_shell(self) -> None:
+    def test_curl_is_installed(self) -> None:
         assert shutil.which("curl"), "the tutorial's examples need curl"
 
-    def test_prints_what_it_says_and_charges_each_checkout_once(self, printed, acme, stripe):
-        told = [block for block in blocks() if "curl" in block.lines]
-        assert len(printed) == len(told) == 9
-        for block, output in zip(told, printed, strict=True):
-            assert block.prints, f"the tutorial does not say what this prints:\n{block.lines}"
+    def test_output_matches_and_each_checkout_is_charged_once(self, outputs, acme, stripe):
+        curl_blocks = [block for block in blocks() if "curl" in block.lines]
+        assert len(outputs) == len(curl_blocks) == 9
+        for block, output in zip(curl_blocks, outputs, strict=True):
+            assert block.prints, f"the tutorial has no expected output for:\n{block.lines}"
             assert as_pattern(block.prints).match(output.rstrip("\n") + "\n"), (
                 f"{block.lines}\nprints\n{output}\nand not\n{block.prints}"
             )
 
-        _, first, again, *_ = printed
-        assert first.partition("\n\n")[2] == again.partition("\n\n")[2]
+        _, first, replay, *_ = outputs
+        assert first.partition("\n\n")[2] == replay.partition("\n\n")[2]
         assert "idempotent-replayed" not in first
 
         orders = acme.orders()
         assert [order["amount_total"] for order in orders] == [2000, 1500, 3500]
         charges = [operation for operation in acme.operations() if operation["type"] == "charge"]
-        assert [one["status"] for one in charges] == ["succeeded"] * 3
+        assert [charge["status"] for charge in charges] == ["succeeded"] * 3
         assert stripe.summary(acme.account).charges == 2

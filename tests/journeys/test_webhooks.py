@@ -1,4 +1,4 @@
-"""A manager gives a shop its webhooks, and finds out why it does not take them."""
+"""A manager creates a webhook endpoint and debugs a failed delivery."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from tests.orders.webhooks.receivers import receiver
 
 
 class TestAManager:
-    def test_tries_a_new_endpoint_until_the_shop_takes_an_event(self, manager: Visitor) -> None:
+    def test_resends_a_test_event_until_it_is_delivered(self, manager: Visitor) -> None:
         with receiver(status=500, body=b"unknown type") as shop:
             manager.go("/orders/webhooks")
             manager.fill("URL", shop.url)

@@ -20,9 +20,9 @@ def open_order(manager, number):
 
 
 def download(manager, button) -> bytes:
-    with manager.page.expect_download() as waiting:
+    with manager.page.expect_download() as download_info:
         manager.press(button)
-    return Path(waiting.value.path()).read_bytes()
+    return Path(download_info.value.path()).read_bytes()
 
 
 def enter_details(manager):

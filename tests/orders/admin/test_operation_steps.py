@@ -1,4 +1,4 @@
-"""Steps of an operation in the back office: looked up, settled by hand, taken back."""
+"""Staff check, manually resolve and cancel operations."""
 
 from __future__ import annotations
 
@@ -12,12 +12,10 @@ from tests.shop import Shop
 
 
 class TestAnOperation:
-    """What is not known, and what was not sent yet."""
-
-    def lost(
+    def unknown_refund(
         self, shop: Shop, stripe: SandboxControl, action: str = "drop_before"
     ) -> dict[str, Any]:
-        """Let a refund's outcome be unknown."""
+        """Create a refund whose outcome is unknown."""
         order_id = order_of(shop)
         stripe.fault(action, account=shop.account, method="POST", path=REFUNDS)
         response = shop.ask(order_id, "refund", {"amount": 1000})
@@ -25,18 +23,20 @@ class TestAnOperation:
         operation: dict[str, Any] = response.json()
         return operation
 
-    def test_is_looked_up_now(self, acme: Shop, stripe: SandboxControl, support: Person) -> None:
-        operation = self.lost(acme, stripe, "drop_after")
+    def test_is_resolved_by_a_status_check(
+        self, acme: Shop, stripe: SandboxControl, support: Person
+    ) -> None:
+        operation = self.unknown_refund(acme, stripe, "drop_after")
 
         page_text = support.do(f"/admin/orders/operation/{operation['id']}/look-up/")
 
         assert "Status checked: the refund succeeded." in page_text
         assert acme.orders()[0]["amount_refunded"] == 1000
 
-    def test_is_settled_by_hand_with_what_the_provider_says_beside_it(
+    def test_manual_resolution_shows_the_provider_status_and_applies_once(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
-        operation = self.lost(acme, stripe)
+        operation = self.unknown_refund(acme, stripe)
         acme.let_time_pass(63)
         path = f"/admin/orders/operation/{operation['id']}/settle/"
         before = acme.operations()
@@ -56,26 +56,26 @@ class TestAnOperation:
             0,
             0,
         )
-        line = MutationAttempt.objects.get(mutation_type="resolve_operation", actor=finance.actor)
-        assert (line.error_message, line.operation_id) == (
+        entry = MutationAttempt.objects.get(mutation_type="resolve_operation", actor=finance.actor)
+        assert (entry.error_message, entry.operation_id) == (
             "The dashboard shows no refund",
             operation["id"],
         )
         assert "dashboard" not in str(acme.operations())
 
-    def test_is_not_settled_without_a_verdict_and_its_evidence(self, acme, stripe, finance):
-        operation = self.lost(acme, stripe)
+    def test_manual_resolution_requires_an_outcome_and_evidence(self, acme, stripe, finance):
+        operation = self.unknown_refund(acme, stripe)
         path = f"/admin/orders/operation/{operation['id']}/settle/"
         for missing in [{"reason": ""}, {"verdict": ""}, {"verdict": "perhaps"}]:
-            said = {"verdict": "failed", "reference": "", "reason": "seen", **missing}
+            fields = {"verdict": "failed", "reference": "", "reason": "seen", **missing}
 
-            assert finance.send(path, finance.form(path, **said)).status_code == 422
+            assert finance.send(path, finance.form(path, **fields)).status_code == 422
             assert acme.operations()[0]["status"] == "indeterminate"
 
-    def test_that_is_accepted_is_taken_back(self, acme: Shop, support: Person) -> None:
+    def test_can_be_cancelled_while_queued(self, acme: Shop, support: Person) -> None:
         order_id = order_of(acme)
-        later = {"Prefer": "respond-async"}
-        response = acme.ask(order_id, "refund", {"amount": 1000}, headers=later)
+        headers = {"Prefer": "respond-async"}
+        response = acme.ask(order_id, "refund", {"amount": 1000}, headers=headers)
 
         page_text = support.do(f"/admin/orders/operation/{response.json()['id']}/cancel/")
 

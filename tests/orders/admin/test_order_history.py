@@ -1,4 +1,4 @@
-"""An order's history of refunds that needed a second person: who asked, who decided, what moved."""
+"""Refund requests and their decisions in an order's history."""
 
 from __future__ import annotations
 
@@ -19,24 +19,22 @@ ENTRY = re.compile(
 
 
 def history(person: Person, request: RefundRequest) -> list[str]:
-    """Return what a purchase's page tells of what came after the payment, and by whom."""
+    """Return the history entries after the payment, as "actor: title" strings."""
     request_log.flush_and_wait()
     entries = ENTRY.findall(person.see(f"/admin/purchases/{request.order_id}/"))
-    lines = [f"{who.removesuffix(' (Sarvex staff)')}: {title}" for title, who in entries[::-1]]
+    lines = [f"{actor.removesuffix(' (Sarvex staff)')}: {title}" for title, actor in entries[::-1]]
     return lines[2:]
 
 
 class TestTheHistory:
-    def test_says_that_a_refund_was_asked_for_and_no_more_while_it_waits(
-        self, acme: Shop, support: Person
-    ) -> None:
+    def test_shows_a_pending_request(self, acme: Shop, support: Person) -> None:
         request = asked_by(support, order_of(acme))
 
         assert history(support, request) == [
             f"{support.username}: Refund of 35.00 USD requested, awaiting approval"
         ]
 
-    def test_says_who_approved_it_and_that_it_was_sent(
+    def test_shows_the_approver_and_the_refund(
         self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
     ) -> None:
         request = asked_by(support, order_of(acme))
@@ -46,11 +44,13 @@ class TestTheHistory:
         page = finance.see(f"/admin/purchases/{request.order_id}/")
         assert '<p class="small">Refund of 35.00 USD approved</p>' in page
 
-    def test_says_who_refused_it(self, acme: Shop, support: Person, finance: Person) -> None:
+    def test_shows_who_rejected_or_withdrew_a_request(
+        self, acme: Shop, support: Person, finance: Person
+    ) -> None:
         request = asked_by(support, order_of(acme))
         finance.do(step(request, "refuse"), note="It was delivered.")
-        again = asked_by(support, request.order_id)
-        support.do(step(again, "refuse"), note="Asked in error.")
+        second_request = asked_by(support, request.order_id)
+        support.do(step(second_request, "refuse"), note="Asked in error.")
 
         entries = history(finance, request)
 

@@ -1,4 +1,4 @@
-"""Every other step of an order in the back office: a page that asks, a form, one effect."""
+"""The back office's capture, void, confirm and ship forms."""
 
 from __future__ import annotations
 
@@ -11,11 +11,9 @@ from tests.people import Person
 from tests.shop import Shop, open_shop
 
 
-class TestEveryOtherVerb:
-    """Capture, void, confirm and ship."""
-
+class TestOrderAction:
     @pytest.mark.parametrize(
-        ("verb", "capture", "confirm", "status", "payment"),
+        ("action", "capture", "confirm", "status", "payment"),
         [
             ("capture", "manual", "automatic", "confirmed", "captured"),
             ("void", "manual", "automatic", "cancelled", "voided"),
@@ -23,11 +21,11 @@ class TestEveryOtherVerb:
             ("ship", "automatic", "automatic", "shipped", "captured"),
         ],
     )
-    def test_is_done_once_and_stands_in_the_trail(
+    def test_runs_once_and_is_audited(
         self,
         stripe: SandboxControl,
         finance: Person,
-        verb: str,
+        action: str,
         capture: str,
         confirm: str,
         status: str,
@@ -35,28 +33,30 @@ class TestEveryOtherVerb:
     ) -> None:
         shop = open_shop("acme", confirm=confirm)
         order_id = order_of(shop, capture=capture)
-        form = finance.form(page(order_id, verb))
+        form = finance.form(page(order_id, action))
 
         for _ in range(2):
-            assert finance.send(page(order_id, verb), form).status_code == 200
+            assert finance.send(page(order_id, action), form).status_code == 200
 
         [order] = shop.orders()
         assert (order["status"], order["payment"]["status"]) == (status, payment)
-        lines = shop.mutations(order_id=order_id)
-        [line] = [
-            one for one in lines if one["actor"] == finance.actor and one["mutation_type"] == verb
+        entries = shop.mutations(order_id=order_id)
+        [entry] = [
+            row
+            for row in entries
+            if row["actor"] == finance.actor and row["mutation_type"] == action
         ]
-        assert line["local_status"] == "succeeded"
+        assert entry["local_status"] == "succeeded"
 
     @pytest.mark.fast
-    def test_keeps_with_whom_an_order_is_on_its_way(self, acme: Shop, finance: Person) -> None:
+    def test_ship_stores_the_carrier_and_tracking_number(self, acme: Shop, finance: Person) -> None:
         order_id = order_of(acme)
 
         finance.do(page(order_id, "ship"), carrier="PostNord", tracking_number="37350")
 
         assert acme.orders()[0]["shipping"] == {"carrier": "PostNord", "tracking_number": "37350"}
 
-    def test_that_the_order_does_not_allow_is_not_offered_and_says_why(
+    def test_is_hidden_and_rejected_in_the_wrong_status(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         order_id = order_of(acme)
@@ -65,32 +65,32 @@ class TestEveryOtherVerb:
         page_text = finance.see(page(order_id, "void"))
         assert "status must be created to capture or void it" in page_text
         assert '<form method="post" class="card' not in page_text
-        sent = finance.send(page(order_id, "void"), {"intent": "0" * 32})
-        assert sent.status_code == 409
+        response = finance.send(page(order_id, "void"), {"intent": "0" * 32})
+        assert response.status_code == 409
         assert stripe.summary(acme.account).canceled == 0
 
-    def test_changes_nothing_by_looking(self, acme, stripe, finance):
+    def test_safe_methods_change_nothing(self, acme, stripe, finance):
         order_id = order_of(acme)
         before = (acme.orders(), acme.mutations(), acme.operations())
 
-        for verb in ["refund", "ship"]:
+        for action in ["refund", "ship"]:
             for method in ["get", "head", "options"]:
-                getattr(finance.client, method)(page(order_id, verb))
+                getattr(finance.client, method)(page(order_id, action))
 
         assert (acme.orders(), acme.mutations(), acme.operations()) == before
         assert stripe.summary(acme.account).refunds == 0
 
-    def test_needs_a_form_of_ours(self, acme: Shop, finance: Person) -> None:
+    def test_requires_a_csrf_token(self, acme: Shop, finance: Person) -> None:
         order_id = order_of(acme)
-        elsewhere = Client(enforce_csrf_checks=True)
-        elsewhere.cookies = finance.client.cookies
+        csrf_client = Client(enforce_csrf_checks=True)
+        csrf_client.cookies = finance.client.cookies
 
-        response = elsewhere.post(page(order_id, "ship"), {"intent": "0" * 32})
+        response = csrf_client.post(page(order_id, "ship"), {"intent": "0" * 32})
 
         assert response.status_code == 403
         assert acme.orders()[0]["status"] == "confirmed"
 
-    def test_needs_an_intent_of_ours(self, acme, finance):
+    def test_requires_a_valid_intent(self, acme, finance):
         order_id = order_of(acme)
 
         for intent in ["", "0" * 31, "G" * 32, "0" * 33, "../" * 11]:
@@ -101,18 +101,18 @@ class TestEveryOtherVerb:
 
 
 class TestADisputedOrder:
-    def test_is_shipped_only_by_who_says_so(
+    def test_ships_only_with_an_override(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         order_id = order_of(acme)
         stripe.dispute(acme.order(order_id)["payment"]["reference"], account=acme.account)
         acme.hear_all(stripe, "charge.dispute.created")
 
-        for seen in (
+        for html in (
             finance.see(page(order_id)),
             finance.see(f"/admin/purchases/?merchant={acme.id}"),
         ):
-            assert "Disputed: do not ship" in seen
+            assert "Disputed: do not ship" in html
         form = finance.opens(page(order_id, "ship"))
         assert "Do not ship" in form.send().text
         assert acme.order(order_id)["status"] == "confirmed"

@@ -1,4 +1,4 @@
-"""Who may enter, and how: every change of it stands in the trail, without a secret."""
+"""Changes to user accounts are audited, without secrets."""
 
 from __future__ import annotations
 
@@ -10,31 +10,38 @@ from audit.models import MutationAttempt
 from tests.people import Person, member_of
 from tests.shop import Shop
 
-NEW = "an-uncommonly-long-one-7"
+NEW_PASSWORD = "an-uncommonly-long-one-7"
 
 
-def lines(actor: str, mutation_type: str) -> list[dict[str, object]]:
-    """Return what the trail holds of somebody's changes of one kind."""
+def audited(actor: str, mutation_type: str) -> list[dict[str, object]]:
+    """Return the details of an actor's audit entries of one type."""
     rows = MutationAttempt.objects.filter(actor=actor, mutation_type=mutation_type)
-    return [dict(one.handler_response) for one in rows.order_by("id")]
+    return [dict(entry.handler_response) for entry in rows.order_by("id")]
 
 
-class TestTheTrail:
-    def test_tells_who_was_let_in(self, acme: Shop, finance: Person) -> None:
+class TestAuditLog:
+    def test_records_new_users(self, acme: Shop, finance: Person) -> None:
         manager = member_of(acme, "manager")
-        made = [*lines("system:command", "create_staff"), *lines("system:command", "create_member")]
-        assert {"username": finance.username, "group": "finance"} in made
-        assert {"username": manager.username, "role": "manager"} in made
+        created = [
+            *audited("system:command", "create_staff"),
+            *audited("system:command", "create_member"),
+        ]
+        assert {"username": finance.username, "group": "finance"} in created
+        assert {"username": manager.username, "role": "manager"} in created
 
-    def test_tells_a_new_password_of_staff_and_not_what_it_is(self, finance: Person) -> None:
-        form = {"old_password": finance.password, "new_password1": NEW, "new_password2": NEW}
+    def test_records_a_password_change_without_the_password(self, finance: Person) -> None:
+        form = {
+            "old_password": finance.password,
+            "new_password1": NEW_PASSWORD,
+            "new_password2": NEW_PASSWORD,
+        }
 
         assert finance.client.post("/admin/password/", form).status_code == 302
 
-        assert lines(finance.actor, "change_password") == [{}]
-        assert User.objects.get(username=finance.username).check_password(NEW)
+        assert audited(finance.actor, "change_password") == [{}]
+        assert User.objects.get(username=finance.username).check_password(NEW_PASSWORD)
 
-    def test_tells_a_second_factor_that_is_set_up_and_given_up(self, finance: Person) -> None:
+    def test_records_enabling_and_disabling_a_second_factor(self, finance: Person) -> None:
         client, user = finance.client, User.objects.get(username=finance.username)
         client.post("/admin/second-factor/", {"step": "begin", "password": finance.password})
         device = TOTPDevice.objects.get(user=user)
@@ -46,7 +53,7 @@ class TestTheTrail:
         assert "Enter your password" in finance.send("/admin/second-factor/", turn_off).text
         finance.confirm("/admin/second-factor/", turn_off)
 
-        assert lines(finance.actor, "change_second_factor") == [
+        assert audited(finance.actor, "change_second_factor") == [
             {"second_factor": "set up"},
             {"second_factor": "given up"},
         ]

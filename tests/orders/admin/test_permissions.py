@@ -1,4 +1,4 @@
-"""Who may do what: by the group, by the page and by the form that is sent past the page."""
+"""Staff permissions, enforced on both pages and direct POSTs."""
 
 from __future__ import annotations
 
@@ -30,8 +30,8 @@ from tests.people import Person, member_of, staff_of
 from tests.shop import Shop, new_key
 
 GROUPS = ("support", "finance", "auditor")
-# What each group may do; the address of the deed, by what it is done to.
-DEEDS: dict[str, set[str]] = {
+# The groups that are allowed each action, by route name.
+ALLOWED_GROUPS: dict[str, set[str]] = {
     "refund": {"support", "finance"},
     "capture-items": {"finance"},
     "assign": {"finance"},
@@ -84,8 +84,8 @@ EXPORTS = [
 
 
 @pytest.fixture
-def rows(acme: Shop, stripe: SandboxControl) -> Iterator[dict[str, str]]:
-    """Have a row of everything that something can be done to; return their addresses."""
+def targets(acme: Shop, stripe: SandboxControl) -> Iterator[dict[str, str]]:
+    """Create a target for every action, and yield their paths."""
     order_id = order_of(acme, capture="manual")
     StoreOrder.objects.create(order_id=order_id, store=connect_store(acme))
     request = a_refund_request()
@@ -121,45 +121,42 @@ def rows(acme: Shop, stripe: SandboxControl) -> Iterator[dict[str, str]]:
     forget_stores()
 
 
-def address(deed: str, rows: dict[str, str]) -> str:
-    """Return where something is done."""
-    kind, _, verb = deed.rpartition("_")
-    return rows.get(deed) or f"{rows[kind]}{verb}/"
+def action_path(action: str, targets: dict[str, str]) -> str:
+    kind, _, suffix = action.rpartition("_")
+    return targets.get(action) or f"{targets[kind]}{suffix}/"
 
 
 def views() -> Iterator[tuple[str, Any]]:
-    """Yield the name and the view of every address of the back office."""
+    """Yield the name and view of every back office route."""
 
     def walk(patterns: list[Any]) -> Iterator[tuple[str, Any]]:
-        for one in patterns:
-            if isinstance(one, URLResolver):
-                yield from walk(one.url_patterns)
-            elif isinstance(one, URLPattern):
-                yield one.name or "", one.callback
+        for pattern in patterns:
+            if isinstance(pattern, URLResolver):
+                yield from walk(pattern.url_patterns)
+            elif isinstance(pattern, URLPattern):
+                yield pattern.name or "", pattern.callback
 
     yield from walk(back_office.get_urls())
 
 
-class TestAGroup:
-    """support, finance, auditor."""
-
+class TestStaffGroup:
     @pytest.mark.parametrize("group", GROUPS)
-    def test_may_do_what_the_table_says_and_is_refused_the_rest_by_page_and_by_form(
-        self, rows: dict[str, str], group: str
+    def test_can_get_and_post_only_its_permitted_actions(
+        self, targets: dict[str, str], group: str
     ) -> None:
         person = staff_of(group)
-        for deed, groups in DEEDS.items():
-            path = address(deed, rows)
-            looked = person.client.get(path, follow=True).status_code
-            sent = person.client.post(path, {"intent": secrets.token_hex(16)}).status_code
+        for action, groups in ALLOWED_GROUPS.items():
+            path = action_path(action, targets)
+            get_status = person.client.get(path, follow=True).status_code
+            post_status = person.client.post(path, {"intent": secrets.token_hex(16)}).status_code
             if group in groups:
-                assert looked == 200, f"{group} cannot see {path}"
-                assert sent != 403, f"{group} cannot do {path}"
+                assert get_status == 200, f"{group} cannot see {path}"
+                assert post_status != 403, f"{group} cannot do {path}"
             else:
-                assert (looked, sent) == (403, 403), f"{group} may do {path}"
+                assert (get_status, post_status) == (403, 403), f"{group} may do {path}"
 
     @pytest.mark.parametrize("group", GROUPS)
-    def test_stops_cards_and_mandates_unless_it_only_audits(self, acme, group):
+    def test_can_stop_cards_and_mandates_except_for_auditors(self, acme, group):
         card, person = new_card(acme), staff_of(group)
         actions = (f"cards/{card.id}/freeze", f"mandates/{card.mandate}/revoke")
 
@@ -172,39 +169,37 @@ class TestAGroup:
         statuses = card.statuses[1], read_mandate(acme, card.mandate)["status"]
         assert statuses == (("active", "active") if group == "auditor" else ("inactive", "revoked"))
 
-    def test_is_asked_about_every_step_here(self) -> None:
-        steps = {name for name, view in views() if hasattr(view, "step")}
+    def test_permission_table_covers_every_action(self) -> None:
+        actions = {name for name, view in views() if hasattr(view, "step")}
 
-        assert steps - {name for _, name, _ in SPENDING} == set(DEEDS)
+        assert actions - {name for _, name, _ in SPENDING} == set(ALLOWED_GROUPS)
 
-    def test_sees_everything(self, rows):
+    def test_can_view_every_list_and_object(self, targets):
         for group in GROUPS:
             person = staff_of(group)
             for name, _ in views():
                 if name.endswith("_changelist"):
                     app, model = name.removesuffix("_changelist").split("_")
                     person.see(f"/admin/{app}/{model}/")
-            for kind, path in rows.items():
-                if kind and kind not in DEEDS:
+            for kind, path in targets.items():
+                if kind and kind not in ALLOWED_GROUPS:
                     person.see(path)
 
     @pytest.mark.parametrize("group", GROUPS)
-    def test_takes_lists_away_if_it_may(self, acme: Shop, group: str) -> None:
+    def test_can_export_except_for_support(self, acme: Shop, group: str) -> None:
         person = staff_of(group)
         for path in EXPORTS:
             response = person.client.post(path)
             assert response.status_code == (403 if group == "support" else 200)
 
-    def test_is_told_on_its_own_page_what_it_may_do(self, support: Person, auditor: Person) -> None:
+    def test_account_page_lists_its_permissions(self, support: Person, auditor: Person) -> None:
         assert "Refund orders, up to each merchant" in support.see("/admin/account/")
         assert "cannot make changes" not in auditor.see("/admin/account/")
         assert "Capture orders" not in support.see("/admin/account/")
 
 
-class TestNobody:
-    """Adds, changes or deletes a row by hand, whatever the permissions."""
-
-    def test_has_an_address_for_it(self, rows: dict[str, str]) -> None:
+class TestReadOnlyAdmin:
+    def test_superuser_cannot_add_change_or_delete_rows(self, targets: dict[str, str]) -> None:
         root = Client()
         root.force_login(
             User.objects.create_superuser(f"root-{secrets.token_hex(4)}"),
@@ -214,26 +209,29 @@ class TestNobody:
             self.assert_read_only(root, model)
 
     def assert_read_only(self, root, model):
-        listed = f"/admin/{model._meta.app_label}/{model._meta.model_name}/"
-        assert root.get(listed, follow=True).status_code == 200
-        assert root.post(listed, {"action": "delete_selected"}).status_code == 405
+        list_path = f"/admin/{model._meta.app_label}/{model._meta.model_name}/"
+        assert root.get(list_path, follow=True).status_code == 200
+        assert root.post(list_path, {"action": "delete_selected"}).status_code == 405
         row = model.objects.first()
         if row is not None:
-            assert root.post(f"{listed}{row.pk}/", {"status": "refunded"}).status_code in {404, 405}
-            for verb in ("delete", "history", "change"):
-                assert root.get(f"{listed}{row.pk}/{verb}/").status_code == 404
-        assert root.get(f"{listed}add/").status_code == 404
+            assert root.post(f"{list_path}{row.pk}/", {"status": "refunded"}).status_code in {
+                404,
+                405,
+            }
+            for suffix in ("delete", "history", "change"):
+                assert root.get(f"{list_path}{row.pk}/{suffix}/").status_code == 404
+        assert root.get(f"{list_path}add/").status_code == 404
 
-    def test_is_left_with_an_action_of_the_admins_own(self) -> None:
+    def test_has_no_default_admin_actions(self) -> None:
         assert not any(back_office.actions)
 
 
-class TestAStranger:
-    """Somebody who is not of the back office."""
-
-    def test_is_sent_to_the_door_from_every_page(self, acme: Shop, rows: dict[str, str]) -> None:
+class TestNonStaffUser:
+    def test_is_redirected_to_sign_in_from_every_page(
+        self, acme: Shop, targets: dict[str, str]
+    ) -> None:
         paths = ["/admin/", "/admin/purchases/search/?q=x", "/admin/anomalies/", "/admin/account/"]
-        paths += [*rows.values(), *(address(deed, rows) for deed in DEEDS)]
+        paths += [*targets.values(), *(action_path(action, targets) for action in ALLOWED_GROUPS)]
         paths += EXPORTS
         for client in (Client(), member_of(acme, "manager").client):
             for path in paths:
@@ -242,33 +240,31 @@ class TestAStranger:
                     assert response.status_code == 302, path
                     assert response.headers["Location"].startswith("/admin/login/"), path
 
-    def test_meets_the_door_at_every_address(self) -> None:
+    def test_only_authentication_routes_are_unguarded(self) -> None:
         open_to_all = {"login", "second-step", "logout", "second-factor"}
         guarded = {name for name, view in views() if hasattr(view, "guarded")}
 
         assert {name for name, _ in views()} - guarded == open_to_all
 
 
-class TestASecret:
-    """Stands on no page."""
-
-    def test_of_a_merchant_a_key_or_an_answer_is_shown_nowhere(
+class TestSecrets:
+    def test_credentials_key_hashes_and_stored_responses_are_never_shown(
         self, acme: Shop, stripe: SandboxControl, auditor: Person
     ) -> None:
         key = new_key()
-        answer = acme.complete(acme.checkout(metadata={"note": "for the buyer alone"}), key)
+        response = acme.complete(acme.checkout(metadata={"note": "for the buyer alone"}), key)
         merchant = Merchant.objects.get(id=acme.id)
         [api_key] = ApiKey.objects.filter(merchant=merchant, role="agent")
         record = IdempotencyRecord.objects.get(merchant=acme.id, key=key)
-        secret = [
+        secret_values = [
             merchant.stripe_secret_key_sealed,
             merchant.stripe_webhook_secret_sealed,
             acme.account,
             api_key.hash,
-            answer.content.decode(),
+            response.content.decode(),
             bytes(record.answer_body or b"").decode(),
         ]
-        shown = "".join(
+        html = "".join(
             auditor.see(path)
             for path in (
                 f"/admin/orders/merchant/{acme.id}/",
@@ -280,11 +276,11 @@ class TestASecret:
             )
         )
 
-        assert record.fingerprint in shown
-        assert api_key.prefix in shown
-        assert [one for one in secret if one and one in shown] == []
+        assert record.fingerprint in html
+        assert api_key.prefix in html
+        assert [value for value in secret_values if value and value in html] == []
 
-    def test_is_not_even_read_for_a_list(self, acme: Shop, auditor: Person) -> None:
+    def test_are_not_selected_by_list_queries(self, acme: Shop, auditor: Person) -> None:
         for path, columns in (
             ("/admin/orders/merchant/", ["sealed"]),
             ("/admin/orders/apikey/", ['"hash"']),
@@ -294,20 +290,19 @@ class TestASecret:
             ("/admin/orders/store/", ["sealed"]),
             ("/admin/orders/storeorder/", ["sealed"]),
         ):
-            asked: list[str] = []
+            queries: list[str] = []
             with connection.execute_wrapper(
-                lambda run, sql, *more, asked=asked: (asked.append(str(sql)), run(sql, *more))[1]
+                lambda run, sql, *args, queries=queries: (
+                    queries.append(str(sql)),
+                    run(sql, *args),
+                )[1]
             ):
                 auditor.see(path)
-            assert [column for column in columns for sql in asked if column in sql] == []
+            assert [column for column in columns for sql in queries if column in sql] == []
 
 
-class TestALimit:
-    """What support may refund alone."""
-
-    def test_is_nothing_before_it_is_set(
-        self, acme: Shop, stripe: SandboxControl, support: Person
-    ) -> None:
+class TestSupportRefundLimit:
+    def test_defaults_to_zero(self, acme: Shop, stripe: SandboxControl, support: Person) -> None:
         order_id = order_of(acme)
 
         support.do(f"/admin/purchases/{order_id}/refund/", amount="1.00", reason="Late")
@@ -315,19 +310,19 @@ class TestALimit:
         assert stripe.summary(acme.account).refunds == 0
         assert RefundRequest.objects.filter(order_id=order_id, status="waiting").count() == 1
 
-    def test_is_set_by_finance_and_stands_in_the_trail(self, acme: Shop, finance: Person) -> None:
+    def test_is_set_by_finance_and_audited(self, acme: Shop, finance: Person) -> None:
         finance.do(f"/admin/orders/merchant/{acme.id}/refund-limit/", amount="12.50")
 
         assert Merchant.objects.get(id=acme.id).support_refund_limits == {"usd": 1250}
-        [line] = [one for one in acme.mutations() if one["mutation_type"] == "set_refund_limit"]
-        assert line["actor"] == finance.actor
-        assert line["handler_response"] == {"before": 0, "after": 1250, "currency": "usd"}
+        [entry] = [row for row in acme.mutations() if row["mutation_type"] == "set_refund_limit"]
+        assert entry["actor"] == finance.actor
+        assert entry["handler_response"] == {"before": 0, "after": 1250, "currency": "usd"}
 
-    def test_is_no_more_than_a_checkout_can_come_to(self, acme: Shop, finance: Person) -> None:
-        address = f"/admin/orders/merchant/{acme.id}/refund-limit/"
+    def test_cannot_exceed_the_maximum_checkout_total(self, acme: Shop, finance: Person) -> None:
+        path = f"/admin/orders/merchant/{acme.id}/refund-limit/"
 
-        page_text = finance.do(address, amount="1000000.00")
-        finance.do(address, amount="999999.99")
+        page_text = finance.do(path, amount="1000000.00")
+        finance.do(path, amount="999999.99")
 
         assert "maximum checkout total of 999,999.99 USD" in page_text
         assert Merchant.objects.get(id=acme.id).support_refund_limits == {"usd": 99_999_999}

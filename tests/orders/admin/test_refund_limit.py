@@ -1,4 +1,4 @@
-"""Refunds within the limit of what one person may send alone."""
+"""Refunds that support can submit without approval."""
 
 from __future__ import annotations
 
@@ -18,11 +18,7 @@ from tests.threads import Threads, at_once
 
 
 class TestARefundWithinTheLimit:
-    """It is sent at once, and what was sent counts."""
-
-    def test_is_sent_by_support_alone(
-        self, acme: Shop, stripe: SandboxControl, support: Person
-    ) -> None:
+    def test_needs_no_approval(self, acme: Shop, stripe: SandboxControl, support: Person) -> None:
         limit(acme, 1000)
         order_id = order_of(acme)
 
@@ -62,7 +58,7 @@ class TestARefundWithinTheLimit:
         assert (order["amount_refund_pending"], order["amount_refunded"]) == (1000, 1100)
         assert RefundRequest.objects.filter(order_id=order_id).count() == 1
 
-    def test_is_made_once_however_often_its_form_is_sent(
+    def test_is_made_once_when_the_form_is_resubmitted(
         self, acme: Shop, stripe: SandboxControl, support: Person
     ) -> None:
         limit(acme, 1000)
@@ -75,9 +71,7 @@ class TestARefundWithinTheLimit:
         assert stripe.summary(acme.account).amount_refunded == 1000
         assert RefundRequest.objects.filter(order_id=order_id).count() == 0
 
-    def test_counts_what_was_sent_before_so_that_many_small_ones_come_to_no_more(
-        self, acme: Shop, stripe: SandboxControl, support: Person
-    ) -> None:
+    def test_limit_is_cumulative(self, acme: Shop, stripe: SandboxControl, support: Person) -> None:
         limit(acme, 1000)
         order_id = order_of(acme)
 
@@ -88,7 +82,7 @@ class TestARefundWithinTheLimit:
         assert RefundRequest.objects.filter(order_id=order_id).count() == 1
 
     @pytest.mark.fast
-    def test_that_was_made_after_all_is_taken_up_whatever_was_sent_since(
+    def test_late_refund_is_recovered_even_if_the_limit_is_used_up(
         self, acme: Shop, stripe: SandboxControl, support: Person
     ) -> None:
         limit(acme, 2000)
@@ -96,12 +90,12 @@ class TestARefundWithinTheLimit:
         form = support.form(page(order_id, "refund"), amount="20.00", reason="Late")
         with Threads(1) as pool:
             stripe.gate("late", when="before", account=acme.account, method="POST", times=1)
-            sent = pool.submit(support.send, page(order_id, "refund"), form)
+            future = pool.submit(support.send, page(order_id, "refund"), form)
             assert stripe.waiting_at("late", at_least=1) == 1
             give_up(acme, acme.operations(order_id=order_id)[0]["idempotency_key"])
             staff_of("support").do(page(order_id, "refund"), amount="5.00", reason="Late")
             stripe.open_gate("late")
-            sent.result(PATIENCE)
+            future.result(PATIENCE)
         assert left_within_limit(Order.objects.get(id=order_id)) == 0
 
         support.send(page(order_id, "refund"), form)
@@ -109,7 +103,7 @@ class TestARefundWithinTheLimit:
         assert acme.order(order_id)["amount_refunded"] == 2500
         assert RefundRequest.objects.filter(order_id=order_id).count() == 0
 
-    def test_does_not_count_what_finance_sent(
+    def test_does_not_count_refunds_by_finance(
         self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
     ) -> None:
         limit(acme, 1000)
@@ -121,7 +115,7 @@ class TestARefundWithinTheLimit:
         assert stripe.summary(acme.account).amount_refunded == 3000
 
     @pytest.mark.parametrize("currency", ["eur", "jpy"])
-    def test_knows_no_limit_in_another_currency(
+    def test_needs_approval_in_another_currency(
         self, acme: Shop, stripe: SandboxControl, support: Person, currency: str
     ) -> None:
         limit(acme, 1000)

@@ -1,4 +1,4 @@
-"""Refunds above what one person may send: asked for by one, decided by another."""
+"""Refunds above the support limit need a second user's approval."""
 
 from __future__ import annotations
 
@@ -14,18 +14,16 @@ from tests.shop import Shop
 from tests.threads import at_once
 
 
-def types(shop: Shop) -> list[tuple[str, str, str]]:
-    """Return what the trail says of requests, oldest first."""
+def refund_audit_entries(shop: Shop) -> list[tuple[str, str, str]]:
+    """Return the type, actor and status of each refund audit entry, oldest first."""
     return [
-        (one["mutation_type"], one["actor"], one["local_status"])
-        for one in shop.mutations()
-        if one["mutation_type"].endswith("_refund") or one["mutation_type"] == "refund"
+        (entry["mutation_type"], entry["actor"], entry["local_status"])
+        for entry in shop.mutations()
+        if entry["mutation_type"].endswith("_refund") or entry["mutation_type"] == "refund"
     ]
 
 
 class TestARefundAboveTheLimit:
-    """It waits."""
-
     def test_is_sent_once_when_a_second_person_approves_it(
         self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
     ) -> None:
@@ -40,17 +38,15 @@ class TestARefundAboveTheLimit:
         assert stripe.summary(acme.account).amount_refunded == 3500
         request.refresh_from_db()
         assert (request.status, request.decided_by) == ("approved", finance.actor)
-        [refund] = [one for one in acme.operations() if one["type"] == "refund"]
+        [refund] = [operation for operation in acme.operations() if operation["type"] == "refund"]
         assert refund["idempotency_key"] == request.idempotency_key
-        assert sorted(types(acme)[-3:]) == [
+        assert sorted(refund_audit_entries(acme)[-3:]) == [
             ("approve_refund", finance.actor, "succeeded"),
             ("refund", finance.actor, "succeeded"),
             ("request_refund", support.actor, "succeeded"),
         ]
 
-    def test_is_asked_for_once_however_often_its_form_is_sent(
-        self, acme: Shop, support: Person
-    ) -> None:
+    def test_resubmitted_form_creates_one_request(self, acme: Shop, support: Person) -> None:
         order_id = order_of(acme)
         form = support.form(page(order_id, "refund"), amount="35.00", reason="Never arrived")
 
@@ -59,7 +55,7 @@ class TestARefundAboveTheLimit:
 
         assert RefundRequest.objects.filter(order_id=order_id).count() == 1
 
-    def test_waits_alone(self, acme: Shop, support: Person) -> None:
+    def test_allows_one_pending_request_per_order(self, acme: Shop, support: Person) -> None:
         order_id, other = order_of(acme), staff_of("support")
         asked_by(support, order_id)
 
@@ -68,21 +64,21 @@ class TestARefundAboveTheLimit:
         assert "has already requested a refund for this order" in page_text
         assert RefundRequest.objects.filter(order_id=order_id).count() == 1
 
-    def test_keeps_the_goods_from_being_sent_meanwhile(
+    def test_warns_against_shipping_while_pending(
         self, acme: Shop, support: Person, finance: Person
     ) -> None:
         order_id = order_of(acme)
         asked_by(support, order_id)
 
-        merchants = member_of(acme, "manager").see(f"/orders/{order_id}")
-        ours = finance.see(page(order_id, "ship"))
+        merchant_page = member_of(acme, "manager").see(f"/orders/{order_id}")
+        staff_page = finance.see(page(order_id, "ship"))
 
-        words = "A refund of 35.00 USD is awaiting approval. Do not ship before it is decided."
-        assert "A refund of 35.00 USD is awaiting approval." in merchants
-        assert "Do not ship the order until it is decided." in merchants
-        assert words in ours
+        message = "A refund of 35.00 USD is awaiting approval. Do not ship before it is decided."
+        assert "A refund of 35.00 USD is awaiting approval." in merchant_page
+        assert "Do not ship the order until it is decided." in merchant_page
+        assert message in staff_page
 
-    def test_is_never_approved_by_who_asked_for_it(
+    def test_cannot_be_approved_by_the_requester(
         self, acme: Shop, stripe: SandboxControl, support: Person
     ) -> None:
         request = asked_by(support, order_of(acme))
@@ -97,37 +93,37 @@ class TestARefundAboveTheLimit:
             f"/admin/orders/refundrequest/{request.id}/"
         )
 
-    def test_is_sent_once_by_two_who_approve_at_once_and_the_second_is_told(
+    def test_concurrent_approvals_refund_once(
         self, acme: Shop, stripe: SandboxControl, support: Person
     ) -> None:
         request = asked_by(support, order_of(acme))
         stripe.fault("delay", account=acme.account, path=REFUNDS, ms=300)
         forms = [staff_of("finance").opens(step(request, "approve")) for _ in range(2)]
 
-        pages = [shown.text for shown in at_once(*(form.send for form in forms))]
+        pages = [response.text for response in at_once(*(form.send for form in forms))]
 
         assert stripe.summary(acme.account).refunds == 1
-        for words in (
+        for message in (
             "Approved: 35.00 USD",
             "had approved it before you; the refund was sent once.",
         ):
-            assert sum(words in page for page in pages) == 1
+            assert sum(message in page for page in pages) == 1
 
-    def test_is_either_approved_or_refused_when_both_come_at_once(
+    def test_concurrent_approval_and_rejection_have_one_winner(
         self, acme: Shop, stripe: SandboxControl, support: Person
     ) -> None:
         request = asked_by(support, order_of(acme))
         approval = staff_of("finance").opens(step(request, "approve"))
-        refusal = staff_of("finance").opens(step(request, "refuse"), note="No.")
+        rejection = staff_of("finance").opens(step(request, "refuse"), note="No.")
 
-        at_once(approval.send, refusal.send)
+        at_once(approval.send, rejection.send)
 
         request.refresh_from_db()
         approved = request.status == "approved"
         assert stripe.summary(acme.account).refunds == (1 if approved else 0)
-        assert request.decided_by == (approval if approved else refusal).person.actor
+        assert request.decided_by == (approval if approved else rejection).person.actor
 
-    def test_is_closed_by_a_refusal_that_says_why(
+    def test_rejection_closes_the_request_with_a_reason(
         self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
     ) -> None:
         order_id = order_of(acme)
@@ -141,7 +137,7 @@ class TestARefundAboveTheLimit:
         response = finance.send(step(request, "approve"), {"intent": "0" * 32})
         assert response.status_code == 409
         assert stripe.summary(acme.account).refunds == 0
-        assert types(acme) == [
+        assert refund_audit_entries(acme) == [
             ("refund", support.actor, "refused"),
             ("request_refund", support.actor, "succeeded"),
             ("refuse_refund", finance.actor, "succeeded"),
@@ -149,7 +145,7 @@ class TestARefundAboveTheLimit:
         ]
         asked_by(support, order_id, "20.00")
 
-    def test_that_was_refused_is_not_sent_by_sending_its_form_again(
+    def test_resubmission_after_rejection_refunds_nothing(
         self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
     ) -> None:
         order_id = order_of(acme)
@@ -165,7 +161,7 @@ class TestARefundAboveTheLimit:
         assert "has refused this request. No new refund was submitted." in response.text
         assert stripe.summary(acme.account).refunds == 0
 
-    def test_that_was_approved_is_told_so_to_who_sends_its_form_again(
+    def test_resubmission_after_approval_reports_the_approval(
         self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
     ) -> None:
         order_id = order_of(acme)
@@ -178,7 +174,7 @@ class TestARefundAboveTheLimit:
         assert "has approved this request. No new refund was submitted." in response.text
         assert stripe.summary(acme.account).refunds == 1
 
-    def test_that_waits_is_not_sent_by_its_own_form_when_the_limit_has_grown(
+    def test_resubmission_after_a_limit_increase_still_needs_approval(
         self, acme: Shop, stripe: SandboxControl, support: Person
     ) -> None:
         order_id = order_of(acme)
@@ -191,7 +187,7 @@ class TestARefundAboveTheLimit:
         assert "The refund is sent after they approve it." in response.text
         assert stripe.summary(acme.account).refunds == 0
 
-    def test_waits_on_while_another_refund_is_under_way_that_nobody_had_seen(
+    def test_stays_pending_while_a_newer_refund_is_in_progress(
         self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
     ) -> None:
         order_id = order_of(acme)
@@ -206,7 +202,7 @@ class TestARefundAboveTheLimit:
         assert request.status == "waiting"
         assert stripe.summary(acme.account).refunds == 0
 
-    def test_is_taken_back_by_who_asked(self, acme: Shop, support: Person) -> None:
+    def test_can_be_withdrawn_by_the_requester(self, acme: Shop, support: Person) -> None:
         request = asked_by(support, order_of(acme))
 
         support.do(step(request, "refuse"), note="Asked for the wrong order.")
@@ -214,7 +210,7 @@ class TestARefundAboveTheLimit:
         request.refresh_from_db()
         assert (request.status, request.decided_by) == ("refused", support.actor)
 
-    def test_waits_on_when_the_order_has_changed_meanwhile(
+    def test_stays_pending_if_the_order_has_changed(
         self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
     ) -> None:
         order_id = order_of(acme)
@@ -228,10 +224,10 @@ class TestARefundAboveTheLimit:
         assert request.status == "waiting"
         assert stripe.summary(acme.account).amount_refunded == 1000
 
-    def test_waits_on_when_somebody_has_refunded_at_the_providers_desk(
+    def test_stays_pending_after_a_refund_in_the_provider_dashboard(
         self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
     ) -> None:
-        """No event has told of it."""
+        """The dashboard refund's webhook has not arrived yet."""
         limit(acme, 100)
         order_id = order_of(acme)
         request = asked_by(support, order_id, "10.00")
@@ -243,7 +239,7 @@ class TestARefundAboveTheLimit:
         assert request.status == "waiting"
         assert stripe.summary(acme.account).refunds == 1
 
-    def test_that_was_not_sent_is_sent_by_approving_again(
+    def test_approving_again_retries_an_unsent_refund(
         self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
     ) -> None:
         request = asked_by(support, order_of(acme))
@@ -262,7 +258,7 @@ class TestARefundAboveTheLimit:
 
 
 class TestAnApprovedRefundThatWasNotSent:
-    def test_waits_for_nobody_once_somebody_has_refunded_instead(
+    def test_leaves_the_queue_after_a_replacement_refund(
         self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
     ) -> None:
         order_id = order_of(acme)

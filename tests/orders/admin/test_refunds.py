@@ -1,4 +1,4 @@
-"""Refunding in the back office: a page that asks, a form that is sent, one refund."""
+"""The back office's refund form."""
 
 from __future__ import annotations
 
@@ -17,9 +17,7 @@ from tests.threads import at_once
 
 
 class TestARefund:
-    """The one step that sends money."""
-
-    def test_sends_all_that_is_left_back_in_the_persons_name(
+    def test_defaults_to_the_remaining_amount_and_records_the_user(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         order_id = order_of(acme)
@@ -32,13 +30,13 @@ class TestARefund:
         assert (refund["type"], refund["status"], refund["amount"]) == ("refund", "succeeded", 3500)
         assert refund["idempotency_key"].startswith("sarvex:staff:")
         assert refund["reason"] == "It arrived broken"
-        [line] = [
-            one for one in acme.mutations(order_id=order_id) if one["mutation_type"] == "refund"
+        [entry] = [
+            row for row in acme.mutations(order_id=order_id) if row["mutation_type"] == "refund"
         ]
-        assert (line["actor"], line["local_status"]) == (finance.actor, "succeeded")
+        assert (entry["actor"], entry["local_status"]) == (finance.actor, "succeeded")
         assert finance.username in finance.see(page(order_id))
 
-    def test_sends_a_part(self, acme: Shop, stripe: SandboxControl, finance: Person) -> None:
+    def test_can_be_partial(self, acme: Shop, stripe: SandboxControl, finance: Person) -> None:
         order_id = order_of(acme)
 
         finance.do(page(order_id, "refund"), amount="10.50", reason="One of two")
@@ -46,7 +44,7 @@ class TestARefund:
         assert stripe.summary(acme.account).amount_refunded == 1050
         assert 'value="24.50"' in finance.see(page(order_id, "refund"))
 
-    def test_of_more_than_was_agreed_is_sent_by_who_has_no_limit(
+    def test_finance_can_refund_an_overcapture(
         self, stripe: SandboxControl, finance: Person
     ) -> None:
         shop = open_shop("overcapture")
@@ -58,20 +56,20 @@ class TestARefund:
 
         assert "40.25 USD refunded." in page_text
 
-    def test_is_made_once_however_often_its_form_is_sent(
+    def test_is_made_once_when_the_form_is_resubmitted(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         order_id = order_of(acme)
         form = finance.form(page(order_id, "refund"), amount="10.00", reason="Late")
 
-        answers = [finance.send(page(order_id, "refund"), form) for _ in range(3)]
+        responses = [finance.send(page(order_id, "refund"), form) for _ in range(3)]
 
         assert stripe.summary(acme.account).refunds == 1
-        assert "Nothing was done twice" not in answers[0].text
-        assert all("Nothing was done twice" in one.text for one in answers[1:])
+        assert "Nothing was done twice" not in responses[0].text
+        assert all("Nothing was done twice" in response.text for response in responses[1:])
         assert acme.orders()[0]["amount_refunded"] == 1000
 
-    def test_is_made_once_however_late_its_form_is_sent_again(
+    def test_is_not_repeated_after_the_replay_window(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         order_id = order_of(acme)
@@ -79,9 +77,9 @@ class TestARefund:
         finance.send(page(order_id, "refund"), form)
         let_answers_age(settings.SARVEX_REPLAY_WINDOW, merchant=acme.id)
 
-        again = finance.send(page(order_id, "refund"), form)
+        retry = finance.send(page(order_id, "refund"), form)
 
-        assert "Nothing was done twice" in again.text
+        assert "Nothing was done twice" in retry.text
         assert stripe.summary(acme.account).refunds == 1
 
     def test_is_made_once_by_a_double_click(
@@ -91,12 +89,12 @@ class TestARefund:
         form = finance.form(page(order_id, "refund"), amount="10.00", reason="Late")
         stripe.fault("delay", account=acme.account, path=REFUNDS, ms=300)
 
-        pages = at_once(*[partial(finance.send, page(order_id, "refund"), form)] * 2)
+        responses = at_once(*[partial(finance.send, page(order_id, "refund"), form)] * 2)
 
-        assert [shown.status_code for shown in pages] == [200, 200]
+        assert [response.status_code for response in responses] == [200, 200]
         assert stripe.summary(acme.account).refunds == 1
 
-    def test_of_two_people_who_saw_the_same_is_made_once_and_the_second_is_told(
+    def test_concurrent_forms_refund_once_and_the_second_gets_a_conflict(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = order_of(acme)
@@ -107,14 +105,14 @@ class TestARefund:
         stripe.fault("delay", account=acme.account, path=REFUNDS, ms=300)
 
         first, second = sorted(
-            at_once(*(form.send for form in forms)), key=lambda shown: shown.status_code
+            at_once(*(form.send for form in forms)), key=lambda response: response.status_code
         )
 
         assert stripe.summary(acme.account).refunds == 1
         assert (first.status_code, second.status_code) == (200, 409)
         assert "Not done." in second.text
 
-    def test_that_somebody_else_made_meanwhile_is_shown_before_another(
+    def test_stale_form_shows_the_other_refund_and_keeps_the_input(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         order_id, other = order_of(acme), staff_of("finance")
@@ -125,10 +123,10 @@ class TestARefund:
 
         assert response.status_code == 409
         assert 'name="seen_refunded" value="1000"' in response.text
-        assert 'value="35.00"' in response.text, "what was typed is gone"
+        assert 'value="35.00"' in response.text, "the form lost its input"
         assert stripe.summary(acme.account).amount_refunded == 1000
 
-    def test_form_means_one_thing(
+    def test_form_cannot_be_reused_for_another_amount(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         order_id = order_of(acme)
@@ -141,7 +139,7 @@ class TestARefund:
         assert stripe.summary(acme.account).amount_refunded == 1000
 
     @pytest.mark.parametrize(
-        ("currency", "typed", "complaint"),
+        ("currency", "amount", "error"),
         [
             ("usd", "1.2345", "at most 2 decimals"),
             ("jpy", "1.5", "no decimals"),
@@ -156,33 +154,33 @@ class TestARefund:
             ("usd", "", "required"),
         ],
     )
-    def test_takes_only_an_amount_of_the_currency(
-        self, stripe: SandboxControl, finance: Person, currency: str, typed: str, complaint: str
+    def test_rejects_an_amount_that_is_invalid_for_the_currency(
+        self, stripe: SandboxControl, finance: Person, currency: str, amount: str, error: str
     ) -> None:
         shop = open_shop("acme")
         order_id = order_of(shop, currency=currency, shipping_amount=0)
 
         response = finance.send(
             page(order_id, "refund"),
-            finance.form(page(order_id, "refund"), amount=typed, reason="Late"),
+            finance.form(page(order_id, "refund"), amount=amount, reason="Late"),
         )
 
         assert response.status_code == 422
-        assert complaint in response.text
+        assert error in response.text
         assert stripe.summary(shop.account).refunds == 0
 
     @pytest.mark.parametrize(
-        ("currency", "typed", "sent"), [("jpy", "580", 580), ("bhd", "1.23", 1230)]
+        ("currency", "amount", "minor_units"), [("jpy", "580", 580), ("bhd", "1.23", 1230)]
     )
-    def test_sends_what_was_typed_in_the_currencys_own_units(
-        self, stripe: SandboxControl, finance: Person, currency: str, typed: str, sent: int
+    def test_converts_the_amount_to_minor_units(
+        self, stripe: SandboxControl, finance: Person, currency: str, amount: str, minor_units: int
     ) -> None:
         shop = open_shop("acme")
         order_id = order_of(shop, currency=currency, shipping_amount=0)
 
-        finance.do(page(order_id, "refund"), amount=typed, reason="Late")
+        finance.do(page(order_id, "refund"), amount=amount, reason="Late")
 
-        assert stripe.summary(shop.account).amount_refunded == sent
+        assert stripe.summary(shop.account).amount_refunded == minor_units
 
     def test_needs_a_reason(self, acme: Shop, stripe: SandboxControl, finance: Person) -> None:
         order_id = order_of(acme)
@@ -192,7 +190,7 @@ class TestARefund:
         assert response.status_code == 422
         assert stripe.summary(acme.account).refunds == 0
 
-    def test_of_more_than_is_left_is_refused(
+    def test_cannot_exceed_the_refundable_amount(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         order_id = order_of(acme)
@@ -202,7 +200,7 @@ class TestARefund:
         assert "Not done." in page_text
         assert stripe.summary(acme.account).refunds == 0
 
-    def test_of_unknown_outcome_is_told_as_unknown_and_holds_its_amount(
+    def test_unknown_outcome_is_reported_and_holds_the_amount(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         order_id = order_of(acme)
@@ -215,7 +213,7 @@ class TestARefund:
         assert "Refund being checked" in page_text
         assert acme.orders()[0]["amount_refund_pending"] == 1000
 
-    def test_that_was_not_sent_can_be_sent_again_with_the_same_form(
+    def test_unsent_refund_can_be_retried_with_the_same_form(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         order_id = order_of(acme)
@@ -230,5 +228,5 @@ class TestARefund:
         assert "10.00 USD refunded." in second.text
         assert stripe.summary(acme.account).refunds == 1
         assert (
-            len({one["handler_key"] for one in acme.operations() if one["type"] == "refund"}) == 1
+            len({row["handler_key"] for row in acme.operations() if row["type"] == "refund"}) == 1
         )

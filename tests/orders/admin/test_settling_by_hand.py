@@ -1,4 +1,4 @@
-"""What a person settles by hand, and what the provider says of it."""
+"""Manual resolutions are checked against the provider's records."""
 
 from __future__ import annotations
 
@@ -18,35 +18,35 @@ FINDING = "The dashboard shows it"
 
 
 def settle_page(operation: dict[str, Any]) -> str:
-    """Return the address at which an operation is settled."""
+    """Return the path of an operation's manual resolution form."""
     return f"/admin/orders/operation/{operation['id']}/settle/"
 
 
 def lost(
     shop: Shop,
     stripe: SandboxControl,
-    verb: str,
+    operation_type: str,
     action: str = "drop_before",
     *,
     capture: str = "automatic",
     **body: Any,
 ) -> tuple[str, dict[str, Any]]:
-    """Let the outcome of a verb of an order be unknown, and return both."""
+    """Create an order and an operation with an unknown outcome. Return the ID and the operation."""
     order_id = shop.bought(capture=capture)
     stripe.fault(action, account=shop.account, method="POST")
-    response = shop.ask(order_id, verb, body)
+    response = shop.ask(order_id, operation_type, body)
     assert response.status == 202
     operation: dict[str, Any] = response.json()
     return order_id, operation
 
 
 def mute(shop: Shop, stripe: SandboxControl) -> None:
-    """Let the provider answer no question."""
+    """Make every provider look-up fail."""
     stripe.fault("error_before", account=shop.account, method="GET", status=500, times=None)
 
 
-class TestAVerdict:
-    def test_that_the_provider_contradicts_is_refused_with_what_it_says(
+class TestManualResolution:
+    def test_rejects_failure_if_the_provider_reports_success(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         order_id, operation = lost(acme, stripe, "refund", "drop_after")
@@ -60,14 +60,14 @@ class TestAVerdict:
         assert "The provider reports that it succeeded" in response.text
         assert acme.operations(order_id=order_id)[0]["status"] == "indeterminate"
         assert acme.order(order_id)["amount_refund_pending"] == 3500
-        refused = [
-            one
-            for one in acme.mutations(order_id=order_id)
-            if one["actor"] == finance.actor and one["local_status"] == "refused"
+        rejections = [
+            entry
+            for entry in acme.mutations(order_id=order_id)
+            if entry["actor"] == finance.actor and entry["local_status"] == "refused"
         ]
-        assert len(refused) == 1
+        assert len(rejections) == 1
 
-    def test_with_an_id_that_the_provider_does_not_know_is_refused(
+    def test_rejects_an_unknown_provider_id(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         order_id, operation = lost(acme, stripe, "refund")
@@ -81,7 +81,7 @@ class TestAVerdict:
         assert "Stripe cannot find re_1" in response.text
         assert acme.order(order_id)["amount_refunded"] == 0
 
-    def test_for_what_the_provider_proves_undone_is_refused(
+    def test_rejects_success_if_the_provider_reports_failure(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         order_id, operation = lost(acme, stripe, "void", capture="manual")
@@ -97,7 +97,7 @@ class TestAVerdict:
         assert acme.order(order_id)["status"] == "created"
 
     @pytest.mark.parametrize("verdict", ["succeeded", "failed"])
-    def test_about_what_has_not_ended_at_the_provider_is_refused(
+    def test_is_rejected_while_pending_at_the_provider(
         self, acme: Shop, stripe: SandboxControl, finance: Person, verdict: str
     ) -> None:
         order_id = acme.bought("pm_card_pendingRefund")
@@ -114,22 +114,22 @@ class TestAVerdict:
         assert response.status_code == 409
         assert acme.order(order_id)["amount_refund_pending"] == 1000
 
-    def test_about_a_charge_whose_card_was_never_tried_is_refused(
+    def test_rejects_success_for_an_unconfirmed_payment(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         checkout, key = acme.checkout(), new_key()
         stripe.fault("error_before", account=acme.account, method="POST")
         operation = acme.complete(checkout, key).json()
-        made = make_intent(stripe, acme, operation["id"], confirm=False)
+        payment_id = make_intent(stripe, acme, operation["id"], confirm=False)
         path = settle_page(operation)
-        verdict = {"verdict": "succeeded", "reference": made, "reason": FINDING}
+        verdict = {"verdict": "succeeded", "reference": payment_id, "reason": FINDING}
 
         response = finance.send(path, {"intent": "a" * 32, **verdict})
 
         assert response.status_code == 409
         assert acme.orders(checkout_session_id=checkout) == []
 
-    def test_about_another_amount_ends_once_all_of_it_is_back(
+    def test_wrong_amount_can_be_failed_only_after_a_full_refund(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -140,15 +140,15 @@ class TestAVerdict:
         assert "Refund or void it in full in the Stripe Dashboard" in page
         assert 'name="verdict"' not in page
 
-        def not_moved() -> int:
+        def mark_failed() -> int:
             verdict = {"verdict": "failed", "reference": "", "reason": FINDING}
             form = {"intent": secrets.token_hex(16), **verdict}
             status: int = finance.send(path, form).status_code
             return status
 
-        early = not_moved()
+        early = mark_failed()
         stripe.dashboard_refund(operation["reference"], account=acme.account)
-        late = not_moved()
+        late = mark_failed()
         acme.hear_all(stripe)
         reconciled(acme)
         deliver(acme, key)
@@ -157,7 +157,7 @@ class TestAVerdict:
         assert acme.complete(checkout, new_key()).status == 200
         assert len(acme.orders(checkout_session_id=checkout)) == 1
 
-    def test_that_nothing_moved_is_refused_while_it_may_still_arrive(
+    def test_rejects_failure_while_the_request_may_still_arrive(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         order_id, operation = lost(acme, stripe, "refund", amount=1000)
@@ -171,7 +171,7 @@ class TestAVerdict:
         assert "the request may still arrive" in response.text
         assert acme.order(order_id)["amount_refund_pending"] == 1000
 
-    def test_that_nothing_moved_waits_for_a_provider_that_may_be_at_work_on_it(
+    def test_failure_waits_until_the_provider_can_no_longer_be_processing(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -188,11 +188,11 @@ class TestAVerdict:
         assert (early.status_code, other.json()["code"]) == (409, "checkout_in_progress")
         assert "was marked as failed" in late
 
-    def test_needs_the_providers_id_and_keeps_what_was_written(self, acme, stripe, finance):
+    def test_requires_a_provider_id_and_keeps_the_input(self, acme, stripe, finance):
         order_id, operation = lost(acme, stripe, "refund")
         mute(acme, stripe)
         path = settle_page(operation)
-        for reference, said in [
+        for reference, error in [
             ("", "Give the provider"),
             ("pi_1", "begins with re_"),
             ("1", "begins with re_"),
@@ -203,12 +203,12 @@ class TestAVerdict:
 
             page = response.text
             assert response.status_code == 422
-            assert said in page
+            assert error in page
             assert FINDING in page
             assert form["intent"] in page
             assert acme.operations(order_id=order_id)[0]["status"] == "indeterminate"
 
-    def test_does_not_take_another_operations_id(
+    def test_rejects_another_operations_id(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         earlier = acme.bought()
@@ -225,7 +225,7 @@ class TestAVerdict:
         assert response.status_code == 422
         assert "Another operation was settled with this id" in response.text
 
-    def test_does_not_take_the_payment_of_another_charge(
+    def test_rejects_the_payment_of_another_charge(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         used = acme.order(acme.bought())["payment"]["reference"]
@@ -241,47 +241,47 @@ class TestAVerdict:
         assert response.status_code == 422
         assert "Another operation was settled with this id" in response.text
 
-    def test_does_not_take_a_refund_of_another_payment(
+    def test_rejects_a_refund_of_another_payment(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         other = acme.bought()
-        made = stripe.dashboard_refund(
+        refund = stripe.dashboard_refund(
             acme.order(other)["payment"]["reference"], account=acme.account
         )
         _, operation = lost(acme, stripe, "refund")
         path = settle_page(operation)
 
         response = finance.send(
-            path, finance.form(path, verdict="succeeded", reference=made["id"], reason=FINDING)
+            path, finance.form(path, verdict="succeeded", reference=refund["id"], reason=FINDING)
         )
 
         assert response.status_code == 422
         assert "belongs to another payment" in response.text
 
-    def test_of_a_charge_makes_its_order_once_however_often_it_is_sent(
+    def test_resubmitted_form_creates_one_order(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         checkout, key = acme.checkout(), new_key()
         stripe.fault("drop_after", account=acme.account, method="POST")
         operation = acme.complete(checkout, key).json()
-        [made] = [
-            one["data"]["object"]["id"]
-            for one in stripe.events(acme.account)
-            if one["type"] == "payment_intent.succeeded"
+        [payment_id] = [
+            event["data"]["object"]["id"]
+            for event in stripe.events(acme.account)
+            if event["type"] == "payment_intent.succeeded"
         ]
         mute(acme, stripe)
         path = settle_page(operation)
-        form = finance.form(path, verdict="succeeded", reference=made, reason=FINDING)
+        form = finance.form(path, verdict="succeeded", reference=payment_id, reason=FINDING)
 
         pages = [finance.send(path, form).text for _ in range(2)]
 
         assert all("was marked as succeeded" in page for page in pages)
         assert "Nothing was done twice" in pages[1]
         [order] = acme.orders(checkout_session_id=checkout)
-        assert (order["payment"]["reference"], order["amount_captured"]) == (made, 3500)
+        assert (order["payment"]["reference"], order["amount_captured"]) == (payment_id, 3500)
         assert stripe.summary(acme.account).charges == 1
 
-    def test_is_not_told_to_the_agent_with_its_evidence(
+    def test_evidence_is_hidden_from_the_agent(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         checkout, key = acme.checkout(), new_key()

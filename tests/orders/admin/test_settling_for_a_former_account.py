@@ -1,4 +1,4 @@
-"""What a person settles that was sent to a provider account which the merchant has left."""
+"""Manual resolution of operations that were sent to a merchant's former provider account."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from tests.people import Person
 from tests.shop import Shop
 
 
-class TestARefundThatWasPendingWhenTheAccountWasReplaced:
+class TestPendingRefundInAFormerAccount:
     @pytest.mark.parametrize(("verdict", "refunded"), [("succeeded", 1000), ("failed", 0)])
-    def test_is_settled_by_a_person(
+    def test_can_be_resolved_manually(
         self, acme: Shop, stripe: SandboxControl, finance: Person, verdict: str, refunded: int
     ) -> None:
         order_id = acme.bought("pm_card_pendingRefund")
@@ -28,5 +28,5 @@ class TestARefundThatWasPendingWhenTheAccountWasReplaced:
         assert response.status_code == 200
         order = acme.order(order_id)
         assert (order["amount_refunded"], order["amount_refund_pending"]) == (refunded, 0)
-        # Nobody asks for the payment, which the provider cannot tell of.
+        # No sync is queued, because the new account cannot read the payment.
         assert not OutboxEvent.objects.filter(subject=operation["id"], sequence__gt=1).exists()

@@ -19,8 +19,8 @@ from tests.staff_actions import mark_failed
 ASYNC = {"Prefer": "respond-async"}
 
 
-def page(operation, verb=""):
-    return f"/admin/orders/operation/{operation.id}/{verb}{'/' if verb else ''}"
+def page(operation, action=""):
+    return f"/admin/orders/operation/{operation.id}/{action}{'/' if action else ''}"
 
 
 def status(operation):
@@ -58,7 +58,7 @@ class TestAnUnknownOperation:
         assert "was made once" in what_happened(key, merchant_id=acme.id).headline
 
     @pytest.mark.parametrize("verdict", ["succeeded", "failed"])
-    def test_can_be_settled_by_hand(self, acme, stripe, finance, kind, verdict):
+    def test_can_be_resolved_manually(self, acme, stripe, finance, kind, verdict):
         operation = unknown_operation(acme, stripe, kind, "drop_before")
         references = {"payout": "tr_1", "onboarding": "acct_1", "card_issue": "ic_1"}
         acme.let_time_pass(90)

@@ -1,4 +1,4 @@
-"""What staff read beside a row: never that nothing moved, nor to ship, where that is not so."""
+"""Status labels of late transactions and disputed orders in the back office."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ from tests.people import Person
 from tests.shop import Shop, new_key
 
 
-class TestAnOperationThatWasMadeAfterAll:
-    def test_is_nowhere_said_to_have_failed(
+class TestLateTransaction:
+    def test_is_never_shown_as_failed(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         checkout, key, _ = strayed(acme, stripe)
@@ -28,13 +28,13 @@ class TestAnOperationThatWasMadeAfterAll:
             f"/admin/orders/operation/?text={key}",
             f"/admin/orders/operation/{operation.id}/",
         ):
-            seen = finance.see(path)
-            assert ">unexpected transaction</span>" in seen, path
+            html = finance.see(path)
+            assert ">unexpected transaction</span>" in html, path
         page = finance.see(f"/admin/purchases/{checkout}/")
         assert "Charged without an order: 35.00 USD was taken" in page
         assert "No money was taken" not in page
 
-    def test_counts_against_what_support_may_refund_alone(
+    def test_counts_towards_the_support_refund_limit(
         self, acme: Shop, stripe: SandboxControl, support: Person
     ) -> None:
         Merchant.objects.filter(id=acme.id).update(support_refund_limits={"usd": 1000})
@@ -62,7 +62,7 @@ class TestAnOperationThatWasMadeAfterAll:
 
 
 class TestADisputedOrder:
-    def test_is_not_to_be_shipped_in_whatever_list_it_stands(
+    def test_is_flagged_in_search_results_and_exports(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         email = f"{new_key()}@example.com"

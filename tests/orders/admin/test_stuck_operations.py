@@ -46,7 +46,7 @@ class TestASubmittingOperation:
         assert findings(acme) == {}
         assert len(acme.orders()) == stripe.summary(acme.account).charges == 1
 
-    def test_is_left_to_a_sender_that_may_be_at_work(self, acme, finance, submitting):
+    def test_cannot_be_resolved_while_its_sender_may_be_running(self, acme, finance, submitting):
         form = {"intent": "a" * 32, "verdict": "failed", "reason": "Not seen"}
 
         page = finance.send(settle_page(submitting), form)
@@ -77,7 +77,7 @@ class TestAChargeAfterAStored500:
         entry = MutationAttempt.objects.get(mutation_type="resolve_operation", actor=finance.actor)
         assert entry.handler_response["accepted_late_completion"] is True
 
-    def test_never_reads_as_not_taken(self, acme, stripe, finance, operation):
+    def test_is_never_shown_as_not_charged(self, acme, stripe, finance, operation):
         checkout = operation["checkout_session_id"]
         before = finance.see(f"/admin/purchases/{checkout}/")
         finance.do(

@@ -1,4 +1,4 @@
-"""Merchants' webhooks in the back office: staff see everything but secrets, and help."""
+"""Staff inspect and manage merchants' webhooks, without seeing secrets."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ pytestmark = pytest.mark.usefixtures("alone")
 LIST = "/admin/orders/webhookdelivery/"
 
 
-def told(shop: Shop, url: str) -> WebhookEndpoint:
-    """Have a shop's endpoint sent the events of a purchase."""
+def endpoint_with_deliveries(shop: Shop, url: str) -> WebhookEndpoint:
+    """Create an endpoint, and send it the events of one purchase."""
     endpoint = an_endpoint(merchant=Merchant.objects.get(id=shop.id), url=url)
     order_id = shop.bought()
     shop.ask(order_id, "ship")
@@ -31,7 +31,7 @@ def told(shop: Shop, url: str) -> WebhookEndpoint:
 class TestStaff:
     def test_see_a_delivery_without_secret_and_signature(self, acme: Shop, support: Person) -> None:
         with receiver(status=503, body=b"down for a moment") as shop:
-            endpoint = told(acme, shop.url)
+            endpoint = endpoint_with_deliveries(acme, shop.url)
         headers = shop.received[0].headers
         delivery = WebhookDelivery.objects.get(event__event_id=headers["webhook-id"])
 
@@ -47,7 +47,7 @@ class TestStaff:
 
     def test_disable_and_enable_an_endpoint(self, acme: Shop, support: Person) -> None:
         with receiver() as shop:
-            endpoint = told(acme, shop.url)
+            endpoint = endpoint_with_deliveries(acme, shop.url)
             path = f"/admin/orders/webhookendpoint/{endpoint.id}/"
             shop.received.clear()
             assert "The endpoint is disabled." in support.do(f"{path}disable/")
@@ -59,30 +59,28 @@ class TestStaff:
             send_due()
 
         assert shop.received
-        lines = acme.mutations(mutation_type="disable_webhook_endpoint")
-        assert [line["actor"] for line in lines] == [support.actor]
-        assert lines[0]["handler_response"]["reason"] == "staff"
+        entries = acme.mutations(mutation_type="disable_webhook_endpoint")
+        assert [entry["actor"] for entry in entries] == [support.actor]
+        assert entries[0]["handler_response"]["reason"] == "staff"
 
-    def test_are_told_at_the_front_of_endpoints_that_took_nothing(
+    def test_see_automatically_disabled_endpoints_on_the_home_page(
         self, acme: Shop, support: Person
     ) -> None:
         merchant, now = Merchant.objects.get(id=acme.id), timezone.now()
         an_endpoint(merchant=merchant, disabled_at=now, disabled_reason="merchant")
-        words = "Webhook endpoints disabled after failures"
+        warning = "Webhook endpoints disabled after failures"
         before = support.see("/admin/")
         gone = an_endpoint(merchant=merchant, disabled_at=now, disabled_reason="gone")
         after = support.see("/admin/")
         WebhookEndpoint.objects.filter(id=gone.id).update(deleted_at=now)
 
-        assert words not in before
-        assert f'{words}: <strong class="concern-count">1' in after
-        assert words not in support.see("/admin/")
+        assert warning not in before
+        assert f'{warning}: <strong class="concern-count">1' in after
+        assert warning not in support.see("/admin/")
 
-    def test_send_events_again_one_chosen_or_all_since_a_time(
-        self, acme: Shop, support: Person
-    ) -> None:
+    def test_resend_one_selected_or_all_recent_events(self, acme: Shop, support: Person) -> None:
         with receiver() as shop:
-            endpoint = told(acme, shop.url)
+            endpoint = endpoint_with_deliveries(acme, shop.url)
             ids = list(WebhookDelivery.objects.filter(endpoint=endpoint).values_list("id"))
             [first], [second], *_ = ids
             sent: list[set[str]] = []
@@ -106,11 +104,11 @@ class TestStaff:
         assert f'value="{acme.id}"' in page.text
         assert len(shop.received) == 2
 
-    def test_who_may_not_are_offered_no_choice(
+    def test_cannot_resend_without_permission(
         self, acme: Shop, auditor: Person, support: Person
     ) -> None:
         with receiver() as shop:
-            endpoint = told(acme, shop.url)
+            endpoint = endpoint_with_deliveries(acme, shop.url)
         delivery = WebhookDelivery.objects.filter(endpoint=endpoint)[0]
 
         response = auditor.client.post(f"{LIST}redeliver/", {"chosen": [delivery.id]})

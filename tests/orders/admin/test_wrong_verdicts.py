@@ -1,4 +1,4 @@
-"""What a person settled otherwise than it was, and what becomes of it."""
+"""Detecting and recovering from incorrect manual resolutions."""
 
 from __future__ import annotations
 
@@ -18,18 +18,18 @@ from tests.people import Person
 from tests.shop import Shop, new_key
 
 
-def found_later(shop: Shop, operation: dict[str, Any]) -> dict[str, Any]:
-    """Let the payment of a settled operation be read minutes later; return the one anomaly."""
+def anomaly_after_sync(shop: Shop, operation: dict[str, Any]) -> dict[str, Any]:
+    """Sync the payment two minutes after its resolution, and return the only anomaly."""
     long_ago = F("settled_at") - timedelta(minutes=2)
     Operation.objects.filter(id=operation["id"]).update(settled_at=long_ago)
     deliver(shop, operation["idempotency_key"])
     [anomaly] = shop.get("{m}/anomalies").json()["data"]
-    found: dict[str, Any] = anomaly
-    return found
+    result: dict[str, Any] = anomaly
+    return result
 
 
-class TestWhatWasSettledWrongly:
-    def test_stands_out_once_the_provider_tells_otherwise(
+class TestIncorrectResolution:
+    def test_is_flagged_when_a_provider_event_contradicts_it(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         order_id, operation = lost(acme, stripe, "void", capture="manual")
@@ -41,30 +41,30 @@ class TestWhatWasSettledWrongly:
         client = sdk.StripeClient(acme.account, base_addresses={"api": stripe.base_url})
         client.v1.payment_intents.capture(Order.objects.get(id=order_id).payment_reference)
 
-        answers = acme.hear_all(stripe, "payment_intent.succeeded")
+        responses = acme.hear_all(stripe, "payment_intent.succeeded")
 
-        assert {one.status for one in answers} == {200}
+        assert {response.status for response in responses} == {200}
         [anomaly] = acme.get("{m}/anomalies?kind=provider_differs").json()["data"]
         assert anomaly["order_ids"] == [order_id]
         assert "captured" in anomaly["detail"]
         page = finance.see("/admin/anomalies/?kind=provider_differs")
         assert order_id in page
 
-    @pytest.mark.parametrize("verb", ["capture", "void"])
-    def test_stands_out_while_the_money_is_only_reserved(
-        self, acme: Shop, stripe: SandboxControl, finance: Person, verb: str
+    @pytest.mark.parametrize("action", ["capture", "void"])
+    def test_is_flagged_if_the_payment_is_still_only_authorised(
+        self, acme: Shop, stripe: SandboxControl, finance: Person, action: str
     ) -> None:
-        order_id, operation = lost(acme, stripe, verb, capture="manual")
+        order_id, operation = lost(acme, stripe, action, capture="manual")
         mute(acme, stripe)
         finance.do(settle_page(operation), verdict="succeeded", reference="", reason=FINDING)
         stripe.clear_faults()
 
-        anomaly = found_later(acme, operation)
+        anomaly = anomaly_after_sync(acme, operation)
 
         assert (anomaly["kind"], anomaly["order_ids"]) == ("provider_differs", [order_id])
         assert "authorized" in anomaly["detail"]
 
-    def test_stands_out_where_the_provider_has_no_such_refund(
+    def test_is_flagged_if_the_provider_has_no_such_refund(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         order_id, operation = lost(acme, stripe, "refund")
@@ -72,12 +72,12 @@ class TestWhatWasSettledWrongly:
         finance.do(settle_page(operation), verdict="succeeded", reference="re_1", reason=FINDING)
         stripe.clear_faults()
 
-        anomaly = found_later(acme, operation)
+        anomaly = anomaly_after_sync(acme, operation)
 
         assert (anomaly["kind"], anomaly["order_ids"]) == ("provider_differs", [order_id])
         assert "no refund re_1" in anomaly["detail"]
 
-    def test_and_was_a_charge_gets_its_order_under_a_key_of_our_own(
+    def test_failed_charge_gets_its_order_under_an_internal_key(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -97,13 +97,13 @@ class TestWhatWasSettledWrongly:
         [order] = acme.orders(checkout_session_id=checkout)
         assert (order["status"], order["amount_captured"]) == ("confirmed", 3500)
         assert order["idempotency_key"] == f"sarvex:taken-up:{operation['id']}"
-        again, other = acme.complete(checkout, key), acme.complete(checkout, new_key())
-        assert (again.status, again.content) == (402, declined.content)
+        retry, other = acme.complete(checkout, key), acme.complete(checkout, new_key())
+        assert (retry.status, retry.content) == (402, declined.content)
         assert (other.status, other.json()["order_id"]) == (409, order["order_id"])
         assert stripe.summary(acme.account).charges == 1
         assert acme.get("{m}/anomalies").json()["data"] == []
 
-    def test_twice_gets_its_order_all_the_same(
+    def test_charge_failed_twice_still_gets_its_order(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -125,36 +125,38 @@ class TestWhatWasSettledWrongly:
         assert len(acme.orders(checkout_session_id=checkout)) == 1
         assert stripe.summary(acme.account).charges == 1
 
-    def test_with_the_payment_of_another_charge_leaves_that_one_to_a_person(
+    def test_using_another_charges_payment_leaves_that_charge_to_staff(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         checkouts = [acme.checkout(), acme.checkout()]
         stripe.fault("drop_after", account=acme.account, method="POST", times=2)
-        first, second = (acme.complete(one, new_key()).json() for one in checkouts)
-        theirs = next(
-            one["data"]["object"]["id"]
-            for one in stripe.events(acme.account)
-            if one["data"]["object"]["metadata"]["sarvex_operation"] == second["id"]
+        first, second = (acme.complete(item, new_key()).json() for item in checkouts)
+        second_payment = next(
+            item["data"]["object"]["id"]
+            for item in stripe.events(acme.account)
+            if item["data"]["object"]["metadata"]["sarvex_operation"] == second["id"]
         )
         mute(acme, stripe)
-        finance.do(settle_page(first), verdict="succeeded", reference=theirs, reason=FINDING)
+        finance.do(
+            settle_page(first), verdict="succeeded", reference=second_payment, reason=FINDING
+        )
         stripe.clear_faults()
         finance.do(f"/admin/orders/operation/{second['id']}/look-up/")
-        known = acme.operations(status="indeterminate")[0]
+        unresolved = acme.operations(status="indeterminate")[0]
 
         path = settle_page(second)
         early = finance.send(
             path, finance.form(path, verdict="failed", reference="", reason=FINDING)
         )
-        stripe.dashboard_refund(theirs, account=acme.account)
+        stripe.dashboard_refund(second_payment, account=acme.account)
         late = finance.do(path, verdict="failed", reference="", reason=FINDING)
 
-        assert (known["id"], known["error"]["code"]) == (second["id"], "reference_taken")
+        assert (unresolved["id"], unresolved["error"]["code"]) == (second["id"], "reference_taken")
         assert "Refund or void it in full" in early.text
         assert "was marked as failed" in late
         assert acme.complete(checkouts[1], new_key()).status == 200
 
-    def test_and_refunded_once_more_is_told_as_it_is(
+    def test_later_dashboard_refund_is_recorded_and_flagged(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         order_id, operation = lost(acme, stripe, "refund", amount=1000)
@@ -167,58 +169,58 @@ class TestWhatWasSettledWrongly:
         payment = acme.order(order_id)["payment"]["reference"]
         stripe.dashboard_refund(payment, account=acme.account)
 
-        answers = acme.hear_all(stripe, "charge.refunded")
+        responses = acme.hear_all(stripe, "charge.refunded")
 
         order = acme.order(order_id)
-        assert {one.status for one in answers} == {200}
+        assert {item.status for item in responses} == {200}
         assert (order["amount_refunded"], order["amount_refundable"]) == (4500, 0)
         assert (order["status"], order["payment"]["status"]) == ("refunded", "refunded")
         assert Operation.objects.get(id=operation["id"]).status == "succeeded"
-        kinds = [one["kind"] for one in acme.get("{m}/anomalies").json()["data"]]
+        kinds = [item["kind"] for item in acme.get("{m}/anomalies").json()["data"]]
         assert "overlapping_refund" in kinds
 
 
-class TestARefundWhoseIdWasTakenForAnothers:
+class TestRefundWhoseIdWasAssignedToAnother:
     @pytest.mark.parametrize(("action", "refunded"), [("drop_before", 1000), ("drop_after", 2000)])
-    def test_can_be_given_up_and_what_went_back_is_counted(
+    def test_can_be_failed_and_the_refunded_total_stays_correct(
         self, acme: Shop, stripe: SandboxControl, finance: Person, action: str, refunded: int
     ) -> None:
-        order_id, mine = lost(acme, stripe, "refund", "drop_after", amount=1000)
+        order_id, refund = lost(acme, stripe, "refund", "drop_after", amount=1000)
         stripe.fault(action, account=acme.account, method="POST")
         other = acme.ask(order_id, "refund", {"amount": 1000}).json()
-        [made] = [
-            one["data"]["object"]["id"]
-            for one in stripe.events(acme.account)
-            if one["type"] == "refund.created"
-            and one["data"]["object"]["metadata"]["sarvex_operation"] == mine["id"]
+        [reference] = [
+            event["data"]["object"]["id"]
+            for event in stripe.events(acme.account)
+            if event["type"] == "refund.created"
+            and event["data"]["object"]["metadata"]["sarvex_operation"] == refund["id"]
         ]
         mute(acme, stripe)
-        finance.do(settle_page(other), verdict="succeeded", reference=made, reason=FINDING)
+        finance.do(settle_page(other), verdict="succeeded", reference=reference, reason=FINDING)
         stripe.clear_faults()
-        path = settle_page(mine)
-        finance.do(f"/admin/orders/operation/{mine['id']}/look-up/")
-        known = acme.operations(status="indeterminate")[0]
+        path = settle_page(refund)
+        finance.do(f"/admin/orders/operation/{refund['id']}/look-up/")
+        unresolved = acme.operations(status="indeterminate")[0]
 
-        form = finance.form(path, verdict="succeeded", reference=made, reason=FINDING)
-        refused = finance.send(path, form)
+        form = finance.form(path, verdict="succeeded", reference=reference, reason=FINDING)
+        rejected = finance.send(path, form)
         page = finance.do(path, verdict="failed", reference="", reason=FINDING)
-        deliver(acme, mine["idempotency_key"])
+        deliver(acme, refund["idempotency_key"])
 
-        assert (known["id"], known["error"]["code"]) == (mine["id"], "reference_taken")
-        assert "Mark it as failed here" in refused.text
+        assert (unresolved["id"], unresolved["error"]["code"]) == (refund["id"], "reference_taken")
+        assert "Mark it as failed here" in rejected.text
         assert "was marked as failed" in page
-        answer = acme.ask(order_id, "refund", {"amount": 1000}, key=mine["idempotency_key"])
-        assert f"{made} was created for this operation" in answer.json()["detail"]
+        retry = acme.ask(order_id, "refund", {"amount": 1000}, key=refund["idempotency_key"])
+        assert f"{reference} was created for this operation" in retry.json()["detail"]
         order = acme.order(order_id)
         assert (order["amount_refunded"], order["amount_refund_pending"]) == (refunded, 0)
 
 
-class TestAVerdictThatNothingMoved:
-    def test_does_not_keep_an_id_that_was_left_in_the_form(
+class TestMarkingAsFailed:
+    def test_ignores_a_provider_id_left_in_the_form(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         order_id = acme.bought()
-        made = acme.ask(order_id, "refund", {"amount": 2000}).json()["reference"]
+        reference = acme.ask(order_id, "refund", {"amount": 2000}).json()["reference"]
         stripe.fault("rate_limited", account=acme.account, path="/v1/refunds", method="POST")
         key = new_key()
         assert acme.ask(order_id, "refund", {"amount": 1000}, key=key).status == 503
@@ -227,14 +229,14 @@ class TestAVerdictThatNothingMoved:
         mute(acme, stripe)
         acme.let_time_pass(63)
 
-        finance.do(settle_page(operation), verdict="failed", reference=made, reason=FINDING)
+        finance.do(settle_page(operation), verdict="failed", reference=reference, reason=FINDING)
         stripe.clear_faults()
         deliver(acme, key)
 
         order = acme.order(order_id)
         assert (order["amount_refunded"], order["status"]) == (2000, "confirmed")
 
-    def test_waits_for_an_event_that_says_otherwise(
+    def test_is_blocked_by_an_unprocessed_provider_event(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -246,8 +248,8 @@ class TestAVerdictThatNothingMoved:
         path = settle_page(operation)
 
         form = finance.form(path, verdict="failed", reference="", reason=FINDING)
-        refused = finance.send(path, form)
+        rejected = finance.send(path, form)
 
-        assert refused.status_code == 409
-        assert "the provider has sent an event about it" in refused.text
+        assert rejected.status_code == 409
+        assert "the provider has sent an event about it" in rejected.text
         assert acme.complete(checkout, new_key()).json()["code"] == "checkout_in_progress"

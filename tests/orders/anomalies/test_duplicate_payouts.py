@@ -47,13 +47,17 @@ class TestNearMatch:
         twin = payee.saved_again(destination=new_account(), name="NORTHWIND Printing, Inc.")
         other = payee.saved_again(destination=new_account(), name="Northwind Catering")
 
-        operations = [paid(each, "1001") for each in (payee, twin, other, new_payee(rival))]
+        operations = [
+            paid(recipient, "1001") for recipient in (payee, twin, other, new_payee(rival))
+        ]
 
         assert (pairs(acme), pairs(rival)) == ([operations[:2]], [])
 
     def test_is_shown_to_the_merchant(self, acme):
         payee, manager = new_payee(acme), member_of(acme, "manager")
-        ids = [payee.pay(each).json()["payout_id"] for each in ("2026-1001", "<b>1001", "1002")]
+        ids = [
+            payee.pay(invoice).json()["payout_id"] for invoice in ("2026-1001", "<b>1001", "1002")
+        ]
 
         pages = [manager.see(f"{BASE}/payouts{end}") for end in ("", *(f"/{pk}" for pk in ids))]
 

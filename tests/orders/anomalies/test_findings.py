@@ -1,4 +1,4 @@
-"""Findings: what runs have seen, since when, and what ends them."""
+"""The life cycle of findings from anomaly scans and reconciliation."""
 
 from __future__ import annotations
 
@@ -29,9 +29,9 @@ from tests.threads import Threads
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
-def findings(shop: Shop, **facts: Any) -> list[Finding]:
+def findings(shop: Shop, **filters: Any) -> list[Finding]:
     """Return a merchant's findings, oldest first."""
-    return list(Finding.objects.filter(merchant=shop.id, **facts).order_by("id"))
+    return list(Finding.objects.filter(merchant=shop.id, **filters).order_by("id"))
 
 
 def close(person: Person, finding: Finding, reason: str = "He wanted two") -> str:
@@ -39,8 +39,8 @@ def close(person: Person, finding: Finding, reason: str = "He wanted two") -> st
     return person.do(f"/admin/orders/finding/{finding.id}/close/", reason=reason)
 
 
-def charge_elsewhere(shop: Shop) -> str:
-    """Have an order at noon whose payment the merchant's new key does not know."""
+def order_in_former_account(shop: Shop) -> str:
+    """Create an order at noon, then switch to a provider account that lacks its payment."""
     order_id = shop.bought()
     noon = datetime.now(UTC).replace(hour=12)
     Operation.objects.filter(order_id=order_id).update(created_at=noon, submitted_at=noon)
@@ -49,22 +49,20 @@ def charge_elsewhere(shop: Shop) -> str:
 
 
 class TestAFinding:
-    def test_is_one_row_for_as_long_as_runs_see_it(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_repeated_scans_update_one_row(self, acme: Shop, stripe: SandboxControl) -> None:
         first, second = bought(acme), bought(acme)
 
         watch_anomalies()
-        [seen] = findings(acme)
+        [original] = findings(acme)
         watch_anomalies()
-        [again] = findings(acme)
+        [updated] = findings(acme)
 
-        assert (again.id, again.first_seen_at) == (seen.id, seen.first_seen_at)
-        assert again.last_seen_at > seen.last_seen_at
-        assert (again.kind, again.subject) == ("likely_duplicate", second["order_id"])
-        assert again.evidence["order_ids"] == [first["order_id"], second["order_id"]]
+        assert (updated.id, updated.first_seen_at) == (original.id, original.first_seen_at)
+        assert updated.last_seen_at > original.last_seen_at
+        assert (updated.kind, updated.subject) == ("likely_duplicate", second["order_id"])
+        assert updated.evidence["order_ids"] == [first["order_id"], second["order_id"]]
 
-    def test_ends_with_the_run_that_does_not_see_it_any_more(
+    def test_ends_when_a_scan_no_longer_detects_it(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         bought(acme)
@@ -79,32 +77,30 @@ class TestAFinding:
         assert before.ended_at is None
         assert (after.ended_as, after.last_seen_at) == ("gone", before.last_seen_at)
 
-    def test_is_neither_seen_nor_ended_by_a_run_that_is_cut_short(
+    def test_is_unchanged_by_an_interrupted_scan(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        stays, ended = (a_failed_charge(acme, contradicted_by="pi_stray") for _ in range(2))
+        ongoing, ended = (a_failed_charge(acme, contradicted_by="pi_stray") for _ in range(2))
         watch_anomalies()
-        before = [(one.last_seen_at, one.ended_at) for one in findings(acme)]
+        before = [(row.last_seen_at, row.ended_at) for row in findings(acme)]
         Operation.objects.filter(id=ended.id).update(contradiction_ended_at=database_now())
 
-        def cut_short(page: Iterable[Finding], *, now: datetime) -> None:
+        def interrupt(page: Iterable[Finding], *, now: datetime) -> None:
             see(page, now=now)
             raise KeyboardInterrupt
 
         with monkeypatch.context() as patch:
-            patch.setattr(watching, "see", cut_short)
+            patch.setattr(watching, "see", interrupt)
             with pytest.raises(KeyboardInterrupt):
                 watch_anomalies()
-        after_cut = [(one.last_seen_at, one.ended_at) for one in findings(acme)]
+        after_interrupt = [(row.last_seen_at, row.ended_at) for row in findings(acme)]
         watch_anomalies()
 
-        assert after_cut == before
-        ends = {one.subject: one.ended_as for one in findings(acme)}
-        assert ends == {stays.id: "", ended.id: "gone"}
+        assert after_interrupt == before
+        outcomes = {row.subject: row.ended_as for row in findings(acme)}
+        assert outcomes == {ongoing.id: "", ended.id: "gone"}
 
-    def test_is_not_called_gone_where_nobody_looks_any_more(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_lapses_outside_the_scan_window(self, acme: Shop, stripe: SandboxControl) -> None:
         orders = [bought(acme)["order_id"], bought(acme)["order_id"]]
         watch_anomalies()
         long_ago = database_now() - timedelta(days=8)
@@ -113,7 +109,7 @@ class TestAFinding:
 
         watch_anomalies()
 
-        assert [one.ended_as for one in findings(acme)] == ["lapsed"]
+        assert [row.ended_as for row in findings(acme)] == ["lapsed"]
 
     def test_is_written_by_one_run_at_a_time(self, acme: Shop) -> None:
         a_failed_charge(acme, contradicted_by="pi_stray")
@@ -125,10 +121,8 @@ class TestAFinding:
 
 
 class TestClosingAFinding:
-    def test_hides_it_for_as_long_as_it_says_the_same(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
-        stray = a_failed_charge(acme, contradicted_by="pi_stray")
+    def test_hides_it_until_its_details_change(self, acme: Shop, stripe: SandboxControl) -> None:
+        late_charge = a_failed_charge(acme, contradicted_by="pi_stray")
         watch_anomalies()
         [finding] = findings(acme)
 
@@ -136,48 +130,48 @@ class TestClosingAFinding:
         hidden = listed(acme)
         watch_anomalies()
         still_hidden = listed(acme)
-        Operation.objects.filter(id=stray.id).update(contradicted_by="pi_another")
-        at_once = listed(acme)
+        Operation.objects.filter(id=late_charge.id).update(contradicted_by="pi_another")
+        after_change = listed(acme)
         watch_anomalies()
 
         assert "The finding is closed." in response
         assert hidden == still_hidden == []
-        assert "pi_another" in at_once[0]["detail"]
+        assert "pi_another" in after_change[0]["detail"]
         old, new = findings(acme)
         assert (old.ended_as, old.closed_because) == ("changed", "Refunded at the provider's desk")
         assert new.is_open
-        [line] = acme.mutations(mutation_type="close_finding")
-        assert line["error_message"] == "Refunded at the provider's desk"
+        [entry] = acme.mutations(mutation_type="close_finding")
+        assert entry["error_message"] == "Refunded at the provider's desk"
 
-    def test_does_not_hide_it_once_it_was_gone_and_comes_back(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
-        stray = a_failed_charge(acme, contradicted_by="pi_stray")
+    def test_does_not_hide_a_recurrence(self, acme: Shop, stripe: SandboxControl) -> None:
+        late_charge = a_failed_charge(acme, contradicted_by="pi_stray")
         watch_anomalies()
         close(staff_of("finance"), findings(acme)[0])
-        charges = Operation.objects.filter(id=stray.id)
+        charges = Operation.objects.filter(id=late_charge.id)
 
         charges.update(contradiction_ended_at=database_now())
         watch_anomalies()
         charges.update(contradiction_ended_at=None)  # the refund has failed
 
-        assert [one["kind"] for one in listed(acme)] == ["charge_without_order"]
+        assert [row["kind"] for row in listed(acme)] == ["charge_without_order"]
 
-    def test_leaves_every_page_of_the_others(self, acme: Shop, stripe: SandboxControl) -> None:
-        strays = [a_failed_charge(acme, contradicted_by="pi_stray").id for _ in range(5)]
+    def test_does_not_break_pagination(self, acme: Shop, stripe: SandboxControl) -> None:
+        late_charges = [a_failed_charge(acme, contradicted_by="pi_stray").id for _ in range(5)]
         watch_anomalies()
         finance = staff_of("finance")
-        for stray in strays[1:4]:
-            close(finance, findings(acme, subject=stray)[0])
+        for late_charge in late_charges[1:4]:
+            close(finance, findings(acme, subject=late_charge)[0])
 
         first = acme.get("{m}/anomalies?limit=1").json()
         second = acme.get(f"{{m}}/anomalies?limit=1&cursor={first['next_cursor']}").json()
 
-        seen = [one["operation_ids"] for one in (*first["data"], *second["data"])]
-        assert seen == [[strays[4]], [strays[0]]]
+        operation_ids = [row["operation_ids"] for row in (*first["data"], *second["data"])]
+        assert operation_ids == [[late_charges[4]], [late_charges[0]]]
         assert second["next_cursor"] is None
 
-    def test_needs_a_reason_and_something_open(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_requires_a_reason_and_an_open_finding(
+        self, acme: Shop, stripe: SandboxControl
+    ) -> None:
         a_failed_charge(acme, contradicted_by="pi_stray")
         watch_anomalies()
         [finding] = findings(acme)
@@ -191,26 +185,26 @@ class TestClosingAFinding:
         )
 
 
-class TestAComparison:
-    def test_writes_down_what_only_it_can_see_until_a_look_shows_otherwise(
+class TestReconciliation:
+    def test_keeps_a_finding_open_until_the_payment_is_found(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        order_id = charge_elsewhere(acme)
+        order_id = order_in_former_account(acme)
         reconciled(acme)
         [anomaly] = listed(acme)
         [finding] = findings(acme)
 
         reconciled(acme, "2020-01-01")  # another day's list does not show it either
-        silent = findings(acme)
+        still_open = findings(acme)
         acme.charge_through(acme.account)
         reconciled(acme, "2020-01-01")
 
         assert (anomaly["kind"], anomaly["order_ids"]) == ("not_at_the_provider", [order_id])
-        assert [one.ended_at for one in silent] == [None]
-        assert [(one.id, one.ended_as) for one in findings(acme)] == [(finding.id, "gone")]
+        assert [row.ended_at for row in still_open] == [None]
+        assert [(row.id, row.ended_as) for row in findings(acme)] == [(finding.id, "gone")]
         assert listed(acme) == []
 
-    def test_says_what_it_has_mended(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_records_a_repaired_discrepancy(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought(buyer=BUYER)
         acme.refund_at_the_desk(stripe, order_id, 1000)
 
@@ -221,34 +215,36 @@ class TestAComparison:
         assert (finding.kind, finding.ended_as) == ("order_differed", "mended")
         assert finding.evidence["order_ids"] == [order_id]
 
-    def test_leaves_nothing_open_that_it_was_about_to_mend(
+    def test_interrupted_repair_leaves_no_open_finding(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        """As by a kill between the finding and its end."""
+        """Simulate a crash between recording the finding and ending it."""
         acme.refund_at_the_desk(stripe, acme.bought(buyer=BUYER), 1000)
 
-        def cut_short(found: Iterable[Finding], *, now: datetime) -> None:
-            see(found, now=now)
+        def interrupt(batch: Iterable[Finding], *, now: datetime) -> None:
+            see(batch, now=now)
             raise KeyboardInterrupt
 
-        monkeypatch.setattr(recording, "see", cut_short)
+        monkeypatch.setattr(recording, "see", interrupt)
         with pytest.raises(KeyboardInterrupt):
             reconciled(acme)
 
         assert findings(acme) == []
 
-    def test_doubles_nothing_when_it_is_repeated(self, acme: Shop, stripe: SandboxControl) -> None:
-        charge_elsewhere(acme)
+    def test_repeated_run_creates_no_duplicate_findings(
+        self, acme: Shop, stripe: SandboxControl
+    ) -> None:
+        order_in_former_account(acme)
 
         results = [reconciled(acme) for _ in range(2)]
 
         assert results[0] == results[1]
         assert len(findings(acme)) == 1
 
-    def test_goes_on_where_it_was_cut_short(
+    def test_resumes_an_interrupted_run(
         self, acme: Shop, stripe: SandboxControl, capsys: pytest.CaptureFixture[str]
     ) -> None:
-        """As by a kill: what is written down of a run is written after each part."""
+        """A run saves its progress after each batch."""
         yesterday = datetime.now(UTC).replace(hour=0, minute=0, second=0, microsecond=0)
         yesterday -= timedelta(days=1)
         noon = yesterday + timedelta(hours=12)
@@ -271,10 +267,8 @@ class TestAComparison:
         assert len(requests) == 3  # 3, 6 and the last 3 hours
         assert not ComparisonRun.objects.filter(merchant=acme.id).exists()
 
-    def test_does_not_pass_over_what_was_still_to_come_when_it_was_cut_short(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
-        """Of today, payments are made after the run as well."""
+    def test_checkpoint_is_never_in_the_future(self, acme: Shop, stripe: SandboxControl) -> None:
+        """A resumed run must not skip payments made later today."""
         now = datetime.now(UTC)
         begin = now.replace(hour=0, minute=0, second=0, microsecond=0)
         run = run_of(merchant=Merchant.objects.get(id=acme.id), handler="stripe", begin=begin)

@@ -74,7 +74,7 @@ class TestAnUnsyncedOrder:
         watch_anomalies()
         assert (anomalies(acme), Finding.objects.get(merchant=acme.id).ended_as) == ([], "gone")
 
-    def test_is_no_finding_within_15_minutes(self, acme):
+    def test_is_not_reported_within_15_minutes(self, acme):
         store_order(acme, new_store(acme, failures=5, failing_since=ago(14)), pending_since=ago(14))
 
         assert anomalies(acme) == []

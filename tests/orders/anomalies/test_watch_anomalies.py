@@ -1,4 +1,4 @@
-"""The task that looks for anomalies: what pages read from its last run, and when it is hindered."""
+"""The anomaly scan: results between runs, and database timeouts."""
 
 from __future__ import annotations
 
@@ -34,12 +34,12 @@ def test_two_payments_are_listed_from_before_and_after_a_run_until_refunded(stri
     assert [anomaly["order_ids"][-1] for anomaly in anomalies(shop)] == [after]
 
 
-class TestLookingForAnomalies:
+class TestAnomalyScan:
     @pytest.mark.slow
-    def test_has_not_succeeded_where_nobody_could_look(self) -> None:
-        """An alert tells if that lasts."""
+    def test_lock_timeout_does_not_count_as_success(self) -> None:
+        """An alert fires if the task goes too long without a success."""
 
-        def look() -> None:
+        def scan() -> None:
             with closing(connection), connection.cursor() as cursor:
                 cursor.execute("SET lock_timeout = '1ms'")
                 write_down_anomalies()
@@ -47,12 +47,12 @@ class TestLookingForAnomalies:
         with transaction.atomic(), connection.cursor() as cursor, Threads(1) as pool:
             cursor.execute("LOCK TABLE orders_finding IN EXCLUSIVE MODE")
             with pytest.raises(Ignore):
-                pool.submit(look).result(PATIENCE)
+                pool.submit(scan).result(PATIENCE)
 
-    def test_may_take_longer_than_what_a_request_asks(
+    def test_can_exceed_the_request_statement_timeout(
         self, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        """As likely duplicates do among a million orders."""
+        """Finding likely duplicates among a million orders takes that long."""
 
         def slow(**_: object) -> list[object]:
             with connection.cursor() as cursor:

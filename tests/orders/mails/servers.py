@@ -1,4 +1,4 @@
-"""A real mail server on loopback, which takes mails, refuses them, hangs or dies."""
+"""A loopback SMTP server that can accept a message, reject it, hang or disconnect."""
 
 from __future__ import annotations
 
@@ -16,22 +16,23 @@ from aiosmtpd.smtp import SMTP, Envelope, Session
 
 from tests.patience import PATIENCE
 
-TAKES, DIES, HANGS = "250 OK", "dies", "hangs"
+ACCEPTS, DISCONNECTS, HANGS = "250 OK", "dies", "hangs"
 
 
 @dataclass
 class MailServer:
-    """What a mail server has got, and what it does with the next mail.
+    """The received messages, and the configured reply to each SMTP stage.
 
-    `answer` is an SMTP reply, or what it does once it has the whole mail, before it replies.
+    `reply` applies after the whole message has arrived. It is an SMTP reply, `DISCONNECTS` or
+    `HANGS`.
     """
 
     port: int = 0
-    answer: str = TAKES
-    answer_to_sender: str = TAKES
-    answer_to_recipient: str = TAKES
-    answer_to_data: str = TAKES  # the command, before the message
-    per_connection: int | None = None  # mails, after which it disconnects
+    reply: str = ACCEPTS
+    reply_to_sender: str = ACCEPTS
+    reply_to_recipient: str = ACCEPTS
+    reply_to_data: str = ACCEPTS  # the command, before the message
+    per_connection: int | None = None  # disconnect after this many messages
     by_connection: Counter[Session] = field(default_factory=Counter)
     received: list[EmailMessage] = field(default_factory=list)
     has_received: Event = field(default_factory=Event)
@@ -40,36 +41,40 @@ class MailServer:
         self, server: SMTP, session: Session, envelope: Envelope, address: str, options: list[str]
     ) -> str:
         envelope.mail_from = address
-        return DIES if self.by_connection[session] == self.per_connection else self.answer_to_sender
+        return (
+            DISCONNECTS
+            if self.by_connection[session] == self.per_connection
+            else self.reply_to_sender
+        )
 
     async def handle_RCPT(  # noqa: N802
         self, server: SMTP, session: Session, envelope: Envelope, address: str, options: list[str]
     ) -> str:
-        if self.answer_to_recipient == TAKES:
+        if self.reply_to_recipient == ACCEPTS:
             envelope.rcpt_tos.append(address)
-        return self.answer_to_recipient
+        return self.reply_to_recipient
 
     async def handle_DATA(self, server: SMTP, session: Session, envelope: Envelope) -> str:  # noqa: N802
         assert isinstance(envelope.content, bytes)
         self.received.append(message_from_bytes(envelope.content, EmailMessage, policy=modern))
         self.by_connection[session] += 1
         self.has_received.set()
-        if self.answer == HANGS:
+        if self.reply == HANGS:
             await asyncio.Event().wait()
-        return self.answer
+        return self.reply
 
 
 class _Protocol(SMTP):
     async def push(self, status: str | bytes) -> None:
-        if status == DIES:
+        if status == DISCONNECTS:
             assert isinstance(self.transport, asyncio.Transport)
             self.transport.abort()
         else:
             await super().push(status if isinstance(status, bytes) else status.encode())
 
     async def smtp_DATA(self, arg: str) -> None:  # noqa: N802
-        answer = self.event_handler.answer_to_data
-        await (super().smtp_DATA(arg) if answer == TAKES else self.push(answer))
+        reply = self.event_handler.reply_to_data
+        await (super().smtp_DATA(arg) if reply == ACCEPTS else self.push(reply))
 
 
 @contextmanager
@@ -89,14 +94,14 @@ def mail_server() -> Iterator[MailServer]:
     try:
         yield mails
     finally:
-        asyncio.run_coroutine_threadsafe(_end(server), loop).result(PATIENCE)
+        asyncio.run_coroutine_threadsafe(_shut_down(server), loop).result(PATIENCE)
         loop.call_soon_threadsafe(loop.stop)
         thread.join(PATIENCE)
         loop.close()
 
 
-async def _end(server: asyncio.Server) -> None:
-    """Close the server, and cut off who is still served."""
+async def _shut_down(server: asyncio.Server) -> None:
+    """Close the server and cancel its open connections."""
     server.close()
     others = asyncio.all_tasks() - {asyncio.current_task()}
     for task in others:

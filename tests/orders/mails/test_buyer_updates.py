@@ -1,4 +1,4 @@
-"""Buyers hear once about their order, each parcel, each refund and each decision."""
+"""Buyers get one email for their order, each parcel, each refund and each decision."""
 
 from datetime import timedelta
 
@@ -132,7 +132,7 @@ def test_an_erased_buyer_gets_nothing(acme, mails):
     assert new_mails(acme, mails) == []
 
 
-def test_managers_hear_of_a_request_and_the_buyer_of_the_decision(acme, mails):
+def test_managers_are_notified_of_a_request_and_the_buyer_of_the_decision(acme, mails):
     manager = with_address(member_of(acme, "manager"))
     request = requested(acme, shipped_items(acme), 1, reason="Chipped")
     [notice] = new_mails(acme, mails, manager)
@@ -146,7 +146,7 @@ def test_managers_hear_of_a_request_and_the_buyer_of_the_decision(acme, mails):
     assert "It left us whole." in decision
 
 
-def test_the_buyer_hears_that_shipping_or_a_void_closed_a_cancellation(acme, mails):
+def test_buyer_is_notified_when_shipping_or_a_void_closes_a_cancellation(acme, mails):
     shipped, voided = buy_items(acme), acme.bought(buyer=BUYER, capture="manual")
     for order_id, action in ((shipped, "ship"), (voided, "void")):
         requested(acme, order_id)
@@ -174,7 +174,7 @@ def test_a_parcel_with_all_goods_is_the_whole_order_despite_a_download(acme, mai
     assert mail.startswith("[Test] Your order #1001 from Acme has shipped")
 
 
-def test_only_what_woocommerce_does_not_send(acme, mails, woo):
+def test_sends_only_the_emails_that_woocommerce_does_not(acme, mails, woo):
     connect(acme, woo)
     woo.add_shipping("Standard", "5.00")
     ours, theirs, untracked = (buy_from_store(acme) for _ in range(3))

@@ -21,12 +21,12 @@ from orders.mails.write import Letter, write_mail
 from orders.models import Mail, Merchant
 from sarvex.doctor.examine import examine
 from sarvex.metrics.installation import QUEUES
-from tests.orders.mails.servers import DIES, TAKES, text_of
+from tests.orders.mails.servers import ACCEPTS, DISCONNECTS, text_of
 from tests.patience import PATIENCE
 
 pytestmark = pytest.mark.slow
 
-MAIL, RCPT, DATA, BODY = "answer_to_sender", "answer_to_recipient", "answer_to_data", "answer"
+MAIL, RCPT, DATA, BODY = "reply_to_sender", "reply_to_recipient", "reply_to_data", "reply"
 QUOTA = "550 5.4.5 Daily user sending quota exceeded."
 TEMPORARY = [
     (MAIL, "530-5.7.0 Authentication Required. Learn more at\r\n530 5.7.0 https://help.example"),
@@ -42,7 +42,7 @@ TEMPORARY = [
     (BODY, "550 The from address does not match a verified Sender Identity."),
     (BODY, "554 5.2.2 mailbox full; STOREDRV.Submission.Exception:QuotaExceededException"),
     *((step, QUOTA) for step in (MAIL, RCPT, DATA, BODY)),
-    *((step, DIES) for step in (MAIL, RCPT, DATA)),
+    *((step, DISCONNECTS) for step in (MAIL, RCPT, DATA)),
 ]
 PERMANENT = [
     (RCPT, "550 5.1.1 <b@example.com>: User unknown in relay recipient table"),
@@ -96,7 +96,7 @@ def retry(shop):
     [
         (TEMPORARY, ("queued", "sent", 1)),
         (PERMANENT, ("refused", "refused", 0)),
-        ([(BODY, DIES), (BODY, "garbled")], ("unknown", "unknown", 0)),
+        ([(BODY, DISCONNECTS), (BODY, "garbled")], ("unknown", "unknown", 0)),
     ],
     ids=["temporary", "permanent", "unknown"],
 )
@@ -107,7 +107,7 @@ def test_retries_only_what_was_not_sent_and_can_be(acme, mails, replies, expecte
         setattr(mails, step, reply)
         run_mailer()
         first = rows.get()
-        setattr(mails, step, TAKES)
+        setattr(mails, step, ACCEPTS)
         mails.received.clear()
         retry(acme)
         results[step, reply] = (first.status, rows.get().status, len(mails.received))
@@ -129,29 +129,29 @@ class TestMonitoring:
         return first_finding
 
     def test_names_a_rejected_sender_before_any_email_fails(self, mails, doctor):
-        mails.answer_to_sender = "530 5.7.0 Authentication Required"
+        mails.reply_to_sender = "530 5.7.0 Authentication Required"
 
         status, text = doctor()
 
         assert (status, "530 5.7.0" in text) == ("PROBLEM", True)
 
     def test_warns_if_the_latest_emails_were_all_rejected(self, acme, mails, doctor):
-        for reply, count, status in (("550 5.1.1 No such user", 3, "WARNING"), (TAKES, 1, "OK")):
-            mails.answer = reply
+        for reply, count, status in (("550 5.1.1 No such user", 3, "WARNING"), (ACCEPTS, 1, "OK")):
+            mails.reply = reply
             queue(acme, count)
             run_mailer()
 
             assert doctor()[0] == status
 
     def test_names_a_spent_quota_until_the_email_is_sent(self, acme, mails, doctor):
-        mails.answer = QUOTA
+        mails.reply = QUOTA
         queue(acme)
         run_mailer()
         status, text = doctor()
         assert (status, QUOTA in text) == ("PROBLEM", True)
         assert QUEUES["retrying_mails"][0].count() == 1
 
-        mails.answer = TAKES
+        mails.reply = ACCEPTS
         retry(acme)
 
         assert (doctor()[0], QUEUES["retrying_mails"][0].count()) == ("OK", 0)
@@ -160,12 +160,12 @@ class TestMonitoring:
         ("reply", "status", "name"),
         [
             (QUOTA, "WARNING", "given_up_mails"),
-            (DIES, "WARNING", "unconfirmed_mails"),
+            (DISCONNECTS, "WARNING", "unconfirmed_mails"),
             ("550 5.1.1 No such user", "OK", "rejected_mails"),
         ],
     )
     def test_counts_emails_that_are_not_retried(self, acme, mails, doctor, reply, status, name):
-        mails.answer = reply
+        mails.reply = reply
         queue(acme).update(created_at=timezone.now() - timedelta(days=2))
         run_mailer()
 
@@ -215,7 +215,7 @@ class TestABacklog:
 
         assert len(mails.received) == len({mail["Message-ID"] for mail in mails.received}) == 36
 
-    def test_of_receipts_is_written_together_and_as_each_would_be_alone(self, acme, mails):
+    def test_batched_receipts_equal_individual_receipts(self, acme, mails):
         for number in range(5):
             acme.bought(buyer={"email": f"{number}@example.com"}, tax_amount=number)
         rows = Mail.objects.filter(merchant=acme.id).order_by("id")
@@ -237,7 +237,7 @@ class TestABacklog:
         retry(acme)
         assert list(rows.values(*columns)) == together
 
-    def test_passes_a_locked_order_and_returns_to_it(self, acme, mails):
+    def test_skips_a_locked_order_and_retries_it(self, acme, mails):
         orders = [acme.bought(buyer={"email": f"{number}@example.com"}) for number in range(3)]
 
         def write_one_batch():
@@ -252,7 +252,7 @@ class TestABacklog:
 
         assert sorted(mail["To"][0] for mail in mails.received) == ["0", "1", "2"]
 
-    def test_passes_an_event_that_fails(self, acme, mails):
+    def test_skips_a_failing_event(self, acme, mails):
         orders = [acme.bought(buyer={"email": f"{number}@example.com"}) for number in range(3)]
         broken = OutboxEvent.objects.get(topic="mail.due", payload__order_id=orders[1])
         broken.payload = {"kind": "receipt"}

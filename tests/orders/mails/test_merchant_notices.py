@@ -1,4 +1,4 @@
-"""Managers hear about new orders, held payments and credentials that do not work."""
+"""Managers are notified of new orders, held payments and invalid credentials."""
 
 import pytest
 
@@ -34,7 +34,7 @@ def test_new_orders_are_optional(acme, mails):
 
 
 @pytest.mark.parametrize("is_unprovable", [True, False])
-def test_a_payment_that_needs_a_person_is_reported_once(mails, stripe, is_unprovable):
+def test_a_held_payment_is_reported_once(mails, stripe, is_unprovable):
     shop = open_shop("acme", handlers=("adyen",))
     manager, checkout_id = manager_of(shop), adyen.unknown_charge(shop, "drop_before")
     assert new_mails(shop, mails, manager) == []

@@ -1,4 +1,4 @@
-"""People are told by mail what waits for them, and what others have decided."""
+"""Email notifications about refund requests and disabled webhook endpoints."""
 
 from __future__ import annotations
 
@@ -22,14 +22,14 @@ pytestmark = pytest.mark.slow
 
 
 def with_address(person: Person) -> str:
-    """Give somebody an e-mail address of their own."""
+    """Give a user a unique email address, and return it."""
     address = f"{person.username}@example.com"
     User.objects.filter(username=person.username).update(email=address)
     return address
 
 
 def received(mails: MailServer, recipient: str) -> list[str]:
-    """Deliver what is due, and return what somebody has got."""
+    """Deliver queued emails, and return the subject and text of those sent to `recipient`."""
     deliver_due(at_most=timedelta(minutes=5), apart=True)
     return [
         f"{mail['Subject']}\n{text_of(mail)}" for mail in mails.received if mail["To"] == recipient
@@ -37,7 +37,7 @@ def received(mails: MailServer, recipient: str) -> list[str]:
 
 
 class TestARequestedRefund:
-    def test_is_told_to_those_who_decide(self, acme: Shop, mails: MailServer) -> None:
+    def test_notifies_only_approvers(self, acme: Shop, mails: MailServer) -> None:
         support, finance, auditor = (staff_of(group) for group in ("support", "finance", "auditor"))
         addresses = [with_address(person) for person in (support, finance, auditor)]
 
@@ -50,26 +50,26 @@ class TestARequestedRefund:
         assert not received(mails, addresses[0]) + received(mails, addresses[2])
 
     @pytest.mark.parametrize(
-        ("verb", "typed", "words"),
+        ("action", "fields", "expected"),
         [
             ("approve", {}, "approved your request"),
             ("refuse", {"note": "It was delivered"}, "Reason: It was delivered"),
         ],
     )
-    def test_tells_its_author_the_decision(
-        self, acme: Shop, mails: MailServer, verb: str, typed: dict[str, str], words: str
+    def test_notifies_the_requester_of_the_decision(
+        self, acme: Shop, mails: MailServer, action: str, fields: dict[str, str], expected: str
     ) -> None:
         support, finance = staff_of("support"), staff_of("finance")
         address = with_address(support)
         request = asked_by(support, order_of(acme))
 
-        finance.do(step(request, verb), **typed)
+        finance.do(step(request, action), **fields)
 
         [mail] = received(mails, address)
-        assert words in mail
+        assert expected in mail
         assert finance.username in mail
 
-    def test_tells_nobody_who_took_it_back(self, acme: Shop, mails: MailServer) -> None:
+    def test_withdrawal_does_not_notify_the_requester(self, acme: Shop, mails: MailServer) -> None:
         support = staff_of("support")
         address = with_address(support)
 
@@ -77,7 +77,7 @@ class TestARequestedRefund:
 
         assert received(mails, address) == []
 
-    def test_promises_no_mail_where_there_is_no_mail_server(self, acme: Shop) -> None:
+    def test_queues_no_email_without_a_mail_server(self, acme: Shop) -> None:
         with_address(staff_of("finance"))
 
         asked_by(staff_of("support"), order_of(acme))
@@ -86,7 +86,7 @@ class TestARequestedRefund:
 
 
 class TestADisabledEndpoint:
-    def test_is_told_to_the_managers_of_its_shop(self, acme: Shop, mails: MailServer) -> None:
+    def test_notifies_only_managers(self, acme: Shop, mails: MailServer) -> None:
         viewer, manager = (with_address(member_of(acme, role)) for role in ("viewer", "manager"))
         with receiver(status=410) as shop:
             endpoint = an_endpoint(url=shop.url, merchant_id=acme.id)

@@ -1,4 +1,4 @@
-"""The buyer and their agent learn which units will not come."""
+"""The buyer and their agent are notified of items that will not ship."""
 
 import pytest
 
@@ -30,8 +30,8 @@ def order_after(shop, price, steps):
     fields = {"buyer": BUYER, "shipping_address": ADDRESS, "capture": "manual"}
     checkout_id = open_cart(shop, items(MUG=2, TEE=1), role="merchant", **fields)
     order_id = shop.complete(checkout_id, new_key()).json()["order_id"]
-    for verb, body in steps:
-        do(shop, order_id, verb, **body)
+    for action, body in steps:
+        do(shop, order_id, action, **body)
     return Order.objects.get(id=order_id)
 
 

@@ -16,7 +16,7 @@ from tests.vat_shop import buy_items, units
 pytestmark = pytest.mark.slow
 
 
-def test_a_buyer_hears_of_the_approval_and_of_the_arrival(acme, mails):
+def test_buyer_is_notified_of_a_returns_approval_and_arrival(acme, mails):
     request = requested(acme, shipped_items(acme), 2)
     new_mails(acme, mails)
 

@@ -1,4 +1,4 @@
-"""A buyer who was told of a refund hears once that it failed."""
+"""A buyer who was notified of a refund gets one correction if it fails."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""A mail is sent at most once by itself, whatever happens to its server and to its sender."""
+"""An email is sent automatically at most once, even if the server or the sender fails."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from orders.purchases.timeline import MAIL, purchase_timeline
 from orders.sandbox.client import SandboxControl
 from sarvex.dev.servers import CHECKOUT
 from tests.databases import database_url_of
-from tests.orders.mails.servers import DIES, HANGS, TAKES, MailServer, text_of
+from tests.orders.mails.servers import ACCEPTS, DISCONNECTS, HANGS, MailServer, text_of
 from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
 
@@ -36,8 +36,8 @@ def only_on_request(acme: Shop) -> None:
     Merchant.objects.filter(id=acme.id).update(sends_receipts=False, sends_updates=False)
 
 
-def ask_for_receipt(shop: Shop, order_id: str) -> Mail:
-    """Have somebody of the shop send a receipt."""
+def request_receipt(shop: Shop, order_id: str) -> Mail:
+    """Queue a receipt as a merchant user."""
     claim = Claim(
         merchant=shop.id,
         key=new_key(),
@@ -52,30 +52,32 @@ def ask_for_receipt(shop: Shop, order_id: str) -> Mail:
     return Mail.objects.filter(merchant=shop.id).latest("created_at")
 
 
-def a_mail(shop: Shop) -> Mail:
+def queued_receipt(shop: Shop) -> Mail:
     """Return a queued receipt."""
-    return ask_for_receipt(shop, shop.bought(buyer={"email": BUYER}))
+    return request_receipt(shop, shop.bought(buyer={"email": BUYER}))
 
 
 def deliver() -> None:
-    """Send what is due, as the process of its own does."""
+    """Send the due emails, as the delivery process does."""
     deliver_due(at_most=timedelta(minutes=5), apart=True)
 
 
 def history(mail: Mail) -> tuple[str, str]:
-    """Return what the purchase's history says of its receipt."""
+    """Return the title and detail of the receipt's history entry."""
     assert mail.checkout is not None
-    requested, *ended = [entry for entry in purchase_timeline(mail.checkout) if entry.kind == MAIL]
+    requested, *outcomes = [
+        entry for entry in purchase_timeline(mail.checkout) if entry.kind == MAIL
+    ]
     assert requested.title.startswith("Receipt requested for ")
-    if not ended:
+    if not outcomes:
         title, _, detail = requested.current.partition(". ")
         return title.removesuffix("."), detail
-    [entry] = ended
+    [entry] = outcomes
     return entry.title, entry.detail
 
 
 class TestAReceipt:
-    def test_says_what_was_bought_paid_and_refunded(self, acme: Shop, mails: MailServer) -> None:
+    def test_lists_items_payment_and_refunds(self, acme: Shop, mails: MailServer) -> None:
         order_id = acme.bought(
             buyer={"email": BUYER, "name": "Bo <Ek>"},
             tax_amount=210,
@@ -83,7 +85,7 @@ class TestAReceipt:
         )
         acme.ask(order_id, "refund", {"amount": 1000})
 
-        ask_for_receipt(acme, order_id)
+        request_receipt(acme, order_id)
         deliver()
 
         [mail] = mails.received
@@ -103,30 +105,28 @@ class TestAReceipt:
         ]
         assert "Hello Bo &lt;Ek&gt;," in text_of(mail, "html")
 
-    def test_promises_no_refund_whose_outcome_is_unknown(
+    def test_shows_an_unknown_refund_as_being_checked(
         self, acme: Shop, stripe: SandboxControl, mails: MailServer
     ) -> None:
         order_id = acme.bought()
         stripe.fault("drop_before", account=acme.account, path="/v1/refunds", method="POST")
         assert acme.ask(order_id, "refund", {"amount": 500}).status == 202
 
-        ask_for_receipt(acme, order_id)
+        request_receipt(acme, order_id)
         deliver()
 
         [mail] = mails.received
         assert "on its way" not in text_of(mail)
         assert "Refund being checked: -5.00 USD" in text_of(mail)
 
-    def test_is_not_given_for_money_that_is_only_reserved(
-        self, acme: Shop, mails: MailServer
-    ) -> None:
+    def test_is_unavailable_before_capture(self, acme: Shop, mails: MailServer) -> None:
         with pytest.raises(NothingPaid):
-            ask_for_receipt(acme, acme.bought(capture="manual"))
+            request_receipt(acme, acme.bought(capture="manual"))
 
 
 class TestAMail:
     def test_is_sent_once(self, acme: Shop, mails: MailServer) -> None:
-        mail = a_mail(acme)
+        mail = queued_receipt(acme)
         assert history(mail) == ("Receipt to b@example.com is queued", "")
 
         deliver()
@@ -137,25 +137,25 @@ class TestAMail:
         assert (received["To"], received["From"]) == (BUYER, "Acme <sarvex@example.com>")
         assert history(mail) == ("Receipt sent to b@example.com", "")
 
-    @pytest.mark.parametrize("end", [DIES, HANGS])
-    def test_that_may_have_been_taken_is_not_sent_again(
-        self, acme: Shop, mails: MailServer, monkeypatch: pytest.MonkeyPatch, end: str
+    @pytest.mark.parametrize("failure", [DISCONNECTS, HANGS])
+    def test_is_not_retried_after_an_unknown_outcome(
+        self, acme: Shop, mails: MailServer, monkeypatch: pytest.MonkeyPatch, failure: str
     ) -> None:
         send, timeouts = smtplib.SMTP.send, set()
 
         def shorten_the_last_wait(smtp, data):
             send(smtp, data)
             timeouts.add(smtp.sock.gettimeout())
-            if mails.answer == HANGS and data[-5:] == b"\r\n.\r\n":
+            if mails.reply == HANGS and data[-5:] == b"\r\n.\r\n":
                 mails.has_received.wait(PATIENCE)
                 smtp.sock.settimeout(0.05)
 
         monkeypatch.setattr(smtplib.SMTP, "send", shorten_the_last_wait)
-        mails.answer = end
-        mail = a_mail(acme)
+        mails.reply = failure
+        mail = queued_receipt(acme)
 
         deliver()
-        mails.answer = TAKES
+        mails.reply = ACCEPTS
         acme.let_time_pass(86_400)
         deliver()
 
@@ -164,16 +164,16 @@ class TestAMail:
         assert title == "Receipt to b@example.com may have been sent"
         assert "send another receipt" in detail
 
-    def test_that_may_have_been_taken_is_sent_again_by_a_person(
+    def test_can_be_resent_manually_after_an_unknown_outcome(
         self, acme: Shop, mails: MailServer
     ) -> None:
-        mails.answer = DIES
+        mails.reply = DISCONNECTS
         order_id = acme.bought(buyer={"email": BUYER})
-        ask_for_receipt(acme, order_id)
+        request_receipt(acme, order_id)
         deliver()
-        mails.answer = TAKES
+        mails.reply = ACCEPTS
 
-        ask_for_receipt(acme, order_id)
+        request_receipt(acme, order_id)
         deliver()
 
         statuses = Mail.objects.filter(merchant=acme.id).order_by("created_at")
@@ -181,9 +181,11 @@ class TestAMail:
         assert len(mails.received) == 2
 
     @pytest.mark.parametrize("recipient", [BUYER, "b@exämple.com"])
-    def test_that_is_refused_says_why(self, acme: Shop, mails: MailServer, recipient: str) -> None:
-        mails.answer_to_recipient = "550 No such mailbox"
-        mail = a_mail(acme)
+    def test_rejection_shows_the_server_reply(
+        self, acme: Shop, mails: MailServer, recipient: str
+    ) -> None:
+        mails.reply_to_recipient = "550 No such mailbox"
+        mail = queued_receipt(acme)
         Mail.objects.filter(id=mail.id).update(recipient=recipient)
 
         deliver()
@@ -192,26 +194,26 @@ class TestAMail:
         assert title == f"Receipt to {recipient} was not sent"
         assert detail == "The mail server said 550 No such mailbox"
 
-    @pytest.mark.parametrize("moment", ["answer", "answer_to_recipient"])
-    def test_that_is_put_off_is_sent_later(
-        self, acme: Shop, mails: MailServer, moment: str
+    @pytest.mark.parametrize("stage", ["reply", "reply_to_recipient"])
+    def test_is_retried_after_a_temporary_failure(
+        self, acme: Shop, mails: MailServer, stage: str
     ) -> None:
-        setattr(mails, moment, "451 Try again later")
-        mail = a_mail(acme)
+        setattr(mails, stage, "451 Try again later")
+        mail = queued_receipt(acme)
         deliver()
         assert history(mail)[0] == "Receipt to b@example.com is queued"
 
-        setattr(mails, moment, TAKES)
+        setattr(mails, stage, ACCEPTS)
         acme.let_time_pass(60)
         deliver()
 
         assert history(mail) == ("Receipt sent to b@example.com", "")
 
-    def test_that_was_never_sent_is_given_up_after_a_day(
+    def test_fails_after_a_day_of_retries(
         self, acme: Shop, mails: MailServer, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setattr(settings, "EMAIL_PORT", 1)
-        mail = a_mail(acme)
+        mail = queued_receipt(acme)
         deliver()
         Mail.objects.filter(id=mail.id).update(created_at=timezone.now() - timedelta(days=2))
         acme.let_time_pass(60)
@@ -222,15 +224,15 @@ class TestAMail:
         assert "Connection refused" in detail
         assert not OutboxEvent.objects.filter(subject=mail.id, delivered_at=None).exists()
 
-    def test_whose_sender_was_killed_is_not_sent_again(self, acme: Shop, mails: MailServer) -> None:
-        mails.answer = HANGS
-        mail = a_mail(acme)
+    def test_is_not_retried_after_the_sender_is_killed(self, acme: Shop, mails: MailServer) -> None:
+        mails.reply = HANGS
+        mail = queued_receipt(acme)
         with sender_process(mails) as sender:
             assert mails.has_received.wait(PATIENCE)
             sender.kill()
         assert history(mail)[0] == "Receipt is being sent to b@example.com"
 
-        mails.answer = TAKES
+        mails.reply = ACCEPTS
         acme.let_time_pass(301)
         deliver()
 

@@ -11,11 +11,9 @@ from tests.shop import Shop
 
 @pytest.fixture
 def manager(acme: Shop) -> Client:
-    """Return a manager of acme."""
     return member_of(acme, "manager").client
 
 
 @pytest.fixture
 def viewer(acme: Shop) -> Client:
-    """Return a viewer of acme."""
     return member_of(acme, "viewer").client

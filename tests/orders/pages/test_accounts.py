@@ -248,7 +248,7 @@ class TestAnInvitation:
             form = {"email": email, "role": "viewer", "intent": intent()}
             assert error in manager.confirm("/orders/team/invite", form).text
 
-    def test_works_for_an_address_that_is_no_username(self, manager):
+    def test_works_for_an_email_that_is_not_a_valid_username(self, manager):
         local = f"o'{secrets.token_hex(4)}"
         Client().post(invite(manager, f"{local}@straße.example"), CHOSEN)
 
@@ -339,7 +339,7 @@ class TestSigningInByEmail:
 
         assert sign_in(email, manager.password).status_code == 429
 
-    def test_tells_a_staff_account_from_a_member_but_not_two_members(self, acme, manager):
+    def test_distinguishes_staff_from_a_member_but_not_two_members(self, acme, manager):
         email, staff, colleague = an_email(), staff_of("support"), member_of(acme, "viewer")
         User.objects.filter(username__in=[manager.username, staff.username]).update(email=email)
 
@@ -394,7 +394,7 @@ class TestAPasswordReset:
         assert sign_in(email)["Location"] == "/orders/sign-in/code"
         assert thief.get("/orders/sign-in/code").url == "/orders/sign-in"
 
-    def test_answers_alike_for_every_address(self, acme, manager, mails, stranger):  # noqa: F811
+    def test_response_is_the_same_for_every_email(self, acme, manager, mails, stranger):  # noqa: F811
         removed = member_of(acme, "viewer")
         emails = [with_address(manager), with_address(removed), an_email()]
         manager.do(f"/orders/team/{membership(removed).id}/remove")

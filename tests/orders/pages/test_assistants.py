@@ -57,7 +57,7 @@ def test_the_shown_urls_work_once_guests_are_allowed(shop, settings):
         assert len(response.json()["result"]["structuredContent"]["data"]) == 1
 
 
-def test_the_checklist_names_what_is_in_the_way(shop, settings):
+def test_the_checklist_names_each_blocker(shop, settings):
     manager = member_of(shop, "manager")
 
     def expect(reason):

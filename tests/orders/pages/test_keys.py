@@ -1,4 +1,4 @@
-"""API keys by hand: made once for each form, shown that once, and taken back."""
+"""Creating and revoking API keys, and changing settings, on the merchant's pages."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from orders.models import ApiKey
 from tests.people import CONFIRMED, member_of
 from tests.shop import Shop
 
-WHOLE = re.compile(r"svx_(?:agent|merchant|operator)_[0-9a-f]{8}_[\w-]{43}")
+API_KEY = re.compile(r"svx_(?:agent|merchant|operator)_[0-9a-f]{8}_[\w-]{43}")
 
 
 def form(**changes: str) -> dict[str, str]:
@@ -30,38 +30,38 @@ def form(**changes: str) -> dict[str, str]:
 
 
 class TestANewKey:
-    def test_has_no_role_that_nobody_chose(self, acme: Shop, manager: Client) -> None:
+    def test_has_no_default_role(self, acme: Shop, manager: Client) -> None:
         assert b'<option value="" selected>Choose' in manager.get("/orders/keys").content
         assert manager.post("/orders/keys/new", form(role="")).status_code == 400
 
-    def test_is_the_same_for_a_form_that_is_sent_twice(self, acme: Shop, manager: Client) -> None:
-        filled = form()
-        pages = [manager.post("/orders/keys/new", filled).content.decode() for _ in range(2)]
-        [whole], [again] = (set(WHOLE.findall(page)) for page in pages)
-        assert whole == again
+    def test_resubmitted_form_returns_the_same_key(self, acme: Shop, manager: Client) -> None:
+        fields = form()
+        pages = [manager.post("/orders/keys/new", fields).content.decode() for _ in range(2)]
+        [token], [replayed] = (set(API_KEY.findall(page)) for page in pages)
+        assert token == replayed
         assert ApiKey.objects.filter(merchant_id=acme.id, name="bot-7").count() == 1
-        assert acme.call("GET", f"/merchants/{acme.id}/operations", token=whole).status == 200
+        assert acme.call("GET", f"/merchants/{acme.id}/operations", token=token).status == 200
         assert len(acme.mutations(mutation_type="create_api_key")) == 1
 
-    def test_is_not_shown_again_a_while_later(self, acme: Shop, manager: Client) -> None:
-        filled = form()
-        whole = WHOLE.search(manager.post("/orders/keys/new", filled).content.decode())
-        assert whole
+    def test_is_not_shown_again_after_five_minutes(self, acme: Shop, manager: Client) -> None:
+        fields = form()
+        token = API_KEY.search(manager.post("/orders/keys/new", fields).content.decode())
+        assert token
         ApiKey.objects.filter(merchant_id=acme.id, name="bot-7").update(
             created_at=timezone.now() - timedelta(minutes=5)
         )
-        page_text = manager.post("/orders/keys/new", filled, follow=True).content.decode()
+        page_text = manager.post("/orders/keys/new", fields, follow=True).content.decode()
         assert "This form already created the key" in page_text
-        assert whole[0] not in page_text
+        assert token[0] not in page_text
 
-    def test_of_another_form_is_another(self, acme: Shop, manager: Client) -> None:
+    def test_each_form_creates_a_different_key(self, acme: Shop, manager: Client) -> None:
         keys = {
-            WHOLE.findall(manager.post("/orders/keys/new", form()).content.decode())[0]
+            API_KEY.findall(manager.post("/orders/keys/new", form()).content.decode())[0]
             for _ in range(3)
         }
         assert len(keys) == 3
 
-    def test_is_not_made_of_odd_words(self, acme, manager):
+    def test_rejects_invalid_input(self, acme, manager):
         for changes in [
             {"name": "anna@pages"},
             {"name": "x" * 101},
@@ -73,10 +73,10 @@ class TestANewKey:
 
 
 class TestRevoking:
-    def test_is_asked_about_and_then_done_once(self, acme: Shop) -> None:
+    def test_requires_confirmation_and_applies_once(self, acme: Shop) -> None:
         prefix = "_".join(acme.keys["operator"].split("_")[:3])
-        address = f"/orders/keys/{prefix}/revoke"
-        form = member_of(acme, "manager").opens(address)
+        path = f"/orders/keys/{prefix}/revoke"
+        form = member_of(acme, "manager").opens(path)
         assert ApiKey.objects.get(prefix=prefix).revoked_at is None
         assert "is revoked" in form.send().text
         first = ApiKey.objects.get(prefix=prefix).revoked_at
@@ -87,19 +87,19 @@ class TestRevoking:
 
 
 class TestSettings:
-    def test_hold_a_time_zone_that_there_is(self, acme: Shop, manager: Client) -> None:
-        address = "/orders/settings/time-zone"
-        assert manager.post(address, {"time_zone": "Mars/Olympus"}).status_code == 400
-        response = manager.post(address, {"time_zone": "Asia/Kathmandu"}, follow=True)
+    def test_accepts_only_a_valid_time_zone(self, acme: Shop, manager: Client) -> None:
+        path = "/orders/settings/time-zone"
+        assert manager.post(path, {"time_zone": "Mars/Olympus"}).status_code == 400
+        response = manager.post(path, {"time_zone": "Asia/Kathmandu"}, follow=True)
         assert b"Time zone changed to Asia/Kathmandu." in response.content
-        [line] = acme.mutations(mutation_type="set_time_zone")
-        assert line["handler_response"]["after"] == "Asia/Kathmandu"
-        assert line["actor"].endswith("@pages")
+        [entry] = acme.mutations(mutation_type="set_time_zone")
+        assert entry["handler_response"]["after"] == "Asia/Kathmandu"
+        assert entry["actor"].endswith("@pages")
 
-    def test_change_a_password_and_end_other_sign_ins(self, acme: Shop) -> None:
+    def test_password_change_ends_other_sessions(self, acme: Shop) -> None:
         viewer = member_of(acme, "viewer")
-        here, elsewhere = viewer.client, replace(viewer).client
-        page = here.post(
+        current_session, other_session = viewer.client, replace(viewer).client
+        page = current_session.post(
             "/orders/settings/password",
             {
                 "old_password": viewer.password,
@@ -109,5 +109,5 @@ class TestSettings:
             follow=True,
         )
         assert b"Password changed." in page.content
-        assert elsewhere.get("/orders/").status_code == 302
-        assert here.get("/orders/").status_code == 200
+        assert other_session.get("/orders/").status_code == 302
+        assert current_session.get("/orders/").status_code == 200

@@ -91,7 +91,7 @@ def test_every_post_route_is_classified():
     assert names == set(f"{NEEDS_PASSWORD} {ONLY_STOPS} {NEEDS_NO_SESSION} {DAILY_WORK}".split())
 
 
-def test_steps_ask_for_the_password_as_classified():
+def test_action_forms_require_the_password_as_classified():
     for route in post_routes():
         if step := getattr(unwrap(route.callback), "step", None):
             assert step.needs_password == (route.name in NEEDS_PASSWORD.split()), route.name

@@ -56,7 +56,7 @@ class Team:
         assert notice in notices[0].text
         assert not re.search(f"sk_test|whsec_|token|svx_\\w{{30}}|{PASSWORD}", notices[0].text)
 
-    def quickly(self, path, **fields):
+    def change_without_password(self, path, **fields):
         """Check that a form works without the password, and mails nobody."""
         before = self.notices.count()
         assert self.manager.client.post(path, {"intent": intent(), **fields}).status_code in (
@@ -88,20 +88,20 @@ class TestEachChange:
         team.change("/orders/keys/new", "merchant API key", role="merchant")
         team.change(f"{key}/signing/add", "signing key k1", public_key=pem_of(p256()), key_id="k1")
         team.change(f"{key}/signing/stop", "stopped requiring signed")
-        team.quickly(f"{key}/require-mandate")
+        team.change_without_password(f"{key}/require-mandate")
         team.change(f"{key}/waive-mandate", "without a mandate")
-        team.quickly(f"{key}/revoke")
+        team.change_without_password(f"{key}/revoke")
 
     def test_of_platforms(self, team, acme):
         base, fields = "/orders/agents/platforms", {"name": "bot", "authentication": "api_key"}
         team.change(f"{base}/new", "added the agent platform bot", status="enabled", **fields)
         path = f"{base}/{Platform.objects.get(merchant=acme.id).id}"
-        team.quickly(path, status="disabled", **fields)
+        team.change_without_password(path, status="disabled", **fields)
         team.change(path, "bot: enabled", status="enabled", **fields)
         team.change(f"{path}/remove", "removed the agent platform")
 
     def test_of_access_without_a_key(self, team, acme):
-        team.quickly("/orders/agents/assistants", buyers="on")
+        team.change_without_password("/orders/agents/assistants", buyers="on")
         team.change("/orders/agents/assistants", "without credentials", guests="on", buyers="on")
         host, path = f"{acme.id}.example", f"/admin/orders/merchant/{acme.id}/hosts/"
         team.change(path, host, by=staff_of("finance"), add=host)
@@ -112,9 +112,9 @@ class TestEachChange:
         team.change(f"{base}/new", "at a.invalid", **fields)
         digest = digest_of_secret(WebhookEndpoint.objects.get(id=endpoint_id))
         team.change(f"{base}/{endpoint_id}/secret", "rotated", replaces=digest)
-        team.quickly(f"{base}/{endpoint_id}/disable")
+        team.change_without_password(f"{base}/{endpoint_id}/disable")
         team.change(f"{base}/{endpoint_id}/enable", "enabled")
-        team.quickly(f"{base}/{endpoint_id}/disable")
+        team.change_without_password(f"{base}/{endpoint_id}/disable")
         team.change(
             f"/admin/orders/webhookendpoint/{endpoint_id}/enable/",
             "enabled",
@@ -132,7 +132,7 @@ class TestEachChange:
         email = f"{intent()}@example.com"
         team.change("/orders/team/invite", "as a manager", email=email, role="manager")
         team.change("/orders/team/invitations", email, **row_form(email, "resend"))
-        team.quickly("/orders/team/invitations", **row_form(email, "revoke"))
+        team.change_without_password("/orders/team/invitations", **row_form(email, "revoke"))
 
     def test_of_mandates_and_cards(self, team, acme):
         base, card = "/orders/spending", new_card(acme)
@@ -146,9 +146,9 @@ class TestEachChange:
         run_periodic_sync(acme)
         [hold] = card.authorizations()
         team.change(f"{base}/cards/{card.id}/release", "5.00 USD", authorization=hold["id"])
-        team.quickly(f"{base}/cards/{card.id}/freeze")
+        team.change_without_password(f"{base}/cards/{card.id}/freeze")
         team.change(f"{base}/cards/{card.id}/unfreeze", "unfreeze")
-        team.quickly(f"{mandate}/suspend")
+        team.change_without_password(f"{mandate}/suspend")
         team.change(f"{mandate}/resume", "resumed")
         team.change(f"{mandate}/replace", "created the mandate", **terms)
 
@@ -160,7 +160,7 @@ class TestEachChange:
             return team.manager.form(path)["seen"]
 
         outdated = shown()
-        team.quickly(path, seen=outdated, max_total="50")
+        team.change_without_password(path, seen=outdated, max_total="50")
         team.manager.send(path, {"intent": intent(), "seen": outdated, "max_total": "90"})
         assert read_mandate(acme, mandate)["max_total"] == 5000
         team.change(path, "raised limits", seen=shown(), max_total="90")
@@ -171,7 +171,7 @@ class TestEachChange:
         team.change(f"{base}/{new_beneficiary(acme)}/onboarding-link", "bank account", repeats=1)
 
     def test_of_approvals(self, team, acme):
-        team.quickly("/orders/settings/confirmations", confirmations="required")
+        team.change_without_password("/orders/settings/confirmations", confirmations="required")
         request = new_intent(acme, "create_mandate", body={"agent": "default", "currency": "usd"})
         team.change(f"/orders/spending/approvals/{request}/approve", "approved")
         team.change("/orders/settings/confirmations", "approvals", confirmations="optional")
@@ -200,7 +200,7 @@ class TestEachChange:
 
 class TestSilencingAManager:
     @pytest.mark.parametrize("action", ["remove", "role"])
-    def test_tells_them_and_keeps_their_queued_notices(self, team, mails, action):
+    def test_notifies_them_and_keeps_their_queued_notices(self, team, mails, action):
         team.change("/orders/keys/new", "API key", role="agent")
 
         path = f"/orders/team/{membership(team.other).id}/{action}"
@@ -209,7 +209,7 @@ class TestSilencingAManager:
         assert len(received(mails, with_address(team.other))) == 2
 
     @pytest.mark.parametrize("email", ["", "elsewhere@example.com"])
-    def test_tells_their_old_address(self, team, email):
+    def test_notifies_their_old_email(self, team, email):
         team.manager.do("/orders/settings/email", email=email, password=PASSWORD)
 
         assert sorted(mail.recipient for mail in team.notices) == team.emails
@@ -239,4 +239,4 @@ class TestAWrongPassword:
 
         assert "Too many failed attempts" in manager.confirm("/orders/keys/new", key).text
         assert sign_in(manager.username, PASSWORD).status_code == 429
-        team.quickly(f"/orders/spending/mandates/{new_mandate(team.shop)}/revoke")
+        team.change_without_password(f"/orders/spending/mandates/{new_mandate(team.shop)}/revoke")

@@ -1,4 +1,4 @@
-"""Who comes in where, and what people are told who do not."""
+"""Access control and error pages of the merchant UI."""
 
 from __future__ import annotations
 
@@ -44,10 +44,10 @@ from tests.people import member_of
 from tests.shop import Shop
 from tests.threads import at_once
 
-# The ways in, out, and to a second factor, which is everybody's own.
+# Authentication routes, which need no merchant membership.
 OPEN = {"sign-in", "second-step", "second-factor", "sign-out"}
 OPEN |= {"invitation", "forgot-password", "new-password"}
-ONLY_POSTED = {
+POST_ONLY = {
     "export",
     "follow-up",
     "create-key",
@@ -71,13 +71,13 @@ ONLY_POSTED = {
     "disable-webhook",
     "send-webhook-again",
 }
-# What everybody may send for themselves.
-OWN = {"password", "email", "exports", "purchase-views", "purchase-view"}
-STEPS = {"refund", "capture", "void", "confirm", "ship", "shipping"}
-STEPS |= {"parcel-delivered", "parcel-tracking", "parcel-resend"}
-SHIPPERS = (STEPS - {"refund", "void"}) | {"ship-many", "shipment", "comments", "follow-up"}
-# What a viewer may not open, and what changes something.
-MANAGERS = (ONLY_POSTED - {"export"}) | {
+# Forms that every role can submit for its own use.
+SELF_SERVICE = {"password", "email", "exports", "purchase-views", "purchase-view"}
+ORDER_ACTIONS = {"refund", "capture", "void", "confirm", "ship", "shipping"}
+ORDER_ACTIONS |= {"parcel-delivered", "parcel-tracking", "parcel-resend"}
+SHIPPERS = (ORDER_ACTIONS - {"refund", "void"}) | {"ship-many", "shipment", "comments", "follow-up"}
+# Routes that viewers cannot use.
+MANAGERS = (POST_ONLY - {"export"}) | {
     "comments",
     "decide",
     "ship-many",
@@ -108,20 +108,20 @@ MANAGERS = (ONLY_POSTED - {"export"}) | {
     "allow-unsigned",
     "require-mandate",
     "waive-mandate",
-    *STEPS,
+    *ORDER_ACTIONS,
     "rotate-webhook",
     "delete-webhook",
     "send-webhooks-again",
 }
 
 
-def addresses(shop: Shop, order_id: str) -> dict[str, str]:
-    """Return an address of every page, by its name."""
+def page_paths(shop: Shop, order_id: str) -> dict[str, str]:
+    """Return a path for every route, keyed by route name."""
     prefix = "_".join(shop.keys["agent"].split("_")[:3])
     webhook = a_webhook(shop)
     charge = Operation.objects.filter(order=order_id).first()
     request = charge and OrderRequest.objects.filter(order=order_id).first()
-    given = {
+    parameters = {
         "<order-id:order_id>": order_id,
         "<purchase-id:purchase_id>": order_id,
         "<key-prefix:prefix>": prefix,
@@ -149,16 +149,16 @@ def addresses(shop: Shop, order_id: str) -> dict[str, str]:
         "<entry-id:entry_id>": f"shp_{'0' * 32}",
         "<uuid:intent>": str(UUID(int=0)),
     }
-    found = {}
+    paths = {}
     for pattern in urls.urlpatterns:
         assert isinstance(pattern, URLPattern)
         path = str(pattern.pattern)
-        for name, value in given.items():
+        for name, value in parameters.items():
             path = path.replace(name, value)
         path = re.sub(r"<(mnd|mut|crd|ben|pyt|ci|con)-id:\w+>", rf"\g<1>_{'0' * 32}", path)
         assert "<" not in path
-        found[str(pattern.name)] = f"/orders/{path}"
-    return found
+        paths[str(pattern.name)] = f"/orders/{path}"
+    return paths
 
 
 def _public_key(shop: Shop) -> ClientPublicKey:
@@ -172,23 +172,23 @@ def _checkout_of(order_id: str) -> str:
 
 
 def a_webhook(shop: Shop) -> WebhookDelivery:
-    """Return a webhook of a shop, the same one each time."""
+    """Get or create a webhook delivery for the merchant."""
     merchant = Merchant.objects.get(id=shop.id)
-    sent = WebhookDelivery.objects.filter(merchant=merchant).first()
-    return sent or a_delivery(event=a_merchant_event(merchant=a_stream(merchant=merchant).merchant))
+    delivery = WebhookDelivery.objects.filter(merchant=merchant).first()
+    return delivery or a_delivery(
+        event=a_merchant_event(merchant=a_stream(merchant=merchant).merchant)
+    )
 
 
 class TestPasswords:
-    def test_are_hashed_one_at_a_time_by_a_thread_that_gives_way(
-        self, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
+    def test_are_hashed_on_one_low_priority_thread(self, monkeypatch: pytest.MonkeyPatch) -> None:
         threads, encode = [], PBKDF2PasswordHasher.encode
 
-        def seen(*args: Any) -> str:
+        def record_thread(*args: Any) -> str:
             threads.append((get_native_id(), os.getpriority(os.PRIO_PROCESS, get_native_id())))
             return encode(*args)
 
-        monkeypatch.setattr(PBKDF2PasswordHasher, "encode", seen)
+        monkeypatch.setattr(PBKDF2PasswordHasher, "encode", record_thread)
         at_once(*[partial(make_password, "a long password")] * 4)
 
         assert len(threads) == 4
@@ -199,99 +199,99 @@ class TestPasswords:
 
 
 class TestEveryPage:
-    def test_asks_strangers_to_sign_in(self, acme: Shop) -> None:
-        for name, address in addresses(acme, "a" * 24).items():
-            method = "post" if name in ONLY_POSTED else "get"
-            told = getattr(Client(), method)(address)
+    def test_redirects_anonymous_users_to_sign_in(self, acme: Shop) -> None:
+        for name, url in page_paths(acme, "a" * 24).items():
+            method = "post" if name in POST_ONLY else "get"
+            response = getattr(Client(), method)(url)
             if name not in OPEN:
-                assert told.status_code == 302, name
-                assert told.headers["Location"].startswith("/orders/sign-in?next=/orders/"), name
+                assert response.status_code == 302, name
+                assert response.headers["Location"].startswith("/orders/sign-in?next=/orders/"), (
+                    name
+                )
 
-    def test_tells_who_belongs_to_no_shop(self, acme: Shop) -> None:
+    def test_rejects_users_without_a_merchant(self, acme: Shop) -> None:
         client = Client()
         client.force_login(User.objects.create(username=f"nobody-{secrets.token_hex(4)}"))
-        for name, address in addresses(acme, "a" * 24).items():
-            response = client.post(address) if name in ONLY_POSTED else client.get(address)
+        for name, url in page_paths(acme, "a" * 24).items():
+            response = client.post(url) if name in POST_ONLY else client.get(url)
             if name not in OPEN:
                 assert response.status_code == 403, name
                 assert b"No merchant account" in response.content
 
     @pytest.mark.parametrize("role", ["viewer", "shipper"])
-    def test_of_managers_is_closed_to_other_roles(self, acme, stripe, role):
+    def test_enforces_roles(self, acme, stripe, role):
         order_id = acme.bought()
         acme.ask(order_id, "ship", {"line_items": [{"index": 0, "quantity": 1}]})
         requested(acme, order_id)
-        client, pages = member_of(acme, role).client, addresses(acme, order_id)
+        client, pages = member_of(acme, role).client, page_paths(acme, order_id)
         for name in SHIPPERS if role == "shipper" else ():
             assert client.post(pages.pop(name)).status_code != 403, name
         before = state_of(acme)
-        for name, address in pages.items():
+        for name, url in pages.items():
             if name in {*OPEN, "export", "month-end"}:  # viewers may download, which is audited
                 continue
-            if name in {name for _, name, _ in SPENDING}:  # see people/spending/test_access.py
+            if name in {name for _, name, _ in SPENDING}:  # see ui/spending/test_access.py
                 continue
             if name in {"retry-sync", *(name for _, name, _ in STORE)}:  # see store/test_access.py
                 continue
-            response = client.post(
-                address, {"amount": "35.00", "role": "merchant", "intent": "b" * 32}
-            )
+            response = client.post(url, {"amount": "35.00", "role": "merchant", "intent": "b" * 32})
             if name in MANAGERS:
                 assert response.status_code == 403, name
-                refusal = b"Only (shippers and )?managers can do this"
-                assert re.search(refusal, response.content), name
-            elif name not in OWN:
+                error = b"Only (shippers and )?managers can do this"
+                assert re.search(error, response.content), name
+            elif name not in SELF_SERVICE:
                 assert response.status_code == 405, name
         assert state_of(acme) == before
         assert stripe.summary(acme.account).refunds == 0
 
-    def test_says_nothing_of_another_shop(self, acme: Shop, rival: Shop) -> None:
+    def test_hides_other_merchants_data(self, acme: Shop, rival: Shop) -> None:
         order_id = acme.bought(buyer={"name": "Åsa Lindqvist", "email": "asa@example.com"})
-        stranger = member_of(rival, "manager").client
-        for name, address in addresses(acme, order_id).items():
-            response = stranger.post(address) if name in ONLY_POSTED else stranger.get(address)
+        rival_client = member_of(rival, "manager").client
+        for name, url in page_paths(acme, order_id).items():
+            response = rival_client.post(url) if name in POST_ONLY else rival_client.get(url)
             if re.search(
                 "<(order|purchase|checkout|operation|endpoint|delivery)-id|<key|:(member|platform)_id",
                 pattern_of(name),
             ):
                 assert response.status_code == 404, name
-        asked: dict[str, Callable[[str], Any]] = {
-            "": stranger.get,
-            "export": stranger.post,
-            "what-happened": stranger.get,
+        senders: dict[str, Callable[[str], Any]] = {
+            "": rival_client.get,
+            "export": rival_client.post,
+            "what-happened": rival_client.get,
         }
-        everything = [
+        responses = [
             send(f"/orders/{path}?q={text}")
-            for path, send in asked.items()
+            for path, send in senders.items()
             for text in (order_id, "asa@example.com", "lindqvist", "35.00")
         ]
-        for response in everything:
+        for response in responses:
             content = b"".join(response) if response.streaming else response.content
             assert b"Lindqvist" not in content.replace(b"lindqvist", b"")
             assert b"pi_" not in content
 
-    def test_changes_nothing_by_looking(
+    def test_safe_methods_change_nothing(
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
-        pages = addresses(acme, acme.bought())
+        pages = page_paths(acme, acme.bought())
         del pages["export"]  # a download adds an audit entry
         before = state_of(acme)
-        for address in pages.values():
+        for url in pages.values():
             for method in ("get", "head", "options"):
-                getattr(manager, method)(address)
+                getattr(manager, method)(url)
         assert state_of(acme) == before
         assert stripe.summary(acme.account).refunds == 0
 
-    def test_leaves_no_copy_behind(self, acme: Shop, manager: Client) -> None:
-        for name, address in addresses(acme, acme.bought()).items():
-            response = manager.get(address)
+    def test_is_not_cached(self, acme: Shop, manager: Client) -> None:
+        for name, url in page_paths(acme, acme.bought()).items():
+            response = manager.get(url)
             if response.status_code != 302 and response.status_code != 405:
                 assert "no-store" in response.headers["Cache-Control"], name
 
-    def test_holds_no_script_and_no_style_but_files_of_ours(
+    def test_has_no_inline_or_external_scripts_and_no_inline_styles(
         self, acme: Shop, manager: Client
     ) -> None:
-        for name, address in addresses(acme, acme.bought()).items():
-            response = manager.get(address)
+        for name, url in page_paths(acme, acme.bought()).items():
+            response = manager.get(url)
             if response.headers.get("Content-Type", "").startswith("text/html"):
                 page = response.content.decode()
                 assert "<script" not in page.replace('<script src="/static/', ""), name
@@ -299,7 +299,7 @@ class TestEveryPage:
                 assert "<style" not in page, name
                 assert not re.search(r"\son[a-z]+=", page), name
 
-    def test_takes_forms_of_its_own_only(self, acme: Shop) -> None:
+    def test_requires_a_csrf_token(self, acme: Shop) -> None:
         client = member_of(acme, "manager").client
         strict = Client(enforce_csrf_checks=True)
         strict.cookies = client.cookies
@@ -310,12 +310,12 @@ class TestEveryPage:
 
 def pattern_of(name: str) -> str:
     """Return the route of a page."""
-    [found] = [one for one in urls.urlpatterns if one.name == name]
-    return str(found.pattern)
+    [route] = [pattern for pattern in urls.urlpatterns if pattern.name == name]
+    return str(route.pattern)
 
 
 def state_of(shop: Shop) -> Any:
-    """Return what a page could have changed of a shop."""
+    """Return a snapshot of the merchant's data, to detect writes."""
     return (
         list(Order.objects.filter(merchant_id=shop.id).order_by("id").values()),
         list(ApiKey.objects.filter(merchant_id=shop.id).order_by("id").values("id", "revoked_at")),
@@ -329,32 +329,32 @@ def state_of(shop: Shop) -> Any:
 class TestTheRoot:
     BROWSER = "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8"
 
-    def test_leads_a_browser_to_both_doors(self) -> None:
+    def test_offers_browsers_both_sign_in_pages(self) -> None:
         response = Client().get("/", headers={"Accept": self.BROWSER}, follow=True)
 
         assert b"Sign in to Sarvex" in response.content
         assert b'<a href="/admin/">back office</a>' in response.content
 
     @pytest.mark.parametrize("accept", ["*/*", "application/json", ""])
-    def test_has_nothing_for_programs(self, accept: str) -> None:
+    def test_returns_404_to_api_clients(self, accept: str) -> None:
         response = Client().get("/", headers={"Accept": accept})
 
         assert (response.status_code, response.json()["code"]) == (404, "not_found")
 
 
 class TestSigningOut:
-    @pytest.mark.parametrize("address", ["/orders/sign-out", "/admin/logout/"])
-    def test_is_confirmed_at_the_door(self, manager: Client, address: str) -> None:
-        response = manager.post(address, follow=True)
+    @pytest.mark.parametrize("url", ["/orders/sign-out", "/admin/logout/"])
+    def test_is_confirmed_on_the_sign_in_page(self, manager: Client, url: str) -> None:
+        response = manager.post(url, follow=True)
 
         assert b"You are signed out." in response.content
         assert b"Sign in to" in response.content
 
 
 class TestAnError:
-    @pytest.mark.parametrize("address", ["/orders/none", "/orders/" + "0" * 23, "/orders/keys/x"])
-    def test_is_a_page_for_people(self, manager: Client, address: str) -> None:
-        response = manager.get(address)
+    @pytest.mark.parametrize("url", ["/orders/none", "/orders/" + "0" * 23, "/orders/keys/x"])
+    def test_is_html_in_the_ui(self, manager: Client, url: str) -> None:
+        response = manager.get(url)
         assert (response.status_code, response.headers["Content-Type"]) == (
             404,
             "text/html; charset=utf-8",
@@ -363,42 +363,42 @@ class TestAnError:
         assert b"check that it is complete, or search for the buyer" in response.content
         assert response.headers["Request-Id"].encode() in response.content
 
-    def test_is_a_problem_document_for_programs(self) -> None:
+    def test_is_a_problem_document_outside_the_ui(self) -> None:
         response = Client().get("/order/none")
         assert response.headers["Content-Type"] == "application/problem+json"
 
-    def test_of_a_cursor_says_that_nothing_was_done(self, manager: Client) -> None:
+    def test_invalid_cursor_returns_400(self, manager: Client) -> None:
         for cursor in ("x", "AAAA", "MjAyNi0xMi0wMSBh", "%00", "\u0000"):
             response = manager.get("/orders/", {"after": cursor})
             assert response.status_code == 400
             assert b"Invalid request" in response.content
 
     @pytest.mark.parametrize(
-        ("error", "status", "words"),
+        ("error", "status", "message"),
         [
             (OperationalError("gone"), 503, b"The database is unavailable"),
             (ZeroDivisionError(), 500, b"Something went wrong on our side"),
         ],
     )
-    def test_of_ours_tells_people_what_to_do(
+    def test_server_error_shows_a_message_without_internals(
         self,
         manager: Client,
         monkeypatch: pytest.MonkeyPatch,
         error: Exception,
         status: int,
-        words: bytes,
+        message: bytes,
     ) -> None:
-        def fails(*_: Any, **__: Any) -> None:
+        def fail(*_: Any, **__: Any) -> None:
             raise error
 
-        monkeypatch.setattr("orders.ui.totals.reconcile", fails)
+        monkeypatch.setattr("orders.ui.totals.reconcile", fail)
         manager.raise_request_exception = False
         response = manager.get("/orders/totals")
         assert response.status_code == status
-        assert words in response.content
+        assert message in response.content
         assert b"ZeroDivisionError" not in response.content
 
-    def test_is_none_for_a_slash_too_many_or_too_few(self, manager: Client) -> None:
+    def test_extra_or_missing_trailing_slash_is_accepted(self, manager: Client) -> None:
         response = manager.get("/orders")
         assert (response.status_code, response.headers["Location"]) == (302, "/orders/")
         assert manager.get("/orders/keys/").status_code == 200

@@ -1,4 +1,4 @@
-"""What a merchant reads of an order whose money goes back: never to send its goods for nothing."""
+"""The status and shipping advice that merchants see during refunds and captures."""
 
 from __future__ import annotations
 
@@ -15,24 +15,27 @@ from tests.people import member_of, staff_of
 from tests.shop import Shop
 
 
-def at_our_hand(shop: Shop, stripe: SandboxControl, order_id: str) -> None:
-    """Refund all of it, and lose the answer."""
+def refund_with_lost_response(shop: Shop, stripe: SandboxControl, order_id: str) -> None:
+    """Refund in full through Sarvex, and drop the provider's response."""
     stripe.fault("drop_after", account=shop.account, path="/v1/refunds", method="POST")
     assert shop.ask(order_id, "refund").status == 202
 
 
-def at_the_providers_desk(shop: Shop, stripe: SandboxControl, order_id: str) -> None:
-    """Refund all of it, which the bank has yet to confirm."""
+def refund_in_dashboard(shop: Shop, stripe: SandboxControl, order_id: str) -> None:
+    """Refund in full in the provider's dashboard. The bank has not confirmed it yet."""
     shop.refund_at_the_desk(stripe, order_id)
     shop.hear_all(stripe, "refund.created")
 
 
-class TestAnOrderWhoseMoneyIsOnItsWayBack:
+class TestRefundInProgress:
     @pytest.mark.parametrize(
         ("refund", "state"),
-        [(at_our_hand, "Being checked"), (at_the_providers_desk, "Refund pending: do not ship")],
+        [
+            (refund_with_lost_response, "Being checked"),
+            (refund_in_dashboard, "Refund pending: do not ship"),
+        ],
     )
-    def test_is_not_said_to_be_shipped(
+    def test_full_refund_warns_against_shipping(
         self, acme: Shop, stripe: SandboxControl, manager: Client, refund: object, state: str
     ) -> None:
         order_id = acme.bought("pm_card_pendingRefund")
@@ -40,17 +43,17 @@ class TestAnOrderWhoseMoneyIsOnItsWayBack:
         refund(acme, stripe, order_id)
 
         page = manager.get(f"/orders/{order_id}").content.decode()
-        listed = manager.get("/orders/").content.decode()
+        list_page = manager.get("/orders/").content.decode()
         sentences = what_happened(order_id, merchant_id=acme.id).sentences
 
         assert acme.order(order_id)["status"] == "confirmed"
-        assert (state in page, state in listed) == (True, True)
+        assert (state in page, state in list_page) == (True, True)
         assert "Ship the order" not in page
         assert "Do not ship the order" in page
         assert 'class="button primary"' not in page
         assert "Do not ship the order" in sentences[-1]
 
-    def test_in_part_is_held_until_it_is_assigned(
+    def test_partial_refund_holds_the_order_until_assigned(
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
         order_id = acme.bought("pm_card_pendingRefund")
@@ -61,16 +64,16 @@ class TestAnOrderWhoseMoneyIsOnItsWayBack:
         assert "Assign it to items or call it goodwill before you ship" in page
 
 
-class TestAnOrderThatWasRefundedAtTheProvidersDesk:
-    def test_is_not_said_to_be_paid_back_before_the_bank_has_confirmed_it(
+class TestDashboardRefund:
+    def test_is_pending_until_the_bank_confirms_it(
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
         order_id = acme.bought("pm_card_pendingRefund")
         assert acme.ask(order_id, "ship").status == 200
-        made = acme.refund_at_the_desk(stripe, order_id)
+        refund = acme.refund_at_the_desk(stripe, order_id)
         acme.hear_all(stripe, "refund.created")
         early = manager.get(f"/orders/{order_id}").content.decode()
-        stripe.end_refund(made["id"], "succeeded")
+        stripe.end_refund(refund["id"], "succeeded")
         acme.hear_all(stripe, "refund.updated")
 
         late = manager.get(f"/orders/{order_id}").content.decode()
@@ -80,57 +83,58 @@ class TestAnOrderThatWasRefundedAtTheProvidersDesk:
         assert "Refunded: 35.00 USD." in late
 
 
-class TestAnOrderWhoseRefundWasTurnedBack:
-    def test_is_not_said_to_be_paid_back(
-        self, acme: Shop, stripe: SandboxControl, manager: Client
-    ) -> None:
+class TestReversedRefund:
+    def test_is_shown_as_failed(self, acme: Shop, stripe: SandboxControl, manager: Client) -> None:
         order_id = acme.bought()
         refund = acme.ask(order_id, "refund").json()
-        gone = manager.get(f"/orders/{order_id}").content.decode()
+        before = manager.get(f"/orders/{order_id}").content.decode()
         stripe.end_refund(refund["reference"], "failed")
         acme.hear_all(stripe, "refund.failed")
 
         page = manager.get(f"/orders/{order_id}").content.decode()
         sentences = what_happened(order_id, merchant_id=acme.id).sentences
 
-        assert "Refunded: 35.00 USD." in gone
+        assert "Refunded: 35.00 USD." in before
         assert "Refunded: 35.00 USD." not in page
         assert "Refund failed: 35.00 USD has not reached the buyer." in page
         assert "Refund failed: 35.00 USD has not reached the buyer." in sentences
 
 
 class TestAnOrderThatIsBeingRefunded:
-    def test_is_not_among_those_to_ship_nor_in_their_file(
+    def test_is_excluded_from_the_to_ship_list_and_export(
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
-        going, sound = acme.bought("pm_card_pendingRefund"), acme.bought()
-        assert acme.ask(going, "refund").status == 202
+        refunding, paid = acme.bought("pm_card_pendingRefund"), acme.bought()
+        assert acme.ask(refunding, "refund").status == 202
 
-        for query, expected in {"status=confirmed": sound, "status=being_refunded": going}.items():
+        for query, expected in {
+            "status=confirmed": paid,
+            "status=being_refunded": refunding,
+        }.items():
             page = manager.get(f"/orders/?{query}").content.decode()
-            taken_along = b"".join(manager.post(f"/orders/export?{query}")).decode()
-            assert (expected in page, expected in taken_along) == (True, True), query
-            other = going if expected == sound else sound
-            assert (other in page, other in taken_along) == (False, False), query
+            export = b"".join(manager.post(f"/orders/export?{query}")).decode()
+            assert (expected in page, expected in export) == (True, True), query
+            other = refunding if expected == paid else paid
+            assert (other in page, other in export) == (False, False), query
 
-    def test_is_shipped_only_by_who_says_so(
+    def test_ships_only_with_an_override(
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
-        """Also where the form was opened the evening before."""
+        """This also applies to a form that was opened before the refund."""
         order_id = acme.bought("pm_card_pendingRefund")
         person, path = member_of(acme, "manager"), f"/orders/{order_id}/ship"
-        before = person.opens(path, carrier="DHL")
+        stale_form = person.opens(path, carrier="DHL")
         assert acme.ask(order_id, "refund").status == 202
 
-        refused = before.send()
+        response = stale_form.send()
 
-        assert "Do not ship: a full refund is in progress." in refused.text
+        assert "Do not ship: a full refund is in progress." in response.text
         assert acme.order(order_id)["status"] == "confirmed"
         assert "The order is shipped." in person.do(path, despite_refund="on")
 
 
-class TestARefundThatTheBankHasYetToConfirm:
-    def test_is_not_said_to_have_got_no_answer(
+class TestPendingRefund:
+    def test_is_not_shown_as_an_unknown_outcome(
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
         order_id = acme.bought("pm_card_pendingRefund")
@@ -145,8 +149,8 @@ class TestARefundThatTheBankHasYetToConfirm:
         assert acme.get("{m}/anomalies").json()["data"] == []
 
 
-class TestAnOrderWhoseCaptureIsNotKnownToHaveHappened:
-    def test_is_neither_said_to_be_paid_nor_unpaid(
+class TestUnknownCapture:
+    def test_is_shown_as_neither_paid_nor_unpaid(
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
         order_id = acme.bought(capture="manual")
@@ -158,19 +162,19 @@ class TestAnOrderWhoseCaptureIsNotKnownToHaveHappened:
         page = manager.get(f"/orders/{order_id}").content.decode()
         key = acme.order(order_id)["idempotency_key"]
         verdict = key_verdict(acme.id, key).sentence
-        step = staff_of("finance").see(f"/admin/purchases/{order_id}/capture/")
+        capture_page = staff_of("finance").see(f"/admin/purchases/{order_id}/capture/")
 
         assert "may have been captured since" in verdict
-        assert "Wait for its result." in step
-        for answer in (refund, confirmed):
-            assert (answer.status, answer.json()["code"]) == (409, "operation_in_progress")
+        assert "Wait for its result." in capture_page
+        for response in (refund, confirmed):
+            assert (response.status, response.json()["code"]) == (409, "operation_in_progress")
         assert "Being checked: the authorised 35.00 USD may have been captured." in page
         assert "Not captured" not in page
         assert "<dt>Captured" not in page
 
 
-class TestAnOrderThatWasShipped:
-    def test_and_whose_refund_was_turned_back_says_so_until_it_is_made_again(
+class TestFailedAndCompletedRefunds:
+    def test_failure_is_shown_until_the_refund_is_repeated(
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
         order_id = acme.bought()
@@ -183,27 +187,27 @@ class TestAnOrderThatWasShipped:
 
         later = manager.get(f"/orders/{order_id}").content.decode()
 
-        words = "Refund failed: 10.00 USD has not reached the buyer."
-        assert (words in page, words in later) == (True, False)
+        warning = "Refund failed: 10.00 USD has not reached the buyer."
+        assert (warning in page, warning in later) == (True, False)
 
-    def test_and_whose_refund_bounced_that_was_made_at_the_providers_desk_says_so(
+    def test_bounced_dashboard_refund_is_shown_as_failed(
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
         order_id = acme.bought()
         assert acme.ask(order_id, "ship").status == 200
-        made = acme.refund_at_the_desk(stripe, order_id)
+        refund = acme.refund_at_the_desk(stripe, order_id)
         acme.hear_all(stripe, "refund.created")
-        stripe.end_refund(made["id"], "failed")
+        stripe.end_refund(refund["id"], "failed")
         acme.hear_all(stripe, "refund.failed")
 
         page = manager.get(f"/orders/{order_id}").content.decode()
 
         assert "Refund failed: 35.00 USD has not reached the buyer." in page
 
-    def test_and_whose_refund_never_reached_the_provider_says_so(
+    def test_refund_that_never_reached_the_provider_is_shown_as_failed(
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
-        """Who refunded was told to wait and not to start it anew."""
+        """The user was advised to wait instead of retrying, so the failure must be visible."""
         order_id = acme.bought()
         stripe.fault("drop_before", account=acme.account, path="/v1/refunds", method="POST")
         member_of(acme, "manager").do(f"/orders/{order_id}/refund", amount="10")
@@ -214,7 +218,7 @@ class TestAnOrderThatWasShipped:
 
         assert "Refund failed: 10.00 USD has not reached the buyer." in page
 
-    def test_and_whose_refund_was_made_again_at_the_providers_desk_needs_no_other(
+    def test_dashboard_refund_covers_a_failed_refund(
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
         order_id = acme.bought()
@@ -226,7 +230,7 @@ class TestAnOrderThatWasShipped:
 
         assert "Refund it again" not in manager.get(f"/orders/{order_id}").content.decode()
 
-    def test_and_refunded_is_not_said_to_have_money_left(
+    def test_full_refund_leaves_nothing_refundable(
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
         order_id = acme.bought()
@@ -242,15 +246,15 @@ class TestAnOrderThatWasShipped:
         assert "Refunded: 35.00 USD." in page
 
 
-class TestAnOrderWhoseRefundIsRepeated:
-    def test_is_not_said_to_need_one_more(
+class TestRetriedRefund:
+    def test_does_not_prompt_another_retry(
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
         order_id = acme.bought()
         refund = acme.ask(order_id, "refund").json()
         stripe.end_refund(refund["reference"], "failed")
         acme.hear_all(stripe, "refund.failed")
-        at_our_hand(acme, stripe, order_id)
+        refund_with_lost_response(acme, stripe, order_id)
 
         page = manager.get(f"/orders/{order_id}").content.decode()
 
@@ -258,8 +262,8 @@ class TestAnOrderWhoseRefundIsRepeated:
         assert "Being checked: a refund of 35.00 USD may have been sent" in page
 
 
-class TestMoneyThatWasTakenInPart:
-    def test_is_not_said_to_be_all_of_it(
+class TestPartialCapture:
+    def test_shows_the_captured_amount(
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
         order_id = acme.bought(capture="manual")

@@ -1,4 +1,4 @@
-"""Steps of a merchant's people; what both web faces share is tried in `tests/orders/ui`."""
+"""Action forms of the merchant UI. `tests/orders/ui` covers behaviour shared by both UIs."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from tests.shop import Shop
 
 
 class TestARefund:
-    def test_of_a_currency_without_decimals_takes_none(
+    def test_rejects_decimals_in_a_zero_decimal_currency(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         item = {"name": "Tenugui", "quantity": 1, "unit_amount": 1200}
@@ -38,7 +38,7 @@ class TestARefund:
         assert viewer.send(path, {"intent": "0" * 32, "amount": "5"}).status_code == 403
         assert stripe.summary(acme.account).refunds == 0
 
-    def test_of_another_merchants_order_is_not_there(
+    def test_returns_404_for_another_merchants_order(
         self, acme: Shop, rival: Shop, stripe: SandboxControl
     ) -> None:
         path = f"/orders/{acme.bought()}/refund"
@@ -47,7 +47,7 @@ class TestARefund:
 
 
 class TestADisputedOrder:
-    def test_leads_to_its_evidence_and_not_to_shipping(
+    def test_offers_evidence_instead_of_shipping(
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
         order_id = acme.bought()
@@ -60,16 +60,16 @@ class TestADisputedOrder:
         assert "To ship" not in page
         assert re.findall(r'class="button primary"[^>]*>([^<]*)', page) == ["Download evidence PDF"]
 
-    def test_is_not_among_those_to_ship(
+    def test_is_listed_only_as_disputed(
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
-        disputed, sound = acme.bought(), acme.bought()
+        disputed, undisputed = acme.bought(), acme.bought()
         stripe.dispute(acme.order(disputed)["payment"]["reference"], account=acme.account)
         acme.hear_all(stripe, "charge.dispute.created")
 
         for query, expected in {
-            "status=confirmed": sound,
-            "payment=captured": sound,
+            "status=confirmed": undisputed,
+            "payment=captured": undisputed,
             "status=disputed": disputed,
             "payment=disputed": disputed,
         }.items():

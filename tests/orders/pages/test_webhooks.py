@@ -1,4 +1,4 @@
-"""Webhooks by hand: an endpoint is created once, tried, disabled, and sent events again."""
+"""Managing webhook endpoints and resending events on the merchant's pages."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ ALL += ["sync.order_request.updated"]
 
 
 def post(client: Client, path: str, **fields: Any) -> str:
-    """Send a form, and return the text of the page that it leads to."""
+    """Submit a form, follow redirects, and return the HTML."""
     return client.post(f"/orders/webhooks{path}", fields | CONFIRMED, follow=True).content.decode()
 
 
@@ -41,9 +41,8 @@ def secret_in(page: str) -> str:
     return secret
 
 
-def endpoint_of(shop: Shop, **facts: object) -> WebhookEndpoint:
-    """Write an endpoint of a shop."""
-    return an_endpoint(merchant=Merchant.objects.get(id=shop.id), **facts)
+def create_endpoint(shop: Shop, **fields: object) -> WebhookEndpoint:
+    return an_endpoint(merchant=Merchant.objects.get(id=shop.id), **fields)
 
 
 class TestANewEndpoint:
@@ -60,9 +59,7 @@ class TestANewEndpoint:
         assert [secret_in(page) for page in pages] == [secret] * 2
         assert secret not in manager.get(f"/orders/webhooks/{endpoint.id}").content.decode()
 
-    def test_does_not_show_its_secret_again_a_while_later(
-        self, acme: Shop, manager: Client
-    ) -> None:
+    def test_hides_its_secret_after_five_minutes(self, acme: Shop, manager: Client) -> None:
         form = {"url": "https://shop.invalid/a", "events": ALL, "endpoint_id": new_endpoint_id()}
         post(manager, "/new", **form)
         endpoints = WebhookEndpoint.objects.filter(merchant=acme.id)
@@ -74,7 +71,7 @@ class TestANewEndpoint:
         assert not SECRET.search(page)
         assert endpoints.count() == 1
 
-    def test_gets_the_events_that_were_chosen(self, acme: Shop, manager: Client) -> None:
+    def test_subscribes_to_the_selected_events(self, acme: Shop, manager: Client) -> None:
         form = {"url": "https://shop.invalid/a", "endpoint_id": new_endpoint_id()}
 
         assert "Select at least one event." in post(manager, "/new", **form)
@@ -82,7 +79,7 @@ class TestANewEndpoint:
 
         assert WebhookEndpoint.objects.get(merchant=acme.id).event_types == ALL[:1]
 
-    def test_is_refused_where_it_leads_into_a_private_network(
+    def test_rejects_a_private_network_url(
         self, acme: Shop, manager: Client, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setattr(settings, "SARVEX_WEBHOOK_ALLOW_PRIVATE", False)
@@ -93,9 +90,9 @@ class TestANewEndpoint:
 
 
 class TestAnEndpoint:
-    def test_answers_a_test_event_while_others_wait(self, acme: Shop, manager: Client) -> None:
+    def test_test_event_bypasses_the_backlog(self, acme: Shop, manager: Client) -> None:
         with receiver(status=500, body=b"<b>no such table</b>") as shop:
-            endpoint = endpoint_of(acme, url=shop.url)
+            endpoint = create_endpoint(acme, url=shop.url)
             acme.bought()
             send_due()
             shop.received.clear()
@@ -112,17 +109,17 @@ class TestAnEndpoint:
         assert "Deliveries have been failing since" in log
         assert log.count("500<div") > 1
 
-    def test_has_a_log_of_many_pages(self, acme: Shop, manager: Client) -> None:
+    def test_delivery_log_is_paginated(self, acme: Shop, manager: Client) -> None:
         with receiver() as shop:
-            endpoint = endpoint_of(acme, url=shop.url)
+            endpoint = create_endpoint(acme, url=shop.url)
             tell(endpoint.merchant, 30)
             send_due()
             tell(endpoint.merchant, 55)
             while publish_events():
                 pass
-        for only, number in (("", 85), ("only=undelivered", 55)):
+        for filters, number in (("", 85), ("only=undelivered", 55)):
             seen: list[str] = []
-            query: str | None = only
+            query: str | None = filters
             while query is not None:
                 page = manager.get(f"/orders/webhooks/{endpoint.id}?{query}").text
                 seen += re.findall(r"/orders/webhooks/(wd_\w+)", page)
@@ -130,9 +127,9 @@ class TestAnEndpoint:
                 query = older[1].replace("&amp;", "&") if older else None
             assert (len(seen), len(set(seen))) == (number, number)
 
-    def test_is_sent_one_event_again(self, acme: Shop, manager: Client) -> None:
+    def test_resends_one_event(self, acme: Shop, manager: Client) -> None:
         with receiver() as shop:
-            endpoint = endpoint_of(acme, url=shop.url)
+            endpoint = create_endpoint(acme, url=shop.url)
             post(manager, f"/{endpoint.id}/test")
             delivery = WebhookDelivery.objects.get(endpoint=endpoint)
             page = post(manager, f"/{delivery.id}/send-again")
@@ -140,24 +137,24 @@ class TestAnEndpoint:
         first, second = shop.received
         assert first.headers["webhook-id"] == second.headers["webhook-id"]
         assert page.count("Delivered: 204") == 2
-        [line] = acme.mutations(mutation_type="redeliver_webhooks")
-        assert line["actor"].endswith("@pages")
+        [entry] = acme.mutations(mutation_type="redeliver_webhooks")
+        assert entry["actor"].endswith("@pages")
 
-    def test_that_is_disabled_is_sent_nothing_by_hand(self, acme: Shop, manager: Client) -> None:
+    def test_gets_no_test_event_while_disabled(self, acme: Shop, manager: Client) -> None:
         with receiver() as shop:
-            endpoint = endpoint_of(acme, url=shop.url)
+            endpoint = create_endpoint(acme, url=shop.url)
             post(manager, f"/{endpoint.id}/disable")
             page = post(manager, f"/{endpoint.id}/test")
 
         assert shop.received == []
         assert "when the endpoint is enabled" in page
 
-    def test_is_sent_all_events_again_since_a_time_of_the_shops_clocks(
+    def test_resends_events_since_a_time_in_the_merchants_time_zone(
         self, acme: Shop, manager: Client
     ) -> None:
         Merchant.objects.filter(id=acme.id).update(time_zone="Asia/Kathmandu")  # UTC+05:45
         with receiver() as shop:
-            endpoint = endpoint_of(acme, url=shop.url)
+            endpoint = create_endpoint(acme, url=shop.url)
             for _ in range(2):
                 acme.bought()
             send_due()
@@ -170,21 +167,21 @@ class TestAnEndpoint:
             )
             person = member_of(acme, "manager")
             count = {"says": "Count the events"}
-            nothing = person.do(f"/orders/webhooks{path}", since=later, **count)
+            empty_preview = person.do(f"/orders/webhooks{path}", since=later, **count)
             form = person.opens(f"/orders/webhooks{path}", since=earlier, **count)
-            question = form.send().text
+            preview = form.send().text
             form.fields["says"] = f"Resend all since {earlier.replace('T', ' ')}"
             response = form.send().text
             send_due()
 
-        assert "That is 0 events now." in nothing
-        assert f"That is {number} events now." in question
+        assert "That is 0 events now." in empty_preview
+        assert f"That is {number} events now." in preview
         assert f"Sarvex is resending {number} events." in response
         assert number > 0
         assert len(shop.received) == 2 * number
 
-    def test_is_deleted_after_a_question(self, acme: Shop, manager: Client) -> None:
-        endpoint = endpoint_of(acme)
+    def test_is_deleted_after_confirmation(self, acme: Shop, manager: Client) -> None:
+        endpoint = create_endpoint(acme)
         form = member_of(acme, "manager").opens(f"/orders/webhooks/{endpoint.id}/delete")
 
         assert "The endpoint is deleted" in form.send().text
@@ -197,7 +194,7 @@ class TestRotating:
         self, acme: Shop, manager: Client
     ) -> None:
         with receiver() as shop:
-            endpoint = endpoint_of(acme, url=shop.url)
+            endpoint = create_endpoint(acme, url=shop.url)
             [old] = endpoint.secrets_at(timezone.now())
             path = f"/{endpoint.id}/secret"
             form = {"replaces": filled_in(manager.get(f"/orders/webhooks{path}").text)["replaces"]}
@@ -209,8 +206,10 @@ class TestRotating:
             Webhook(secret).verify(shop.received[0].body, shop.received[0].headers)
         assert "valid until" in manager.get(f"/orders/webhooks/{endpoint.id}").text
 
-    def test_by_an_old_form_changes_and_shows_nothing(self, acme: Shop, manager: Client) -> None:
-        endpoint = endpoint_of(acme)
+    def test_stale_form_neither_changes_nor_shows_the_secret(
+        self, acme: Shop, manager: Client
+    ) -> None:
+        endpoint = create_endpoint(acme)
 
         page = post(manager, f"/{endpoint.id}/secret", replaces="0" * 32)
 
@@ -220,10 +219,10 @@ class TestRotating:
 
 
 class TestADisabledEndpoint:
-    def test_is_told_on_every_page_until_it_is_enabled(self, acme: Shop, manager: Client) -> None:
+    def test_shows_a_banner_until_it_is_enabled(self, acme: Shop, manager: Client) -> None:
         viewer = member_of(acme, "viewer").client
         with receiver(status=410) as shop:
-            endpoint = endpoint_of(acme, url=shop.url)
+            endpoint = create_endpoint(acme, url=shop.url)
             post(manager, f"/{endpoint.id}/test")
         for client in (manager, viewer):
             assert "No events are being sent to" in client.get("/orders/").text
@@ -237,8 +236,8 @@ class TestADisabledEndpoint:
         assert "The endpoint is enabled." in enabled
         assert "No events are being sent to" not in manager.get("/orders/").text
 
-    def test_by_a_manager_is_told_on_its_own_page_only(self, acme: Shop, manager: Client) -> None:
-        endpoint = endpoint_of(acme)
+    def test_shows_no_banner_if_a_manager_disabled_it(self, acme: Shop, manager: Client) -> None:
+        endpoint = create_endpoint(acme)
 
         page = post(manager, f"/{endpoint.id}/disable")
 

@@ -19,8 +19,8 @@ class History:
         """Assert that every earlier entry is unchanged and in order; return the visible titles."""
         timeline = purchase_timeline(CheckoutSession.objects.get(id=self.checkout_id))
         entries: list[tuple[object, ...]] = [
-            (each.at, each.title, each.detail, each.actor, each.is_technical) for each in timeline
+            (item.at, item.title, item.detail, item.actor, item.is_technical) for item in timeline
         ]
         assert [entry for entry in entries if entry in self.entries] == self.entries
         self.entries = entries
-        return [each.title for each in timeline if not each.is_technical]
+        return [item.title for item in timeline if not item.is_technical]

@@ -1,4 +1,4 @@
-"""Orders, as answers name them."""
+"""Load the order from a checkout completion response."""
 
 from __future__ import annotations
 
@@ -7,7 +7,6 @@ from typing import Any
 from orders.models import Order
 
 
-def order_of(told: Any) -> Order:
-    """Return the order that an answer speaks of."""
-    assert told.status == 200, told.content
-    return Order.objects.get(id=told.json()["order_id"])
+def order_of(response: Any) -> Order:
+    assert response.status == 200, response.content
+    return Order.objects.get(id=response.json()["order_id"])

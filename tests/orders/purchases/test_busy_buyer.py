@@ -1,4 +1,4 @@
-"""A purchasing agent's many orders cost no more than their number to check for duplicates."""
+"""Duplicate detection scales linearly with a buyer's orders."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ def newest_first(shop: Shop) -> list[Order]:
     return list(Order.objects.filter(merchant=shop.id).order_by("-created_at"))
 
 
-def with_rows_read(ask: Callable[[], Any]) -> tuple[Any, int]:
+def with_rows_read(run_query: Callable[[], Any]) -> tuple[Any, int]:
     """Return the result, and how many orders and operations PostgreSQL fetched for it."""
     fetched = (
         "SELECT sum(seq_tup_read + idx_tup_fetch) FROM pg_stat_xact_user_tables"
@@ -78,7 +78,7 @@ def with_rows_read(ask: Callable[[], Any]) -> tuple[Any, int]:
         cursor.execute("SET LOCAL enable_seqscan = off")  # as with tables of a real size
         cursor.execute(fetched)
         [before] = cursor.fetchone()
-        result = ask()
+        result = run_query()
         cursor.execute(fetched)
         return result, cursor.fetchone()[0] - before
 
@@ -92,15 +92,15 @@ def test_each_order_is_read_a_few_times(acme: Shop, carts: int) -> None:
     weekly, read_weekly = with_rows_read(
         lambda: anomalies(acme.id, now=now, kinds=(LIKELY_DUPLICATE,), limit=ORDERS, anew=True)
     )
-    lately, read_lately = with_rows_read(
+    recent, read_recent = with_rows_read(
         lambda: list(repeated_lately(since=now - timedelta(hours=1), merchant_id=acme.id))
     )
     twins, read_twins = with_rows_read(lambda: unresolved_duplicates(orders))
 
     assert [tuple(anomaly.order_ids) for anomaly in weekly] == pairs
-    assert {(order.before_id, order.id) for order in lately} == set(pairs)
+    assert {(order.before_id, order.id) for order in recent} == set(pairs)
     assert set(twins) == {order_id for pair in pairs for order_id in pair}
-    assert max(read_weekly, read_lately, read_twins) < 20 * ORDERS
+    assert max(read_weekly, read_recent, read_twins) < 20 * ORDERS
 
 
 def test_the_watcher_records_every_batch_and_the_tab_stops_counting(acme, monkeypatch):
@@ -118,15 +118,15 @@ def test_the_watcher_records_every_batch_and_the_tab_stops_counting(acme, monkey
 
 
 @pytest.mark.parametrize(("carts", "repeats"), [(1, 6), (5, 6), (400, 0)])
-def test_a_crowd_of_new_orders_is_matched_with_the_whole_day(acme, monkeypatch, carts, repeats):
+def test_many_new_orders_are_matched_with_the_whole_day(acme, monkeypatch, carts, repeats):
     monkeypatch.setattr(matching_orders, "CROWD", 2)
     place(acme, 20, carts=carts, apart="4 minutes")
     orders = newest_first(acme)
 
-    lately = repeated_lately(since=orders[6].created_at, merchant_id=acme.id)
+    recent = repeated_lately(since=orders[6].created_at, merchant_id=acme.id)
 
     expected = {orders[n].id: orders[n + carts].id for n in range(repeats)}
-    assert {order.id: order.before_id for order in lately} == expected
+    assert {order.id: order.before_id for order in recent} == expected
 
 
 def test_a_shared_phone_matches_only_an_order_without_another_email(acme: Shop) -> None:

@@ -1,4 +1,4 @@
-"""Was this buyer charged twice, under whatever key and checkout?"""
+"""Detecting a buyer's duplicate charges across keys and checkouts."""
 
 from __future__ import annotations
 
@@ -19,23 +19,23 @@ pytestmark = pytest.mark.slow
 BUYER = {"email": "zoe@example.com"}
 
 
-class TestABuyer:
-    def test_whose_other_purchase_is_of_unknown_outcome_is_not_told_that_there_is_none(
+class TestBuyerVerdict:
+    def test_is_unknown_while_another_purchase_has_an_unknown_outcome(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order = order_of(acme.complete(acme.checkout(buyer=BUYER), new_key()))
-        alone = buyer_verdict(order)
+        before = buyer_verdict(order)
         other = {"buyer": {"email": "ZOE@example.com"}}
         stripe.fault("drop_before", account=acme.account, method="POST")
         unknown = acme.complete(acme.checkout(**other), new_key()).json()
 
         verdict = buyer_verdict(order)
 
-        assert alone.verdict == "alone"
+        assert before.verdict == "alone"
         assert verdict.verdict == "not_known"
         assert unknown["id"] in verdict.sentence
 
-    def test_whose_other_purchase_was_made_after_it_was_given_up_is_not_told_so_either(
+    def test_is_unknown_if_another_purchase_was_charged_late(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order = order_of(acme.complete(acme.checkout(buyer=BUYER), new_key()))
@@ -46,7 +46,7 @@ class TestABuyer:
 
         assert buyer_verdict(order).verdict == "not_known"
 
-    def test_with_the_same_purchase_under_another_key_is_told_of_it(
+    def test_reports_the_same_purchase_under_another_key(
         self, acme: Shop, rival: Shop, stripe: SandboxControl
     ) -> None:
         first = order_of(acme.complete(acme.checkout(buyer=BUYER), new_key()))
@@ -68,7 +68,7 @@ class TestABuyer:
         assert (verdict.verdict, verdict.similar) == ("alone", [second])
         assert "Yes; the second charge was refunded." in verdict.sentence
 
-    def test_whose_second_purchase_was_shipped_and_refunded_has_its_money_back(
+    def test_clears_when_a_shipped_duplicate_is_refunded(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         first, second = (
@@ -82,7 +82,7 @@ class TestABuyer:
         assert anomalies(acme.id, now=timezone.now()) == []
         assert buyer_verdict(first).verdict == "alone"
 
-    def test_of_another_day_is_no_lookalike(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_ignores_a_purchase_a_day_earlier(self, acme: Shop, stripe: SandboxControl) -> None:
         first, second = (
             order_of(acme.complete(acme.checkout(buyer=BUYER), new_key())) for _ in range(2)
         )
@@ -90,7 +90,9 @@ class TestABuyer:
 
         assert buyer_verdict(second).verdict == "alone"
 
-    def test_without_an_address_cannot_be_told(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_is_inconclusive_without_buyer_details(
+        self, acme: Shop, stripe: SandboxControl
+    ) -> None:
         order = order_of(acme.complete(acme.checkout(), new_key()))
 
         assert buyer_verdict(order).verdict == "cannot_tell"

@@ -22,7 +22,7 @@ from orders.sandbox.client import SandboxControl
 from tests.orders.admin.test_settling_by_hand import FINDING, settle_page
 from tests.orders.api.late_money import strayed
 from tests.orders.purchases.histories import History
-from tests.orders.ui.purchases.test_purchase_page import answer, headline
+from tests.orders.ui.purchases.test_purchase_page import charge_verdict, headline
 from tests.people import member_of, staff_of
 from tests.shop import Shop, new_key
 
@@ -86,7 +86,7 @@ class TestAWrongAmount:
 
         page = manager.see(f"/orders/{checkout}")
         assert headline(page)[0].startswith(f"{REFUNDED}.")
-        assert answer(page)[1] == f"No. {REFUNDED}."
+        assert charge_verdict(page)[1] == f"No. {REFUNDED}."
         assert "No money was taken" not in page
         assert status(acme, checkout).startswith(f"{REFUNDED}.")
         assert history.check()[-2:] == [REFUNDED, "Payment of 88.00 USD marked as failed"]
@@ -94,7 +94,7 @@ class TestAWrongAmount:
         order = acme.complete(checkout, new_key()).json()["order_id"]
 
         history.check()
-        assert answer(manager.see(f"/orders/{order}"))[1] == (
+        assert charge_verdict(manager.see(f"/orders/{order}"))[1] == (
             "Yes; the incorrect charge of 89.00 USD was refunded. For the order, 88.00 USD was"
             " charged once."
         )

@@ -27,8 +27,12 @@ def test_through_an_orders_life(acme: Shop, stripe: SandboxControl) -> None:
     look_up.look_up(charge["id"], actor="system:test", now=database_now())
     history.check()
     order = Order.objects.get(checkout=checkout)
-    for verb, body in (("capture", {}), ("ship", {"carrier": "DHL"}), ("refund", {"amount": 500})):
-        response = acme.ask(order.id, verb, body)
+    for action, body in (
+        ("capture", {}),
+        ("ship", {"carrier": "DHL"}),
+        ("refund", {"amount": 500}),
+    ):
+        response = acme.ask(order.id, action, body)
         assert response.status == 200
         history.check()
     stripe.end_refund(response.json()["reference"], "failed")

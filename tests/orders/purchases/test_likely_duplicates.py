@@ -1,4 +1,4 @@
-"""Likely duplicates: who counts as the same buyer, and what both orders say."""
+"""Likely duplicates: matching buyers, and the warnings on both orders."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from orders.purchases.charged_twice import Answer, was_charged_twice
 from orders.purchases.purchases import purchases_of
 from orders.sandbox.client import SandboxControl
 from tests.orders.purchases.histories import History
-from tests.orders.ui.purchases.test_purchase_page import answer, headline
+from tests.orders.ui.purchases.test_purchase_page import charge_verdict, headline
 from tests.people import member_of
 from tests.shop import TEE, Shop
 
@@ -27,29 +27,34 @@ VISA, MASTERCARD = "pm_card_visa", "pm_card_mastercard"
 CAP = {"sku": "CAP", "name": "Cap", "quantity": 1, "unit_amount": 900}
 
 
-def who(street: str = "", card: str = VISA, **buyer: str) -> dict[str, Any]:
+def buyer_fields(street: str = "", card: str = VISA, **buyer: str) -> dict[str, Any]:
     address = {"shipping_address": {"line1": street, "country": "GB"}} if street else {}
     return {"pm": card, **({"buyer": buyer} if buyer else {}), **address}
 
 
-ZOE = who("1 High St", name="Zoe Smith")
+ZOE = buyer_fields("1 High St", name="Zoe Smith")
 SAME = {
     "name, card and street": (ZOE, ZOE),
-    "spelling": (ZOE, who("1  HIGH ST.", MASTERCARD, name=" zoë  SMITH")),
-    "one email": (ZOE, who("1 High St", name="Zoe Smith", email="zoe@example.com")),
-    "name and card": (who(name="山田 太郎"), who(name="山田太郎")),
-    "phone": (who(phone="+44 7700 900123"), who("", MASTERCARD, phone="07700 900-123")),
-    "street and card": (who("1 High St"), who("1 high st")),
+    "spelling": (ZOE, buyer_fields("1  HIGH ST.", MASTERCARD, name=" zoë  SMITH")),
+    "one email": (ZOE, buyer_fields("1 High St", name="Zoe Smith", email="zoe@example.com")),
+    "name and card": (buyer_fields(name="山田 太郎"), buyer_fields(name="山田太郎")),
+    "phone": (
+        buyer_fields(phone="+44 7700 900123"),
+        buyer_fields("", MASTERCARD, phone="07700 900-123"),
+    ),
+    "street and card": (buyer_fields("1 High St"), buyer_fields("1 high st")),
     "order of items": (ZOE | {"line_items": [TEE, CAP]}, ZOE | {"line_items": [CAP, TEE]}),
 }
 DIFFERENT = {
-    "anonymous": (who(), who()),
-    "card only": (who(name="山田"), who(name="鈴木")),
-    "name only": (ZOE, who("2 Low Rd", MASTERCARD, name="Zoe Smith")),
-    "street only": (who("1 High St"), who("1 High St", MASTERCARD)),
-    "neighbours": (ZOE, who("1 High St", name="Max Jones")),
-    "placeholder phone": (who(phone="000 0000 0000"), who(phone="000 0000 0000")),
-    "shared phone": tuple(who(phone="07700 900123", email=f"{n}@example.com") for n in "ab"),
+    "anonymous": (buyer_fields(), buyer_fields()),
+    "card only": (buyer_fields(name="山田"), buyer_fields(name="鈴木")),
+    "name only": (ZOE, buyer_fields("2 Low Rd", MASTERCARD, name="Zoe Smith")),
+    "street only": (buyer_fields("1 High St"), buyer_fields("1 High St", MASTERCARD)),
+    "neighbours": (ZOE, buyer_fields("1 High St", name="Max Jones")),
+    "placeholder phone": (buyer_fields(phone="000 0000 0000"), buyer_fields(phone="000 0000 0000")),
+    "shared phone": tuple(
+        buyer_fields(phone="07700 900123", email=f"{n}@example.com") for n in "ab"
+    ),
     "other items": (ZOE, ZOE | {"line_items": [TEE | {"sku": "TEE-L"}]}),
 }
 
@@ -58,7 +63,7 @@ def buy(shop: Shop, purchase: dict[str, Any] = ZOE, **changes: Any) -> Order:
     return Order.objects.get(id=shop.bought(**purchase | changes))
 
 
-def asked(order: Order) -> Answer:
+def double_charge_check(order: Order) -> Answer:
     order.checkout.refresh_from_db()
     return was_charged_twice(purchases_of([order.checkout])[0])
 
@@ -66,14 +71,14 @@ def asked(order: Order) -> Answer:
 def test_every_view_agrees_on_the_same_buyer(acme: Shop) -> None:
     start = timezone.now().replace(year=2000)
     pairs = {
-        name: [buy(acme, each, shipping_amount=price) for each in pair]
+        name: [buy(acme, fields, shipping_amount=price) for fields in pair]
         for price, (name, pair) in enumerate((SAME | DIFFERENT).items())
     }
 
     with CaptureQueriesContext(connection) as queries:
         twins = unresolved_duplicates(order for pair in pairs.values() for order in pair)
     listed = [anomaly.order_ids for anomaly in anomalies(acme.id, now=timezone.now())]
-    lately = list(repeated_lately(since=start).filter(merchant=acme.id))
+    recent = list(repeated_lately(since=start).filter(merchant=acme.id))
 
     assert len(queries) == 3
     for name, (first, second) in pairs.items():
@@ -81,8 +86,8 @@ def test_every_view_agrees_on_the_same_buyer(acme: Shop) -> None:
             twins.get(first.id) == [second],
             twins.get(second.id) == [first],
             [first.id, second.id] in listed,
-            second in lately,
-            asked(first).sentence.startswith("Possibly"),
+            second in recent,
+            double_charge_check(first).sentence.startswith("Possibly"),
         ]
         assert views == [name in SAME] * len(views), name
 
@@ -97,7 +102,7 @@ def test_the_headline_warns_until_it_is_dismissed(acme: Shop) -> None:
     warning = "Possible duplicate of order W-1, which has already shipped. Paid: 35.00 USD."
     assert headline(page)[0] == warning
     assert "Ship the order" not in page
-    assert answer(page)[1].startswith("Possibly: Zoe Smith also placed order W-1 ")
+    assert charge_verdict(page)[1].startswith("Possibly: Zoe Smith also placed order W-1 ")
     assert f'href="/orders/{first.id}"' in page
     assert ">Not a duplicate</a>" in page
     assert acme.get(f"{{m}}/purchases/{second.id}").json()["status_message"] == warning
@@ -107,7 +112,7 @@ def test_the_headline_warns_until_it_is_dismissed(acme: Shop) -> None:
     assert headline(manager.see(f"/orders/{second.id}"))[0] == "Paid: 35.00 USD."
     assert History(second.checkout_id).check()[-1] == "Marked as not a duplicate"
     acme.ask(second.id, "refund")
-    assert asked(first).sentence == "No. 35.00 USD was charged once."
+    assert double_charge_check(first).sentence == "No. 35.00 USD was charged once."
 
 
 def test_a_payment_of_unknown_outcome_is_matched_without_an_email(acme: Shop) -> None:
@@ -116,29 +121,33 @@ def test_a_payment_of_unknown_outcome_is_matched_without_an_email(acme: Shop) ->
 
     acme.complete(acme.checkout(**details), "second-attempt-key", "pm_sandbox_drop_after")
 
-    assert asked(order).sentence.startswith("Not known yet: Zoe Smith made another payment")
+    assert double_charge_check(order).sentence.startswith(
+        "Not known yet: Zoe Smith made another payment"
+    )
 
 
 class TestARefundedDuplicate:
-    def test_is_told_on_both_orders(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_is_shown_on_both_orders(self, acme: Shop, stripe: SandboxControl) -> None:
         first, second = buy(acme), buy(acme)
 
         acme.ask(second.id, "refund", {"amount": 1000})
-        assert asked(first).sentence.startswith("Possibly")
-        assert f"10.00 USD of order {second.name} was refunded." in asked(first).besides
+        assert double_charge_check(first).sentence.startswith("Possibly")
+        assert (
+            f"10.00 USD of order {second.name} was refunded." in double_charge_check(first).besides
+        )
 
         acme.refund_at_the_desk(stripe, second.id)
         acme.hear_all(stripe, "charge.refunded")
         for order, nth in ((first, "first"), (second, "second")):
-            assert asked(order).sentence == "Yes; the second charge was refunded."
-            assert asked(order).besides.startswith(f"This order is the {nth}; ")
+            assert double_charge_check(order).sentence == "Yes; the second charge was refunded."
+            assert double_charge_check(order).besides.startswith(f"This order is the {nth}; ")
         assert unresolved_duplicates([first, second]) == {}
 
         acme.ask(first.id, "refund")
-        assert asked(first).sentence == "Yes; both charges were refunded."
+        assert double_charge_check(first).sentence == "Yes; both charges were refunded."
 
     @pytest.mark.parametrize(
-        ("changes", "verb", "sentence"),
+        ("changes", "action", "sentence"),
         [
             ({}, "refund", "Yes; the first charge was refunded."),
             ({"capture": "manual"}, "void", "No; the first authorisation was voided."),
@@ -149,33 +158,40 @@ class TestARefundedDuplicate:
             ),
         ],
     )
-    def test_says_how_far_it_got(
-        self, acme: Shop, changes: dict[str, str], verb: str, sentence: str
+    def test_shows_the_refund_or_void_status(
+        self, acme: Shop, changes: dict[str, str], action: str, sentence: str
     ) -> None:
         first, second = buy(acme, **changes), buy(acme)
 
-        acme.ask(first.id, verb)
+        acme.ask(first.id, action)
 
-        assert asked(first).sentence == asked(second).sentence == sentence
+        assert (
+            double_charge_check(first).sentence == double_charge_check(second).sentence == sentence
+        )
         assert anomalies(acme.id, now=timezone.now()) == []
 
     def test_is_found_by_the_merchants_order_number(self, acme: Shop) -> None:
         number = {"merchant_order_id": "W-7"}
-        first = buy(acme, who(), metadata=number)
+        first = buy(acme, buyer_fields(), metadata=number)
         acme.ask(first.id, "refund")
 
-        second = buy(acme, who(), metadata=number)
+        second = buy(acme, buyer_fields(), metadata=number)
 
-        assert asked(second).sentence == "Yes; the first charge was refunded."
+        assert double_charge_check(second).sentence == "Yes; the first charge was refunded."
 
-    def test_never_counts_a_refund_in_doubt(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_never_counts_a_failed_or_unconfirmed_refund(
+        self, acme: Shop, stripe: SandboxControl
+    ) -> None:
         first, second = buy(acme), buy(acme)
         refund = acme.ask(second.id, "refund").json()
         stripe.end_refund(refund["reference"], "failed")
         acme.hear_all(stripe, "refund.failed")
-        assert asked(first).sentence == "Yes; the refund of the second charge failed."
-        assert asked(first).tone == "warn"
+        assert double_charge_check(first).sentence == "Yes; the refund of the second charge failed."
+        assert double_charge_check(first).tone == "warn"
 
         stripe.fault("drop_after", account=acme.account, path="/v1/refunds", method="POST")
         assert acme.ask(second.id, "refund").status == 202
-        assert asked(first).sentence == "Yes; the refund of the second charge is not confirmed yet."
+        assert (
+            double_charge_check(first).sentence
+            == "Yes; the refund of the second charge is not confirmed yet."
+        )

@@ -26,17 +26,17 @@ pytestmark = pytest.mark.slow
 
 
 def paid_orders(shop: Shop, stripe: SandboxControl) -> dict[str, Sign]:
-    """Make an order in each state that money and people lead to, and return them."""
+    """Create orders in each state, and return their expected states by ID."""
     orders = {shop.bought(): Sign.TO_SHIP, shop.bought(capture="manual"): Sign.AUTHORISED}
 
-    def add(order_id: str, sign: Sign) -> str:
-        orders[order_id] = sign
+    def add(order_id: str, flag: Sign) -> str:
+        orders[order_id] = flag
         return order_id
 
     assert shop.ask(add(shop.bought(), Sign.SHIPPED), "ship").status == 200
-    partially = add(shop.bought(), Sign.PARTIALLY_REFUNDED)
-    assert shop.ask(partially, "ship").status == 200
-    assert shop.ask(partially, "refund", {"amount": 500}).status == 200
+    partly_refunded = add(shop.bought(), Sign.PARTIALLY_REFUNDED)
+    assert shop.ask(partly_refunded, "ship").status == 200
+    assert shop.ask(partly_refunded, "refund", {"amount": 500}).status == 200
     assert shop.ask(add(shop.bought(), Sign.REFUNDED), "refund").status == 200
     assert shop.ask(add(shop.bought(capture="manual"), Sign.CANCELLED), "void").status == 200
     refund_pending = add(shop.bought("pm_card_pendingRefund"), Sign.REFUND_PENDING)
@@ -48,35 +48,36 @@ def paid_orders(shop: Shop, stripe: SandboxControl) -> dict[str, Sign]:
     refund = shop.ask(failed, "refund").json()
     stripe.end_refund(refund["reference"], "failed")
     shop.hear_all(stripe, "refund.failed")
-    for sign, end in ((Sign.DISPUTED, ""), (Sign.DISPUTE_LOST, "lost"), (Sign.TO_SHIP, "won")):
-        disputed = add(shop.bought(), sign)
+    for flag, outcome in ((Sign.DISPUTED, ""), (Sign.DISPUTE_LOST, "lost"), (Sign.TO_SHIP, "won")):
+        disputed = add(shop.bought(), flag)
         payment = shop.order(disputed)["payment"]["reference"]
         dispute = stripe.dispute(payment, account=shop.account)
-        if end:
-            stripe.move_dispute(dispute["id"], end)
+        if outcome:
+            stripe.move_dispute(dispute["id"], outcome)
     inquired = add(shop.bought("pm_card_createDisputeInquiry"), Sign.INQUIRY)
     shop.hear_all(
-        stripe, *{each["type"] for each in stripe.events(shop.account) if "dispute" in each["type"]}
+        stripe,
+        *{event["type"] for event in stripe.events(shop.account) if "dispute" in event["type"]},
     )
     assert shop.order(inquired)["amount_disputed"] == 0
     return orders
 
 
 def checkouts_without_orders(shop: Shop, stripe: SandboxControl) -> dict[str, Sign]:
-    """Make a checkout in each state that has no order, and return them."""
-    refused, unknown, canceled = shop.checkout(), shop.checkout(), shop.checkout()
+    """Create checkouts without orders, and return their expected states by ID."""
+    declined, unknown, canceled = shop.checkout(), shop.checkout(), shop.checkout()
     unpaid, expired = shop.checkout(), shop.checkout()
-    stray, _, _ = strayed(shop, stripe)
+    charged_late, _, _ = strayed(shop, stripe)
     assert (
-        shop.complete(refused, new_key(), "pm_card_chargeDeclinedInsufficientFunds").status == 402
+        shop.complete(declined, new_key(), "pm_card_chargeDeclinedInsufficientFunds").status == 402
     )
     stripe.fault("drop_after", account=shop.account, path="/v1/payment_intents", method="POST")
     assert shop.complete(unknown, new_key()).status == 202
     shop.call("POST", f"/checkout/{canceled}/cancel", {}, role="merchant")
     CheckoutSession.objects.filter(id=expired).update(expires_at="2026-01-01T00:00:00Z")
     return {
-        stray: Sign.CHARGED_WITHOUT_ORDER,
-        refused: Sign.REFUSED,
+        charged_late: Sign.CHARGED_WITHOUT_ORDER,
+        declined: Sign.REFUSED,
         unknown: Sign.BEING_CHECKED,
         canceled: Sign.CANCELED,
         unpaid: Sign.UNPAID,
@@ -84,8 +85,8 @@ def checkouts_without_orders(shop: Shop, stripe: SandboxControl) -> dict[str, Si
     }
 
 
-class TestTheStatesOfOrders:
-    def test_are_what_happened_and_what_their_filters_find(
+class TestOrderStates:
+    def test_match_the_expected_states_and_filters(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         expected = paid_orders(acme, stripe)
@@ -94,11 +95,11 @@ class TestTheStatesOfOrders:
         states = states_of_orders(rows)
 
         assert {order_id: state.code for order_id, state in states.items()} == expected
-        for sign in Sign:
-            found = set(rows.filter(has_state(sign)).values_list("id", flat=True))
-            assert found == {order_id for order_id, code in expected.items() if code == sign}, sign
+        for flag in Sign:
+            found = set(rows.filter(has_state(flag)).values_list("id", flat=True))
+            assert found == {order_id for order_id, code in expected.items() if code == flag}, flag
 
-    def test_say_until_when_authorised_money_can_be_captured(self, acme: Shop) -> None:
+    def test_include_the_capture_deadline(self, acme: Shop) -> None:
         order_id = acme.bought(capture="manual")
 
         state = states_of_orders(Order.objects.filter(id=order_id))[order_id]
@@ -107,8 +108,8 @@ class TestTheStatesOfOrders:
         assert f"Capture the payment by {due.day} {due:%B}" in state.advice
 
 
-class TestTheStatesOfCheckoutsWithoutAnOrder:
-    def test_are_what_happened_and_what_their_filters_find(
+class TestCheckoutStates:
+    def test_match_the_expected_states_and_filters(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         expected = checkouts_without_orders(acme, stripe)
@@ -117,11 +118,11 @@ class TestTheStatesOfCheckoutsWithoutAnOrder:
         states = states_of_checkouts(rows)
 
         assert {checkout_id: state.code for checkout_id, state in states.items()} == expected
-        for sign in Sign:
-            found = set(rows.filter(checkout_has_state(sign)).values_list("id", flat=True))
-            assert found == {each for each, code in expected.items() if code == sign}, sign
+        for flag in Sign:
+            found = set(rows.filter(checkout_has_state(flag)).values_list("id", flat=True))
+            assert found == {row_id for row_id, code in expected.items() if code == flag}, flag
 
-    def test_say_why_a_card_was_refused(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_include_the_decline_reason(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout = acme.checkout()
         acme.complete(checkout, new_key(), "pm_card_chargeDeclinedInsufficientFunds")
 
@@ -132,8 +133,8 @@ class TestTheStatesOfCheckoutsWithoutAnOrder:
 
 
 @pytest.mark.usefixtures("alone")
-class TestWhatTheDatabaseHasLost:
-    def test_makes_an_order_that_was_paid_again_charged_twice(
+class TestStatesAfterARestore:
+    def test_lost_purchase_that_is_paid_again_is_charged_twice(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, _, lost = bought(acme)
@@ -150,7 +151,7 @@ class TestWhatTheDatabaseHasLost:
         found = orders_in(rows, [Sign.CHARGED_TWICE], merchants=[acme.id])
         assert [order.checkout_id for order in found] == [checkout]
 
-    def test_may_be_another_payment_for_what_was_cancelled(
+    def test_cancelled_order_may_have_a_lost_payment(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order = acme.bought(capture="manual")

@@ -1,4 +1,4 @@
-"""What happened? Answered for any id that a customer may have."""
+"""Request look-up by any identifier that a customer may have."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ from tests.shop import Shop, new_key
 pytestmark = pytest.mark.slow
 
 
-class TestWhatHappened:
-    def test_is_answered_for_any_id_of_a_purchase(
+class TestRequestLookUp:
+    def test_finds_a_purchase_by_each_of_its_ids(
         self, acme: Shop, rival: Shop, stripe: SandboxControl
     ) -> None:
         key = new_key()
@@ -34,7 +34,7 @@ class TestWhatHappened:
             assert verdict.sentences[-2:] == ["Paid: 35.00 USD.", "Ship the order."]
             assert not what_happened(text, merchant_id=rival.id).is_known
 
-    def test_is_answered_for_a_checkout_that_nobody_paid(self, acme: Shop) -> None:
+    def test_reports_an_unpaid_checkout(self, acme: Shop) -> None:
         checkout = acme.checkout()
 
         verdict = what_happened(checkout, merchant_id=acme.id)
@@ -43,26 +43,30 @@ class TestWhatHappened:
         assert verdict.headline == "No payment was attempted."
         assert verdict.sentences == ["The checkout of 35.00 USD is open."]
 
-    def test_finds_an_unknown_charge_by_whatever_the_customer_says(
+    def test_finds_an_unknown_charge_by_order_number_or_email(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        mine, other = new_key("A").upper(), f"{new_key()}@example.com"
-        basket = acme.checkout(metadata={"merchant_order_id": mine}, buyer={"email": f"x{other}"})
-        for _ in range(2):  # the same buyer's purchases that are certain
-            acme.complete(acme.checkout(), new_key(), buyer={"email": other})
-        acme.complete(basket, new_key(), "pm_sandbox_drop_after", buyer={"email": other})
-        acme.complete(acme.checkout(), new_key(), buyer={"email": other})
+        order_number, email = new_key("A").upper(), f"{new_key()}@example.com"
+        checkout = acme.checkout(
+            metadata={"merchant_order_id": order_number}, buyer={"email": f"x{email}"}
+        )
+        for _ in range(2):  # successful purchases by the same buyer
+            acme.complete(acme.checkout(), new_key(), buyer={"email": email})
+        acme.complete(checkout, new_key(), "pm_sandbox_drop_after", buyer={"email": email})
+        acme.complete(acme.checkout(), new_key(), buyer={"email": email})
 
-        for text in (mine, mine.lower(), other, other.upper(), f"x{other}"):
+        for text in (order_number, order_number.lower(), email, email.upper(), f"x{email}"):
             purchase = what_happened(text, merchant_id=acme.id)
 
             assert "35.00 USD may have moved money" in purchase.headline, text
             assert purchase.checkout is not None
-            assert purchase.checkout.id == basket
-            assert len(purchase.others) == (3 if text.lower() == other else 0)
+            assert purchase.checkout.id == checkout
+            assert len(purchase.others) == (3 if text.lower() == email else 0)
 
     @pytest.mark.fast
-    def test_says_not_to_send_disputed_goods(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_warns_against_shipping_a_disputed_order(
+        self, acme: Shop, stripe: SandboxControl
+    ) -> None:
         order = order_of(acme.complete(acme.checkout(), new_key()))
         stripe.dispute(order.payment_reference, account=acme.account)
         acme.hear_all(stripe, "charge.dispute.created")
@@ -72,7 +76,7 @@ class TestWhatHappened:
         assert sentences[-1].startswith("Do not ship the order. Respond to the dispute")
 
     @pytest.mark.parametrize("text", ["never-seen", "a@example.com", "\0", "two words", "x" * 5000])
-    def test_never_takes_a_name_that_nothing_has_for_proof(self, acme: Shop, text: str) -> None:
+    def test_no_match_is_not_proof_that_no_money_moved(self, acme: Shop, text: str) -> None:
         purchase = what_happened(text, merchant_id=acme.id)
 
         assert not purchase.is_known

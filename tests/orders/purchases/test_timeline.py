@@ -1,4 +1,4 @@
-"""An order's timeline, money and what needs a person: the whole story, and only of this order."""
+"""An order's timeline and balances, and the summary of work that needs attention."""
 
 from __future__ import annotations
 
@@ -24,30 +24,27 @@ pytestmark = pytest.mark.slow
 
 
 def order_of(shop: Shop, checkout: str) -> Order:
-    """Return the order of a checkout."""
     return Order.objects.get(merchant_id=shop.id, checkout_id=checkout)
 
 
-def story(order: Order) -> list[HistoryEntry]:
-    """Return an order's timeline once every arrival is written."""
+def timeline_of(order: Order) -> list[HistoryEntry]:
+    """Flush the request log, and return the order's timeline."""
     request_log.flush_and_wait()
     return purchase_timeline(order.checkout)
 
 
 class TestATimeline:
-    def test_tells_a_purchase_in_the_order_in_which_it_happened(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_is_chronological(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key = acme.checkout(), new_key()
         acme.complete(checkout, key)
         acme.complete(checkout, key)
         acme.hear_all(stripe)
         order = order_of(acme, checkout)
 
-        entries = story(order)
+        entries = timeline_of(order)
 
-        assert [one.at for one in entries] == sorted(one.at for one in entries)
-        titles = [one.title for one in entries]
+        assert [entry.at for entry in entries] == sorted(entry.at for entry in entries)
+        titles = [entry.title for entry in entries]
         expected = [
             "Checkout created for 35.00 USD",
             "Request: Completing the checkout",
@@ -56,31 +53,31 @@ class TestATimeline:
             "Order confirmed",
             "Request repeated",
         ]
-        assert [one for one in titles if one in expected] == expected
+        assert [entry for entry in titles if entry in expected] == expected
         assert "Stripe reported payment_intent.succeeded" in titles
         assert "Event sync.order.created" in titles
-        again = next(one for one in entries if one.title == "Request repeated")
-        assert (again.detail[:12], again.reference) == ("A retry that", key)
-        reply = next(one for one in entries if one.title == "35.00 USD paid")
-        assert reply.data["handler_response"]["reference"] == order.payment_reference
-        assert reply.request_id
+        retry = next(entry for entry in entries if entry.title == "Request repeated")
+        assert (retry.detail[:12], retry.reference) == ("A retry that", key)
+        payment = next(entry for entry in entries if entry.title == "35.00 USD paid")
+        assert payment.data["handler_response"]["reference"] == order.payment_reference
+        assert payment.request_id
 
-    def test_tells_equal_requests_that_came_together_as_one_line(
+    def test_groups_consecutive_retries_in_one_entry(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
         for _ in range(4):
             acme.complete(checkout, key)
 
-        repeats = [one for one in story(order_of(acme, checkout)) if "repeated" in one.title]
+        repeats = [
+            entry for entry in timeline_of(order_of(acme, checkout)) if "repeated" in entry.title
+        ]
 
-        assert [one.title for one in repeats] == ["Request repeated 3 times"]
+        assert [entry.title for entry in repeats] == ["Request repeated 3 times"]
         assert repeats[0].detail.startswith("Each of them: a retry that got the same response")
         assert len(set(repeats[0].data["requests"])) == 3
 
-    def test_tells_what_was_tried_before_and_what_came_after(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_includes_declines_and_later_actions(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout = acme.checkout()
         acme.complete(checkout, new_key(), "pm_card_chargeDeclined")
         acme.complete(checkout, new_key())
@@ -91,7 +88,7 @@ class TestATimeline:
         stripe.dispute(order.payment_reference)
         acme.hear_all(stripe, "charge.dispute.created")
 
-        told = [one.title for one in story(order)]
+        titles = [entry.title for entry in timeline_of(order)]
 
         for title in (
             "Payment of 35.00 USD declined",
@@ -102,8 +99,8 @@ class TestATimeline:
             "Order shipped",
             "Dispute opened: 35.00 USD withdrawn",
         ):
-            assert told.count(title) == 1, (title, told)
-        kinds = {one.kind for one in story(order)}
+            assert titles.count(title) == 1, (title, titles)
+        kinds = {entry.kind for entry in timeline_of(order)}
         assert kinds == {
             "checkout",
             "request",
@@ -114,38 +111,34 @@ class TestATimeline:
             "external",
         }
 
-    def test_leaves_to_systems_what_systems_said_to_one_another(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_marks_system_entries_as_technical(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought()
         acme.ask(order_id, "refund", {"reason": "Too small"})
         acme.hear_all(stripe)
 
-        entries = story(Order.objects.get(id=order_id))
+        entries = timeline_of(Order.objects.get(id=order_id))
 
-        people = [(one.title, one.detail) for one in entries if not one.is_technical]
-        assert people == [
+        visible = [(entry.title, entry.detail) for entry in entries if not entry.is_technical]
+        assert visible == [
             ("Checkout created for 35.00 USD", ""),
             ("35.00 USD paid", ""),
             ("Order confirmed", ""),
             ("35.00 USD refunded", "Reason: Too small"),
         ]
 
-    def test_has_nothing_of_another_order(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_excludes_other_orders(self, acme: Shop, stripe: SandboxControl) -> None:
         key = new_key()
-        mine, other = acme.checkout(), acme.checkout()
-        acme.complete(mine, key)
+        checkout, other = acme.checkout(), acme.checkout()
+        acme.complete(checkout, key)
         acme.complete(other, new_key())
-        acme.complete(other, key)  # somebody else's key: refused, and told at both
+        acme.complete(other, key)  # reused key: rejected, and logged on both checkouts
 
-        entries = story(order_of(acme, mine))
+        entries = timeline_of(order_of(acme, checkout))
 
-        assert len([one for one in entries if one.title == "35.00 USD paid"]) == 1
-        assert not [one for one in entries if other in (one.reference, one.detail)]
+        assert len([entry for entry in entries if entry.title == "35.00 USD paid"]) == 1
+        assert not [entry for entry in entries if other in (entry.reference, entry.detail)]
 
-    def test_costs_as_many_statements_however_much_happened(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_query_count_is_constant(self, acme: Shop, stripe: SandboxControl) -> None:
         counts = []
         for times in (1, 6):
             checkout = acme.checkout()
@@ -163,7 +156,9 @@ class TestATimeline:
 
 
 class TestMoney:
-    def test_is_where_the_order_says_it_is(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_separates_refunded_held_and_refundable_amounts(
+        self, acme: Shop, stripe: SandboxControl
+    ) -> None:
         checkout = acme.checkout()
         acme.complete(checkout, new_key())
         order_id = order_of(acme, checkout).id
@@ -178,7 +173,7 @@ class TestMoney:
         assert (position.held_by_open_refunds, position.held_by_unknown_refunds) == (300, 200)
         assert position.refundable == 2500
 
-    def test_is_reserved_until_it_is_captured(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_is_authorised_until_it_is_captured(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout = acme.checkout(capture="manual")
         acme.complete(checkout, new_key())
         order = order_of(acme, checkout)
@@ -190,7 +185,9 @@ class TestMoney:
         position = money_position(order_of(acme, checkout))
         assert (position.authorised, position.captured, position.refundable) == (0, 3500, 3500)
 
-    def test_that_others_moved_is_told_apart(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_external_refunds_are_reported_separately(
+        self, acme: Shop, stripe: SandboxControl
+    ) -> None:
         checkout = acme.checkout()
         acme.complete(checkout, new_key())
         reference = order_of(acme, checkout).payment_reference
@@ -204,9 +201,7 @@ class TestMoney:
 
 
 class TestAttention:
-    def test_is_asked_for_by_nothing_at_a_shop_where_all_is_well(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_is_empty_for_a_healthy_merchant(self, acme: Shop, stripe: SandboxControl) -> None:
         acme.complete(acme.checkout(), new_key())
 
         attention = needs_attention(acme.id, now=timezone.now())
@@ -214,11 +209,11 @@ class TestAttention:
         assert attention.is_calm
         assert (attention.indeterminate.count, attention.outbox_lag_seconds) == (0, 0.0)
 
-    def test_counts_what_waits_and_since_when(self, acme: Shop, rival: Shop) -> None:
+    def test_reports_the_size_and_age_of_each_backlog(self, acme: Shop, rival: Shop) -> None:
         now = timezone.now()
         hour = timedelta(hours=1)
         checkout = a_checkout(merchant_id=acme.id)
-        lost = brought_to(an_operation(checkout=checkout), "indeterminate")
+        unknown = brought_to(an_operation(checkout=checkout), "indeterminate")
         waiting = an_operation(checkout=a_checkout(merchant_id=acme.id), created_at=now - hour)
         a_written_event(merchant=acme.id, parked_at=now - 2 * hour)
         a_written_event(merchant=acme.id, due_at=now - 3 * hour)
@@ -231,26 +226,26 @@ class TestAttention:
         assert not attention.is_calm
         assert (attention.indeterminate.count, attention.indeterminate.oldest_at) == (
             1,
-            lost.submitted_at,
+            unknown.submitted_at,
         )
         assert (attention.accepted.count, attention.accepted.oldest_at) == (1, waiting.created_at)
         assert (attention.parked.count, attention.parked.oldest_at) == (1, now - 2 * hour)
         assert (attention.overdue.count, attention.outbox_lag_seconds) == (1, 3 * 3600.0)
         assert needs_attention(rival.id, now=now).is_calm
-        everywhere = needs_attention(now=now)
-        assert everywhere.indeterminate.count >= 1
-        assert everywhere.parked.count >= 1
+        overall = needs_attention(now=now)
+        assert overall.indeterminate.count >= 1
+        assert overall.parked.count >= 1
 
-    def test_is_asked_for_by_anomalies_of_each_kind(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_counts_anomalies_by_kind(self, acme: Shop, stripe: SandboxControl) -> None:
         for _ in range(3):
             acme.complete(acme.checkout(buyer={"email": "zoe@example.com"}), new_key())
         acme.complete(acme.checkout(), new_key())
-        lost = brought_to(an_operation(checkout=a_checkout(merchant_id=acme.id)), "indeterminate")
+        unknown = brought_to(
+            an_operation(checkout=a_checkout(merchant_id=acme.id)), "indeterminate"
+        )
         acme.let_time_pass(3700)
 
         attention = needs_attention(acme.id, now=timezone.now())
 
         assert attention.anomalies == {"likely_duplicate": 2, "indeterminate_for_long": 1}
-        assert CheckoutSession.objects.filter(id=lost.checkout_id).exists()
+        assert CheckoutSession.objects.filter(id=unknown.checkout_id).exists()

@@ -1,4 +1,4 @@
-"""Was this customer charged twice? A verdict says what is known, and nothing more."""
+"""Verdicts on how many times an idempotency key or a checkout was charged."""
 
 from __future__ import annotations
 
@@ -22,14 +22,11 @@ pytestmark = pytest.mark.slow
 
 
 def verdict_of_checkout(checkout_id: str) -> Any:
-    """Return the verdict about a checkout."""
     return checkout_verdict(CheckoutSession.objects.get(id=checkout_id))
 
 
-class TestAKey:
-    def test_that_was_asked_many_times_was_charged_once(
-        self, acme: Shop, web: str, stripe: SandboxControl
-    ) -> None:
+class TestKeyVerdict:
+    def test_retries_report_one_charge(self, acme: Shop, web: str, stripe: SandboxControl) -> None:
         checkout, key = acme.checkout(), new_key()
         acme.at(web).complete_at_once(checkout, [key] * 10)
         acme.complete(checkout, key)
@@ -52,7 +49,7 @@ class TestAKey:
         assert stripe.summary(acme.account).charges == 1
         assert charge.order_id == order.id
 
-    def test_that_was_used_for_something_else_names_what_differs(self, acme: Shop) -> None:
+    def test_reused_key_names_the_differences(self, acme: Shop) -> None:
         checkout, key = acme.checkout(), new_key()
         acme.complete(checkout, key)
         acme.complete(checkout, key, "pm_card_mastercard")
@@ -72,7 +69,7 @@ class TestAKey:
         assert "3 reused the key for a different request" in verdict.sentence
         assert verdict.verdict == "once"
 
-    def test_that_was_declined_moved_nothing(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_decline_moved_no_money(self, acme: Shop, stripe: SandboxControl) -> None:
         key = new_key()
         acme.complete(acme.checkout(), key, "pm_card_chargeDeclined")
 
@@ -82,7 +79,7 @@ class TestAKey:
         assert verdict.sentence.startswith("No money moved: the provider declined the charge.")
         assert verdict.requests.records[0].answer_status == 402
 
-    def test_that_was_not_sent_moved_nothing(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_unsent_charge_moved_no_money(self, acme: Shop, stripe: SandboxControl) -> None:
         stripe.fault("rate_limited", account=acme.account)
         key = new_key()
         assert acme.complete(acme.checkout(), key).status == 503
@@ -92,7 +89,7 @@ class TestAKey:
         assert verdict.verdict == "not_at_all"
         assert "was not sent" in verdict.sentence
 
-    def test_that_was_sent_again_tells_which_request_may_have_charged(
+    def test_distinguishes_a_resubmission_from_a_replay(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         stripe.fault("rate_limited", account=acme.account)
@@ -108,9 +105,7 @@ class TestAKey:
             " same response. None of the others moved money."
         )
 
-    def test_of_unknown_outcome_is_never_said_to_have_moved_nothing(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_unknown_outcome_may_have_moved_money(self, acme: Shop, stripe: SandboxControl) -> None:
         stripe.fault("drop_after", account=acme.account, method="POST")
         checkout, key = acme.checkout(), new_key()
         assert acme.complete(checkout, key).status == 202
@@ -123,7 +118,7 @@ class TestAKey:
         assert verdict_of_checkout(checkout).verdict == "not_known"
         assert what_happened(key, merchant_id=acme.id).headline == verdict.sentence
 
-    def test_that_is_accepted_is_not_sent_yet(self, acme: Shop) -> None:
+    def test_accepted_charge_is_not_sent_yet(self, acme: Shop) -> None:
         key = new_key()
         acme.complete(acme.checkout(), key, headers={"Prefer": "respond-async"})
 
@@ -131,7 +126,7 @@ class TestAKey:
 
         assert (verdict.verdict, "not sent yet" in verdict.sentence) == ("under_way", True)
 
-    def test_that_is_being_sent_may_have_moved_money(self, acme: Shop) -> None:
+    def test_submitting_charge_may_have_moved_money(self, acme: Shop) -> None:
         key = new_key()
         acme.complete(acme.checkout(), key, headers={"Prefer": "respond-async"})
         [operation] = Operation.objects.filter(idempotency_key=key)
@@ -143,9 +138,7 @@ class TestAKey:
 
         assert (verdict.verdict, "may have moved money" in verdict.sentence) == ("under_way", True)
 
-    def test_of_a_reserved_and_released_payment_took_nothing(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_voided_authorisation_moved_no_money(self, acme: Shop, stripe: SandboxControl) -> None:
         key = new_key()
         order = order_of(acme.complete(acme.checkout(capture="manual"), key))
         assert key_verdict(acme.id, key).sentence.startswith("Authorised once: 35.00 USD")
@@ -158,16 +151,14 @@ class TestAKey:
         assert "was released" in verdict.sentence
 
     @pytest.mark.fast
-    def test_of_a_reserved_payment_that_was_captured_is_said_to_be_charged(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_captured_authorisation_is_a_charge(self, acme: Shop, stripe: SandboxControl) -> None:
         key = new_key()
         order = order_of(acme.complete(acme.checkout(capture="manual"), key))
         assert acme.ask(order.id, "capture").status == 200
 
         assert key_verdict(acme.id, key).sentence.startswith("Charged once: 35.00 USD as pi_")
 
-    def test_of_a_refund_was_refunded_once(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_retried_refund_is_reported_once(self, acme: Shop, stripe: SandboxControl) -> None:
         order, key = order_of(acme.complete(acme.checkout(), new_key())), new_key()
         for _ in range(2):
             acme.ask(order.id, "refund", {"amount": 500}, key=key)
@@ -177,7 +168,7 @@ class TestAKey:
         charged = key_verdict(acme.id, order.idempotency_key)
         assert "of which 5.00 USD was refunded" in charged.sentence
 
-    def test_that_nobody_used_is_not_known(self, acme: Shop, rival: Shop) -> None:
+    def test_unused_key_is_unknown(self, acme: Shop, rival: Shop) -> None:
         key = new_key()
         acme.complete(acme.checkout(), key)
 
@@ -185,7 +176,7 @@ class TestAKey:
             verdict = key_verdict(shop.id, text)
             assert (verdict.verdict, verdict.operations) == ("unknown_key", [])
 
-    def test_that_charged_once_and_may_have_charged_again_is_not_known(
+    def test_is_unknown_while_a_second_charge_is_unresolved(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         key = new_key()
@@ -200,7 +191,7 @@ class TestAKey:
         assert order.payment_reference in verdict.sentence
         assert "outcome of another attempt is not known yet" in verdict.sentence
 
-    def test_that_was_tried_very_often_is_judged_by_all_that_moved_money(
+    def test_counts_requests_beyond_the_display_limit(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setattr(request_log, "MOST", 2)
@@ -222,8 +213,8 @@ class TestAKey:
         assert verdict.requests.left_out == 5
 
 
-class TestACheckout:
-    def test_that_many_keys_tried_was_charged_once(
+class TestCheckoutVerdict:
+    def test_many_keys_report_one_charge(
         self, acme: Shop, web: str, stripe: SandboxControl
     ) -> None:
         checkout = acme.checkout()
@@ -242,14 +233,12 @@ class TestACheckout:
         assert (declined.status, charge.status) == ("failed", "succeeded")
         assert (declined.order_id, charge.order.checkout_id) == (None, checkout)
 
-    def test_that_was_charged_twice_at_the_provider_says_so(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_reports_two_charges_at_the_provider(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout = acme.checkout()
         stripe.fault("rate_limited", account=acme.account)
         acme.complete(checkout, new_key())
-        stray = Operation.objects.filter(checkout_id=checkout)
-        stray.update(contradicted_by="pi_stray")
+        late_charge = Operation.objects.filter(checkout_id=checkout)
+        late_charge.update(contradicted_by="pi_stray")
         order = order_of(acme.complete(checkout, new_key()))
 
         verdict = verdict_of_checkout(checkout)
@@ -258,5 +247,7 @@ class TestACheckout:
         assert "pi_stray" in verdict.sentence
         assert order.payment_reference in verdict.sentence
 
-        stray.filter(contradicted_by="pi_stray").update(contradicted_by=order.payment_reference)
+        late_charge.filter(contradicted_by="pi_stray").update(
+            contradicted_by=order.payment_reference
+        )
         assert verdict_of_checkout(checkout).verdict == "once"

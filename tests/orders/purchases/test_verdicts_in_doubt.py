@@ -1,4 +1,4 @@
-"""What is told of money is what is known: no row, no order and no answer prove nothing."""
+"""Verdicts never treat a missing row, order or response as proof that no money moved."""
 
 from __future__ import annotations
 
@@ -30,18 +30,17 @@ UNKNOWN = "pm_sandbox_drop_before"
 
 
 def verdict_of(checkout_id: str) -> Any:
-    """Return the verdict about a checkout."""
     return checkout_verdict(CheckoutSession.objects.get(id=checkout_id))
 
 
 def settle(operation: dict[str, Any], verdict: str) -> None:
-    """Settle an operation by a person's word."""
+    """Resolve an operation manually as finance staff."""
     page = settle_page(operation)
     staff_of("finance").do(page, verdict=verdict, reference="", reason=FINDING)
 
 
 class TestAVerdict:
-    def test_about_a_lost_purchase_counts_the_charge_that_may_have_been_made_besides(
+    def test_lost_purchase_includes_a_second_unresolved_charge(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout = acme.checkout()
@@ -56,7 +55,7 @@ class TestAVerdict:
         assert payment in verdict.sentence
         assert "may have moved money" in verdict.sentence
 
-    def test_about_a_key_counts_all_that_it_has_come_to_mean(
+    def test_reused_key_includes_all_of_its_operations(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         other, key = acme.bought(), new_key()
@@ -67,7 +66,7 @@ class TestAVerdict:
 
         assert key_verdict(acme.id, key).verdict == "not_known"
 
-    def test_about_an_order_of_the_shop_counts_the_payment_that_has_no_order_yet(
+    def test_merchant_order_includes_a_payment_without_an_order(
         self, stripe: SandboxControl
     ) -> None:
         shop = open_shop("parts", order_payments="many")
@@ -83,9 +82,7 @@ class TestAVerdict:
         assert verdict.verdict == "not_known"
         assert second in verdict.sentence
 
-    def test_about_a_buyer_knows_whom_the_payment_named(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_matches_the_buyer_given_at_payment(self, acme: Shop, stripe: SandboxControl) -> None:
         buyer = {"email": "zoe@example.com"}
         response = acme.complete(acme.checkout(), new_key(), buyer=buyer)
         unknown = acme.complete(acme.checkout(), new_key(), UNKNOWN, buyer=buyer).json()
@@ -95,7 +92,7 @@ class TestAVerdict:
         assert verdict.verdict == "not_known"
         assert unknown["id"] in verdict.sentence
 
-    def test_about_a_buyer_does_not_say_that_money_is_back_whose_refund_has_failed(
+    def test_failed_refund_does_not_clear_a_duplicate(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         buyer = {"email": "zoe@example.com"}
@@ -107,7 +104,7 @@ class TestAVerdict:
 
         assert buyer_verdict(Order.objects.get(id=second)).verdict == "likely_duplicates"
 
-    def test_about_released_money_that_the_provider_has_taken_does_not_say_that_none_was(
+    def test_reports_a_capture_after_an_incorrectly_resolved_void(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id, operation = lost(acme, stripe, "void", capture="manual")
@@ -130,7 +127,7 @@ class TestAVerdict:
         assert "35.00 USD captured" in verdict.sentences[-2]
         assert states_of_orders([order])[order.id].tone == "bad"
 
-    def test_about_a_key_whose_order_was_made_under_another_names_that_order(
+    def test_names_an_order_recovered_under_another_key(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -147,12 +144,12 @@ class TestAVerdict:
 
         assert f"for order {order['order_id']}" in verdict.headline
         assert verdict.order is not None
-        known = acme.get(f"{{m}}/idempotency-keys/{key}").json()
-        assert known["order_id"] == order["order_id"]
+        key_status = acme.get(f"{{m}}/idempotency-keys/{key}").json()
+        assert key_status["order_id"] == order["order_id"]
 
 
 class TestAKeyThatChargedNothing:
-    def test_does_not_speak_for_the_other_keys_of_its_purchase(
+    def test_reports_an_unknown_outcome_under_another_key(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -168,24 +165,24 @@ class TestAKeyThatChargedNothing:
 
 
 class TestAKeyThatChargedOnce:
-    def test_does_not_hide_what_another_key_has_charged_for_its_purchase(
+    def test_reports_a_second_charge_under_another_key(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
-        lost = acme.complete(checkout, new_key()).json()["payment"]["reference"]
+        lost_payment = acme.complete(checkout, new_key()).json()["payment"]["reference"]
         lose_purchase(checkout)
-        known = acme.complete(checkout, key).json()["payment"]["reference"]
+        recorded_payment = acme.complete(checkout, key).json()["payment"]["reference"]
         reconciled(acme)
 
-        for name in (key, known):
+        for name in (key, recorded_payment):
             verdict = what_happened(name, merchant_id=acme.id)
 
             assert verdict.verdict == "more_than_once"
-            assert lost in verdict.headline
+            assert lost_payment in verdict.headline
 
 
-class TestABuyerOfManyThings:
-    def test_is_told_that_not_all_of_them_were_looked_at(
+class TestBuyerWithManyPurchases:
+    def test_warns_that_results_are_incomplete(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setattr(request_status, "MOST", 2)
@@ -204,8 +201,8 @@ class TestABuyerOfManyThings:
         )
 
 
-class TestAKeyThatWasRefused:
-    def test_leads_to_the_purchase_that_it_was_refused_for(
+class TestRejectedKey:
+    def test_finds_the_checkout_of_the_rejected_request(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -221,7 +218,7 @@ class TestAKeyThatWasRefused:
 
 
 class TestACheckout:
-    def test_shows_the_charge_that_was_made_whatever_the_servers_clocks_say(
+    def test_shows_the_successful_charge_despite_clock_skew(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout = acme.checkout()
@@ -232,15 +229,13 @@ class TestACheckout:
             created_at=ahead.created_at + timedelta(minutes=1)
         )
 
-        seen = acme.get(f"/checkout/{checkout}", role="agent").json()
+        session = acme.get(f"/checkout/{checkout}", role="agent").json()
 
-        assert (seen["status"], seen["order_id"]) == ("completed", order["order_id"])
+        assert (session["status"], session["order_id"]) == ("completed", order["order_id"])
 
 
 class TestAVerdictAfterARestore:
-    def test_about_a_buyer_counts_the_purchase_that_was_lost(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_includes_the_buyers_lost_purchase(self, acme: Shop, stripe: SandboxControl) -> None:
         buyer = {"email": "zoe@example.com"}
         order = Order.objects.get(id=acme.bought(buyer=buyer))
         other = acme.checkout(buyer=buyer)
@@ -254,7 +249,7 @@ class TestAVerdictAfterARestore:
         assert verdict.verdict == "not_known"
         assert payment in verdict.sentence
 
-    def test_does_not_say_that_nothing_moved_until_the_lost_time_is_compared(
+    def test_is_unknown_until_the_gap_is_reconciled(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id, key = acme.bought(buyer={"email": "zoe@example.com"}), new_key()
@@ -265,5 +260,5 @@ class TestAVerdictAfterARestore:
         for since, verdict in ((None, "not_at_all"), (database_now(), "not_known")):
             closed.update(restored_since=since, compared_until=since, closed_at=since)
             assert what_happened(key, merchant_id=acme.id).verdict == verdict
-            about_buyer = buyer_verdict(Order.objects.get(id=order_id)).verdict
-            assert about_buyer == ("not_known" if since else "alone")
+            buyer_result = buyer_verdict(Order.objects.get(id=order_id)).verdict
+            assert buyer_result == ("not_known" if since else "alone")

@@ -1,4 +1,4 @@
-"""The evidence of a purchase: one file that holds on another machine, and not after a change."""
+"""Signed evidence archives: contents, offline verification and tamper detection."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ ADDRESS = {"line1": "1 Main St", "city": "Springfield", "postal_code": "12345", 
 
 @pytest.fixture
 def order_id(acme: Shop, stripe: SandboxControl) -> str:
-    """Have an order that was asked for twice, shipped and disputed."""
+    """Create an order with a retried payment, a shipment and a dispute."""
     checkout = acme.checkout(buyer={"email": "zoe@example.com"}, shipping_address=ADDRESS)
     key = new_key()
     bought, _ = (acme.complete(checkout, key).json() for _ in range(2))
@@ -45,35 +45,34 @@ def order_id(acme: Shop, stripe: SandboxControl) -> str:
     return order
 
 
-def taken(shop: Shop, order_id: str) -> bytes:
-    """Take an order's evidence over the API."""
-    reply = shop.get(f"{{m}}/orders/{order_id}/evidence")
-    assert reply.status == 200, reply.content
-    return reply.content
+def download_evidence(shop: Shop, order_id: str) -> bytes:
+    response = shop.get(f"{{m}}/orders/{order_id}/evidence")
+    assert response.status == 200, response.content
+    return response.content
 
 
 def evidence_in(content: bytes) -> dict[str, Any]:
-    """Return what a file says to programs."""
+    """Return the archive's parsed `evidence.json`."""
     with ZipFile(BytesIO(content)) as archive:
-        said: dict[str, Any] = orjson.loads(archive.read("evidence.json"))
-        return said
+        evidence: dict[str, Any] = orjson.loads(archive.read("evidence.json"))
+        return evidence
 
 
-def verified(path: Path, **options: str) -> str:
-    """Verify a file, and return what is said."""
+def run_verify(path: Path, **options: str) -> str:
+    """Run `verify_evidence`, and return its output."""
     out = StringIO()
     call_command("verify_evidence", str(path), stdout=out, **options)
     return out.getvalue()
 
 
 class TestTheEvidence:
-    def test_has_all_that_a_bank_asks_for_and_no_secret(self, acme: Shop, order_id: str) -> None:
+    def test_has_the_dispute_details_and_no_secrets(self, acme: Shop, order_id: str) -> None:
         with receiver() as server:
             server.status, server.body = 200, b"hush"
             endpoint = {"url": f"{server.url}&key=hush", "events": ["sync.order.updated"]}
             acme.call("POST", f"/merchants/{acme.id}/webhook-endpoints", endpoint, role="merchant")
             send_due()
-        content = taken(acme, order_id)
+        content = download_evidence(acme, order_id)
         evidence = evidence_in(content)
         with ZipFile(BytesIO(content)) as archive:
             page = archive.read("evidence.html").decode()
@@ -85,37 +84,37 @@ class TestTheEvidence:
             "carrier": "UPS",
             "tracking_number": "1Z999",
         }
-        outcomes = [one["outcome"] for one in evidence["requests"]]
+        outcomes = [item["outcome"] for item in evidence["requests"]]
         assert {"fresh", "replayed"} <= set(outcomes)
         [charge] = evidence["provider_calls"]
         assert (charge["status"], charge["request"]["token"]) == ("succeeded", "[masked]")
         assert charge["answers"]
-        assert [one["kind"] for one in evidence["movements_elsewhere"]] == ["dispute"]
+        assert [item["kind"] for item in evidence["movements_elsewhere"]] == ["dispute"]
         assert evidence["provider_events"]
-        assert "sync.order.created" in [one["type"] for one in evidence["events"]]
-        (webhook,) = next(one for one in evidence["events"] if one["webhooks"])["webhooks"]
+        assert "sync.order.created" in [item["type"] for item in evidence["events"]]
+        (webhook,) = next(item for item in evidence["events"] if item["webhooks"])["webhooks"]
         assert server.url.startswith(webhook["shop"])
         assert [attempt["response_status"] for attempt in webhook["attempts"]] == [200]
         assert evidence["trail"]["lines"]
-        assert all(line["link"] for line in evidence["trail"]["lines"])
+        assert all(entry["link"] for entry in evidence["trail"]["lines"])
         assert evidence["missing"] == []
         for secret in (b"pm_card", b"hush", b"webhook-signature"):
             assert secret not in orjson.dumps(evidence)
-        for words in ("1 Main St", "1Z999", "zoe@example.com", "35.00 USD", order_id):
-            assert words in page
+        for text in ("1 Main St", "1Z999", "zoe@example.com", "35.00 USD", order_id):
+            assert text in page
 
-    def test_seals_nothing_for_an_order_that_is_sealed(self, acme: Shop, order_id: str) -> None:
-        """Whoever writes to the trail waits for it, which is every purchase."""
-        before = evidence_in(taken(acme, order_id))["trail"]
+    def test_skips_sealing_if_the_orders_entries_are_sealed(
+        self, acme: Shop, order_id: str
+    ) -> None:
+        """Sealing blocks audit log writes, and therefore every purchase."""
+        before = evidence_in(download_evidence(acme, order_id))["trail"]
         acme.bought()
-        after = evidence_in(taken(acme, order_id))["trail"]
+        after = evidence_in(download_evidence(acme, order_id))["trail"]
 
         assert after == before
         assert unsealed_lines() > 0
 
-    def test_says_that_webhooks_were_deleted_where_that_is_why_there_are_none(
-        self, acme: Shop, order_id: str
-    ) -> None:
+    def test_notes_webhooks_deleted_by_retention(self, acme: Shop, order_id: str) -> None:
         order, later = Order.objects.get(id=order_id), timezone.now() + timedelta(days=31)
 
         [missing] = purchase_evidence(order, now=later)["missing"]
@@ -129,8 +128,8 @@ class TestTheEvidence:
         self, acme: Shop, order_id: str, tmp_path: Path
     ) -> None:
         file = tmp_path / "evidence.zip"
-        file.write_bytes(taken(acme, order_id))
-        elsewhere = {
+        file.write_bytes(download_evidence(acme, order_id))
+        environment = {
             "PATH": os.environ["PATH"],
             "SARVEX_HOME": str(tmp_path),
             "SECRET_KEY": "another",
@@ -139,7 +138,7 @@ class TestTheEvidence:
         command = [sys.executable, "manage.py", "verify_evidence", str(file)]
 
         result = subprocess.run(
-            command, cwd=CHECKOUT, env=elsewhere, capture_output=True, text=True, check=False
+            command, cwd=CHECKOUT, env=environment, capture_output=True, text=True, check=False
         )
 
         assert result.returncode == 0, result.stderr
@@ -149,62 +148,60 @@ class TestTheEvidence:
     def test_does_not_verify_after_one_changed_byte(
         self, acme: Shop, order_id: str, tmp_path: Path
     ) -> None:
-        """Whichever byte it is, those of the signature and of the archive's own times included."""
-        content, file = taken(acme, order_id), tmp_path / "evidence.zip"
-        places = [*range(0, len(content), max(1, len(content) // 200)), *range(-250, 0)]
+        """This includes the bytes of the signature and the archive's timestamps."""
+        content, file = download_evidence(acme, order_id), tmp_path / "evidence.zip"
+        offsets = [*range(0, len(content), max(1, len(content) // 200)), *range(-250, 0)]
 
-        for place in places:
-            for change in (1, 0x20):  # 0x20 makes a small letter of a capital one
+        for offset in offsets:
+            for change in (1, 0x20):  # 0x20 flips a letter's case
                 changed = bytearray(content)
-                changed[place] ^= change
+                changed[offset] ^= change
                 file.write_bytes(changed)
                 with pytest.raises(CommandError, match="is not a valid evidence archive"):
-                    verified(file)
-        for cut in (content[:-1], content + b"\n", b"", b"\0" + content):
-            file.write_bytes(cut)
+                    run_verify(file)
+        for resized in (content[:-1], content + b"\n", b"", b"\0" + content):
+            file.write_bytes(resized)
             with pytest.raises(CommandError, match="is not a valid evidence archive"):
-                verified(file)
+                run_verify(file)
 
-    def test_tells_a_false_line_though_the_file_is_signed(
+    def test_detects_a_forged_audit_entry_in_a_signed_archive(
         self, acme: Shop, order_id: str, tmp_path: Path
     ) -> None:
-        """As by somebody who has a key of his own, and wants another installation's trail."""
-        members = open_sealed(taken(acme, order_id)).members
+        """A forger can edit another installation's audit log and sign it with their own key."""
+        members = open_sealed(download_evidence(acme, order_id)).members
         evidence = orjson.loads(members["evidence.json"])
         evidence["trail"]["lines"][0]["line"]["actor"] = "agent:nobody"
         file = tmp_path / "evidence.zip"
         file.write_bytes(seal({**members, "evidence.json": orjson.dumps(evidence)}))
 
         with pytest.raises(CommandError, match="was changed after it was sealed"):
-            verified(file)
+            run_verify(file)
 
-    def test_is_signed_with_the_key_that_somebody_names(
-        self, acme: Shop, order_id: str, tmp_path: Path
-    ) -> None:
+    def test_verifies_against_a_given_key(self, acme: Shop, order_id: str, tmp_path: Path) -> None:
         file = tmp_path / "evidence.zip"
-        file.write_bytes(taken(acme, order_id))
+        file.write_bytes(download_evidence(acme, order_id))
 
-        assert "matches --key" in verified(file, key=own_keys()[0])
+        assert "matches --key" in run_verify(file, key=own_keys()[0])
         with pytest.raises(CommandError, match="signed with a different key"):
-            verified(file, key="0" * 64)
+            run_verify(file, key="0" * 64)
 
-    def test_can_be_taken_by_staff_who_may_and_by_the_shops_people(
+    def test_is_available_only_to_permitted_staff_and_the_merchants_users(
         self, acme: Shop, rival: Shop, order_id: str
     ) -> None:
-        address = f"/admin/orders/order/{order_id}/evidence/"
+        path = f"/admin/orders/order/{order_id}/evidence/"
         finance, support = staff_of("finance"), staff_of("support")
         member, stranger = member_of(acme, "viewer"), member_of(rival, "manager")
 
-        file = finance.client.post(address)
+        file = finance.client.post(path)
 
         assert evidence_in(file.content)["order"]["order_id"] == order_id
-        [line] = acme.mutations(mutation_type="export_list")
-        assert (line["actor"], line["handler_response"]["filters"]) == (
+        [entry] = acme.mutations(mutation_type="export_list")
+        assert (entry["actor"], entry["handler_response"]["filters"]) == (
             finance.actor,
             {"order_id": order_id},
         )
-        assert support.client.post(address).status_code == 403
-        assert Client().post(address).status_code == 302
+        assert support.client.post(path).status_code == 403
+        assert Client().post(path).status_code == 302
         page = f"/orders/{order_id}/evidence"
         assert evidence_in(member.client.get(page).content)["order"]["order_id"] == order_id
         assert stranger.client.get(page).status_code == 404

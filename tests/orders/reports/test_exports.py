@@ -1,4 +1,4 @@
-"""Exports: what a spreadsheet opens, it shows; it neither calculates nor rewrites it."""
+"""CSV exports open in a spreadsheet without running formulas or altering values."""
 
 from __future__ import annotations
 
@@ -31,16 +31,15 @@ pytestmark = pytest.mark.slow
 
 
 def exported(shop: Shop, spelling: Spelling = PLAIN) -> list[dict[str, str]]:
-    """Return a merchant's orders as a reader of the CSV file sees them."""
+    """Export a merchant's orders, and return the parsed rows."""
     rows = order_rows(Order.objects.filter(merchant_id=shop.id), spelling=spelling)
     text = b"".join(csv_lines(rows, separator=spelling.separator)).decode("utf-8-sig")
     return list(csv.DictReader(io.StringIO(text, newline=""), delimiter=spelling.separator))
 
 
-def an_order_of(shop: Shop, **facts: Any) -> Order:
-    """Write an order of a merchant."""
-    currency = facts.get("currency", "usd")
-    return an_order(checkout=a_checkout(merchant_id=shop.id, currency=currency), **facts)
+def create_order(shop: Shop, **fields: Any) -> Order:
+    currency = fields.get("currency", "usd")
+    return an_order(checkout=a_checkout(merchant_id=shop.id, currency=currency), **fields)
 
 
 class TestACell:
@@ -64,8 +63,8 @@ class TestACell:
             "\u202e+1",
         ],
     )
-    def test_is_no_formula(self, acme: Shop, text: str) -> None:
-        an_order_of(acme, buyer={"name": text, "email": "b@example.com"})
+    def test_escapes_formulas(self, acme: Shop, text: str) -> None:
+        create_order(acme, buyer={"name": text, "email": "b@example.com"})
 
         [row] = exported(acme)
 
@@ -76,7 +75,7 @@ class TestACell:
         ["Å", "漢字", "🐶", "שלום", 'a "quoted" name', "two\nlines", "a,b;c", "O'Hara", "a=b"],
     )
     def test_keeps_every_character(self, acme: Shop, text: str) -> None:
-        an_order_of(acme, buyer={"name": text})
+        create_order(acme, buyer={"name": text})
 
         [row] = exported(acme)
 
@@ -86,18 +85,18 @@ class TestACell:
         "order_id",
         ["656600101000000000000001", "0000000000000000000000ab", "65660010e1000000000000ff"],
     )
-    def test_that_reads_as_a_number_stays_text(self, acme: Shop, order_id: str) -> None:
+    def test_numeric_id_stays_text(self, acme: Shop, order_id: str) -> None:
         name = order_id[:8] + acme.id[-8:] + order_id[16:]
         digits = "1" * 8 + str(int(acme.id[-8:], 16)).zfill(10) + "000000"
         scientific = digits[:20] + "e" + digits[21:]
-        for one in (name, digits, scientific):
-            an_order_of(acme, id=one)
+        for value in (name, digits, scientific):
+            create_order(acme, id=value)
 
         ids = {row["order_id"] for row in exported(acme)}
 
         assert f"'{digits}" in ids
         assert f"'{scientific}" in ids
-        assert {one.lstrip("'") for one in ids} == {name, digits, scientific}
+        assert {value.lstrip("'") for value in ids} == {name, digits, scientific}
 
 
 class TestMoney:
@@ -110,18 +109,18 @@ class TestMoney:
             ("kwd", 12345, "12.345"),
         ],
     )
-    def test_is_decimals_with_its_currency(
+    def test_uses_the_currencys_decimal_places(
         self, acme: Shop, currency: str, minor: int, text: str
     ) -> None:
-        an_order_of(acme, currency=currency, amount_total=minor, amount_captured=minor)
+        create_order(acme, currency=currency, amount_total=minor, amount_captured=minor)
 
         [row] = exported(acme)
 
         assert (row["amount_total"], row["currency"]) == (text, currency.upper())
         assert row["amount_captured"] == text
 
-    def test_is_written_with_a_comma_where_that_is_the_custom(self, acme: Shop) -> None:
-        an_order_of(acme, amount_total=123456, amount_captured=123456)
+    def test_supports_a_decimal_comma(self, acme: Shop) -> None:
+        create_order(acme, amount_total=123456, amount_captured=123456)
 
         [row] = exported(acme, Spelling(has_decimal_comma=True))
 
@@ -143,7 +142,7 @@ class TestATrackingNumber:
     def test_has_an_apostrophe_only_where_digits_would_be_lost(
         self, acme: Shop, number: str, cell: str
     ) -> None:
-        an_order_of(acme, tracking_number=number)
+        create_order(acme, tracking_number=number)
 
         assert exported(acme)[0]["tracking_number"] == cell
 
@@ -156,19 +155,19 @@ class TestAFile:
         assert lines[1].startswith(b'"order_id","merchant_id","created_at",')
         assert len(lines) == 2
 
-    def test_tells_times_in_the_readers_zone(self, acme: Shop) -> None:
-        an_order_of(acme, created_at=datetime(2026, 6, 1, 22, 30, tzinfo=UTC))
+    def test_uses_the_requested_time_zone(self, acme: Shop) -> None:
+        create_order(acme, created_at=datetime(2026, 6, 1, 22, 30, tzinfo=UTC))
 
         assert exported(acme)[0]["created_at"] == "2026-06-01T22:30:00+00:00"
         [row] = exported(acme, Spelling(zone=ZoneInfo("Europe/Copenhagen")))
         assert row["created_at"] == "2026-06-02T00:30:00+02:00"
 
-    def test_has_each_row_once_however_many_portions_it_takes(
+    def test_has_each_row_once_across_batches(
         self, acme: Shop, rival: Shop, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         moment = datetime(2026, 6, 1, tzinfo=UTC)
-        ids = {an_order_of(acme, created_at=moment).id for _ in range(7)}
-        an_order_of(rival)
+        ids = {create_order(acme, created_at=moment).id for _ in range(7)}
+        create_order(rival)
         monkeypatch.setattr(exports, "AT_ONCE", 3)
 
         with CaptureQueriesContext(connection) as captured:
@@ -176,12 +175,13 @@ class TestAFile:
 
         assert len(rows) == 7
         assert set(rows) == ids
-        # Four portions, the last one empty, and the states and holds in each of the others.
-        assert len([one for one in captured.captured_queries if "orders_order" in one["sql"]]) == 10
+        # Four batch queries (the last is empty), plus states and holds for the other three.
+        assert (
+            len([query for query in captured.captured_queries if "orders_order" in query["sql"]])
+            == 10
+        )
 
-    def test_of_operations_and_of_the_trail_has_their_rows(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_exports_operations_and_audit_entries(self, acme: Shop, stripe: SandboxControl) -> None:
         key = new_key()
         order_id = acme.complete(acme.checkout(), key).json()["order_id"]
 

@@ -41,18 +41,18 @@ def merchant(acme):
     return Merchant.objects.get(id=acme.id)
 
 
-def sold(merchant, at, currency="usd", **facts):
+def sold(merchant, at, currency="usd", **fields):
     """Record a sale of 35.00 that includes 5.00 of tax."""
     items = [{"sku": "TEE", "name": "Tee", "quantity": 1, "unit_amount": 3000}]
     amounts = {"line_items": items, "amount_subtotal": 3000, "tax_amount": 500}
     checkout = a_checkout(merchant=merchant, currency=currency, **amounts)
-    facts = {"payment_handler": "stripe", "currency": currency, "line_items": items, **facts}
-    return an_order(checkout=checkout, created_at=at, **facts)
+    fields = {"payment_handler": "stripe", "currency": currency, "line_items": items, **fields}
+    return an_order(checkout=checkout, created_at=at, **fields)
 
 
-def read(merchant, until=JULY, **facts):
-    facts = {"begins_at": merchant.created_at, "due_at": until, **facts}
-    BalanceReading.objects.create(merchant=merchant, handler="stripe", read_until=until, **facts)
+def read(merchant, until=JULY, **fields):
+    fields = {"begins_at": merchant.created_at, "due_at": until, **fields}
+    BalanceReading.objects.create(merchant=merchant, handler="stripe", read_until=until, **fields)
 
 
 def june_at(merchant):
@@ -126,7 +126,7 @@ def test_says_where_a_providers_data_is_incomplete(acme, merchant, reading, row,
 
     text = page_text(acme)
 
-    assert [words for words in expected if words not in text] == []
+    assert [phrase for phrase in expected if phrase not in text] == []
 
 
 def test_marks_estimated_fees_in_every_report(acme, merchant, settings):
@@ -190,7 +190,7 @@ def test_a_refund_returns_the_tax_of_its_own_items(acme, stripe):
     acme.refund_at_the_desk(stripe, order_id, 1000)
     acme.hear_all(stripe)
     order = Order.objects.get(id=order_id)
-    taxes = [Decimal(each.tax) / 100 for each in read_account(order).refunds]
+    taxes = [Decimal(item_refund.tax) / 100 for item_refund in read_account(order).refunds]
 
     stripe_row, total, *_ = downloaded(acme)
     movements = lines(taken("viewer", acme, file="money-movements", **ALL_TIME))
@@ -204,10 +204,10 @@ def test_a_refund_returns_the_tax_of_its_own_items(acme, stripe):
 def test_a_converted_sale_keeps_its_tax_and_an_unknown_fee_stays_empty(acme, merchant):
     order = sold(merchant, june(2), currency="eur")
     refund(order, 700, june(3)).update(reference="re_1")
-    facts = {"merchant": merchant, "payment": order.payment_reference}
-    a_balance_transaction(gross=7000, made_at=june(2), fee=0, is_fee_known=False, **facts)
+    fields = {"merchant": merchant, "payment": order.payment_reference}
+    a_balance_transaction(gross=7000, made_at=june(2), fee=0, is_fee_known=False, **fields)
     a_balance_transaction(
-        reference="txn_2", kind="refund", source="re_1", gross=-1470, made_at=june(3), **facts
+        reference="txn_2", kind="refund", source="re_1", gross=-1470, made_at=june(3), **fields
     )
     read(merchant, until=timezone.now())
 

@@ -43,9 +43,9 @@ def june(day, hour=12, minute=0):
     return datetime(2025, 6, day, hour, minute, tzinfo=UTC)
 
 
-def sold(merchant, at, **facts):
-    checkout = a_checkout(merchant=merchant, currency=facts.get("currency", "usd"))
-    return an_order(checkout=checkout, created_at=at, **{"payment_handler": "stripe", **facts})
+def sold(merchant, at, **fields):
+    checkout = a_checkout(merchant=merchant, currency=fields.get("currency", "usd"))
+    return an_order(checkout=checkout, created_at=at, **{"payment_handler": "stripe", **fields})
 
 
 def refund(order, amount, at, status="succeeded"):
@@ -66,7 +66,7 @@ def read_until(merchant, at):
 def reconciled(merchant, **days):
     period = read_period(merchant, **days)
     totals = totals_of(period)
-    return {each.currency: each.total for each in totals}, reconcile_totals.reconcile(
+    return {summary.currency: summary.total for summary in totals}, reconcile_totals.reconcile(
         period, totals
     )
 
@@ -169,8 +169,8 @@ class TestRollups:
     @pytest.mark.parametrize("day", [2, 5])  # a day with a rollup, and one without
     def test_leave_no_gap_when_invalidated_between_batches(self, monkeypatch, day):
         merchant = a_merchant()
-        for each in (1, 2, 20):
-            sold(merchant, june(each))
+        for sale_day in (1, 2, 20):
+            sold(merchant, june(sale_day))
         try_lock, batches = DailyRollup.try_lock, []
 
         def interrupted(merchant_id, source):
@@ -186,7 +186,7 @@ class TestRollups:
         rollups = DailyRollup.objects.filter(merchant=merchant)
         assert sum(rollups.values_list("count", flat=True)) == 4
 
-    def test_give_way_to_an_uncommitted_invalidation(self):
+    def test_yield_to_an_uncommitted_invalidation(self):
         merchant = a_merchant()
         sold(merchant, june(1))
 
@@ -232,7 +232,7 @@ class TestRollups:
 
 class TestTheReconciliation:
     def test_agrees_with_the_export_and_names_pending_sums(self, acme, stripe):
-        bounced, outside, disputed, won, asked = (acme.bought() for _ in range(5))
+        bounced, outside, disputed, won, inquiry = (acme.bought() for _ in range(5))
         acme.ask(acme.bought(capture="manual"), "capture", {"amount": 2000})
         pending = acme.ask(acme.bought("pm_card_pendingRefund"), "refund", {"amount": 300})
         stripe.end_refund(pending.json()["reference"], "pending")  # stops the simulator's timer
@@ -244,7 +244,7 @@ class TestTheReconciliation:
             for order_id, reason in [
                 (disputed, "fraudulent"),
                 (won, "fraudulent"),
-                (asked, "inquiry"),
+                (inquiry, "inquiry"),
             ]
         ]
         acme.hear_all(stripe)
@@ -266,7 +266,7 @@ class TestTheReconciliation:
         assert after["usd"].movements_net == sum(Decimal(row["net"]) for row in rows) * 100
         assert Order.objects.filter(merchant=acme.id, captured_at__gte=F("created_at")).count() == 1
 
-    def test_what_was_reported_before_its_event_arrived_is_no_difference(self, acme, stripe):
+    def test_movement_reported_before_its_event_is_not_a_discrepancy(self, acme, stripe):
         bounced, disputed = acme.bought(), acme.bought()
         refund_id = acme.ask(bounced, "refund", {"amount": 1000}).json()["reference"]
         stripe.end_refund(refund_id, "failed")
@@ -280,7 +280,7 @@ class TestTheReconciliation:
 
         assert found["usd"].differences == {"Not yet reported by Stripe": 1000 - 3500}
 
-    def test_names_every_other_difference(self, monkeypatch):
+    def test_names_every_other_discrepancy(self, monkeypatch):
         without_balance_report(monkeypatch, "paypal")
         merchant = a_merchant()
         sold(merchant, june(2), payment_handler="paypal")
@@ -288,7 +288,7 @@ class TestTheReconciliation:
         sold(merchant, june(25))
         late = sold(merchant, JULY, payment_reference=f"pi_late_{merchant.id}")
         read_until(merchant, june(20))
-        for number, facts in enumerate(
+        for number, fields in enumerate(
             [
                 {"payment": f"pi_{merchant.id}", "gross": 3800},
                 {"payment": "pi_of_another_system", "gross": 900},
@@ -297,7 +297,7 @@ class TestTheReconciliation:
                 {"kind": "fee", "gross": -200, "fee": 0},
             ]
         ):
-            a_balance_transaction(merchant=merchant, reference=number, made_at=june(3), **facts)
+            a_balance_transaction(merchant=merchant, reference=number, made_at=june(3), **fields)
 
         totals, found = reconciled(merchant, **JUNE)
 

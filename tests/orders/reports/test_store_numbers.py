@@ -1,4 +1,4 @@
-"""A store's order number and line amounts, wherever people read them."""
+"""A store's order number and line amounts in search, exports, receipts and evidence."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ def test_exports_have_the_number(acme, order, file):
 
 def test_the_receipt_and_the_evidence_have_the_number_and_the_stores_subtotal(acme, order):
     letter = receipt(order)
-    with ZipFile(BytesIO(test_evidence.taken(acme, order.id))) as archive:
+    with ZipFile(BytesIO(test_evidence.download_evidence(acme, order.id))) as archive:
         page = archive.read("evidence.html").decode()
 
     assert letter.subject.endswith(f"order {order.merchant_order_id}")

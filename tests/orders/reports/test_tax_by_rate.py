@@ -170,7 +170,7 @@ class TestPartialCapture:
         for text in receipts(order):
             assert "30.00 EUR Discount (TEN) -3.00 EUR" in text.replace("−", "-")
             assert "Total 27.00 EUR Includes tax 1.77 EUR" in text
-            assert not any(words in text for words in ("18.00", "19%", "Reduction"))
+            assert not any(phrase in text for phrase in ("18.00", "19%", "Reduction"))
         assert filed(shop) == [("DE", "7", "25.23", "1.77")]
 
     def test_of_an_order_with_tax_on_top_adds_up(self, shop):

@@ -1,4 +1,4 @@
-"""Days as the merchant's calendar has them, also on the days on which the clock is changed."""
+"""Daily totals in the merchant's time zone, including daylight saving changes."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ pytestmark = pytest.mark.slow
 COPENHAGEN = ZoneInfo("Europe/Copenhagen")
 
 
-def sold(shop: Shop, local: str, *, fold: int = 0, **facts: Any) -> Any:
-    """Write an order of 35.00 of a local time in Copenhagen."""
+def create_order(shop: Shop, local: str, *, fold: int = 0, **fields: Any) -> Any:
+    """Create an order for 35.00 at a local time in Copenhagen."""
     at = datetime.fromisoformat(local).replace(tzinfo=COPENHAGEN, fold=fold).astimezone(UTC)
-    checkout = a_checkout(merchant_id=shop.id, currency=facts.get("currency", "usd"))
-    return an_order(checkout=checkout, created_at=at, **facts)
+    checkout = a_checkout(merchant_id=shop.id, currency=fields.get("currency", "usd"))
+    return an_order(checkout=checkout, created_at=at, **fields)
 
 
 def totals(shop: Shop, *, days: int, now: datetime) -> list[DayTotal]:
@@ -30,7 +30,7 @@ def totals(shop: Shop, *, days: int, now: datetime) -> list[DayTotal]:
 
 
 class TestADay:
-    def test_of_the_clock_change_in_spring_has_23_hours(self, acme: Shop) -> None:
+    def test_has_23_hours_when_daylight_saving_starts(self, acme: Shop) -> None:
         for local in (
             "2026-03-28 23:30",
             "2026-03-29 00:30",
@@ -39,46 +39,46 @@ class TestADay:
             "2026-03-29 23:30",
             "2026-03-30 00:00",
         ):
-            sold(acme, local)
+            create_order(acme, local)
 
-        found = totals(acme, days=3, now=datetime(2026, 3, 30, 12, tzinfo=UTC))
+        daily = totals(acme, days=3, now=datetime(2026, 3, 30, 12, tzinfo=UTC))
 
-        assert [(one.day.day, one.orders) for one in found] == [(28, 1), (29, 4), (30, 1)]
-        assert found[1].captured == 4 * 3500
+        assert [(total.day.day, total.orders) for total in daily] == [(28, 1), (29, 4), (30, 1)]
+        assert daily[1].captured == 4 * 3500
         length = start_of_day(date(2026, 3, 30), COPENHAGEN).astimezone(UTC) - start_of_day(
             date(2026, 3, 29), COPENHAGEN
         ).astimezone(UTC)
         assert length.total_seconds() == 23 * 3600
 
-    def test_of_the_clock_change_in_autumn_has_25_hours(self, acme: Shop) -> None:
-        sold(acme, "2026-10-24 23:59:59")
+    def test_has_25_hours_when_daylight_saving_ends(self, acme: Shop) -> None:
+        create_order(acme, "2026-10-24 23:59:59")
         for fold in (0, 1):
-            sold(acme, "2026-10-25 02:30", fold=fold)
-        sold(acme, "2026-10-25 23:59:59")
-        sold(acme, "2026-10-26 00:00")
+            create_order(acme, "2026-10-25 02:30", fold=fold)
+        create_order(acme, "2026-10-25 23:59:59")
+        create_order(acme, "2026-10-26 00:00")
 
-        found = totals(acme, days=3, now=datetime(2026, 10, 26, 12, tzinfo=UTC))
+        daily = totals(acme, days=3, now=datetime(2026, 10, 26, 12, tzinfo=UTC))
 
-        assert [(one.day.day, one.orders) for one in found] == [(24, 1), (25, 3), (26, 1)]
+        assert [(total.day.day, total.orders) for total in daily] == [(24, 1), (25, 3), (26, 1)]
 
-    def test_is_today_from_local_midnight_on(self, acme: Shop) -> None:
-        sold(acme, "2026-06-02 00:10")
+    def test_starts_at_local_midnight(self, acme: Shop) -> None:
+        create_order(acme, "2026-06-02 00:10")
         now = datetime(2026, 6, 1, 22, 30, tzinfo=UTC)  # half past midnight in Copenhagen
 
         [today] = totals(acme, days=1, now=now)
 
         assert (today.day, today.orders) == (date(2026, 6, 2), 1)
-        assert [one.orders for one in daily_totals(acme.id, days=1, time_zone="UTC", now=now)] == [
-            1
-        ]
+        assert [
+            total.orders for total in daily_totals(acme.id, days=1, time_zone="UTC", now=now)
+        ] == [1]
 
-    def test_without_an_order_is_there_with_zeros_for_each_currency(self, acme: Shop) -> None:
-        sold(acme, "2026-06-01 12:00")
-        sold(acme, "2026-06-03 12:00", currency="eur")
+    def test_without_orders_has_zeros_for_each_currency(self, acme: Shop) -> None:
+        create_order(acme, "2026-06-01 12:00")
+        create_order(acme, "2026-06-03 12:00", currency="eur")
 
-        found = totals(acme, days=3, now=datetime(2026, 6, 3, 20, tzinfo=UTC))
+        daily = totals(acme, days=3, now=datetime(2026, 6, 3, 20, tzinfo=UTC))
 
-        assert [(one.currency, one.day.day, one.orders) for one in found] == [
+        assert [(total.currency, total.day.day, total.orders) for total in daily] == [
             ("eur", 1, 0),
             ("eur", 2, 0),
             ("eur", 3, 1),
@@ -87,28 +87,24 @@ class TestADay:
             ("usd", 3, 0),
         ]
 
-    def test_counts_what_went_back_and_leaves_out_what_was_cancelled(
-        self, acme: Shop, rival: Shop
-    ) -> None:
+    def test_counts_refunds_and_excludes_cancelled_orders(self, acme: Shop, rival: Shop) -> None:
         day = "2026-06-01 12:00"
-        sold(acme, day, amount_refunded=500, payment_status="partially_refunded")
-        cancelled = sold(acme, day, amount_captured=0, payment_status="voided")
+        create_order(acme, day, amount_refunded=500, payment_status="partially_refunded")
+        cancelled = create_order(acme, day, amount_captured=0, payment_status="voided")
         brought_to(cancelled, "cancelled")
-        sold(rival, day)
+        create_order(rival, day)
 
-        [found] = totals(acme, days=1, now=datetime(2026, 6, 1, 20, tzinfo=UTC))
+        [total] = totals(acme, days=1, now=datetime(2026, 6, 1, 20, tzinfo=UTC))
 
-        assert (found.orders, found.captured, found.refunded) == (1, 3500, 500)
+        assert (total.orders, total.captured, total.refunded) == (1, 3500, 500)
         assert totals(acme, days=1, now=datetime(2026, 6, 9, 20, tzinfo=UTC)) == []
 
-    def test_tells_reserved_and_disputed_money_apart_from_what_was_captured(
-        self, acme: Shop
-    ) -> None:
+    def test_separates_authorised_disputed_and_captured_amounts(self, acme: Shop) -> None:
         day = "2026-06-01 12:00"
-        sold(acme, day)
-        sold(acme, day, amount_disputed=3500)
-        sold(acme, day, amount_captured=0, payment_status="authorized")
+        create_order(acme, day)
+        create_order(acme, day, amount_disputed=3500)
+        create_order(acme, day, amount_captured=0, payment_status="authorized")
 
-        [found] = totals(acme, days=1, now=datetime(2026, 6, 1, 20, tzinfo=UTC))
+        [total] = totals(acme, days=1, now=datetime(2026, 6, 1, 20, tzinfo=UTC))
 
-        assert (found.captured, found.reserved, found.disputed) == (7000, 3500, 3500)
+        assert (total.captured, total.reserved, total.disputed) == (7000, 3500, 3500)

@@ -1,4 +1,4 @@
-"""One search box: whatever somebody has in hand finds what it belongs to, at its own merchant."""
+"""Purchase search by ID, amount, date and buyer, scoped to a merchant."""
 
 from __future__ import annotations
 
@@ -19,14 +19,14 @@ BUYER = {"email": "Zoe.100%_Sure@Example.com", "name": "Zoë van O'Hara"}
 
 
 def found(text: str, shop: Shop | None) -> list[str]:
-    """Return the ids of the purchases that a search finds: checkouts."""
+    """Return the checkout IDs of the search results."""
     result = search(text, merchants=[shop.id] if shop else None)
     return [purchase.id for purchase in result.purchases]
 
 
 @pytest.fixture
-def bought(acme: Shop, stripe: SandboxControl) -> Order:
-    """Buy something, and something else beside it."""
+def order(acme: Shop, stripe: SandboxControl) -> Order:
+    """Create the order to search for, and an unrelated one."""
     response = acme.complete(acme.checkout(buyer=BUYER), new_key())
     acme.complete(acme.checkout(buyer={"email": "b@example.org"}, shipping_amount=0), new_key())
     return Order.objects.get(id=response.json()["order_id"])
@@ -34,19 +34,19 @@ def bought(acme: Shop, stripe: SandboxControl) -> Order:
 
 class TestAnId:
     def test_of_any_kind_finds_its_order(
-        self, acme: Shop, rival: Shop, bought: Order, stripe: SandboxControl
+        self, acme: Shop, rival: Shop, order: Order, stripe: SandboxControl
     ) -> None:
         refund = acme.call(
             "POST",
-            f"/merchants/{acme.id}/orders/{bought.id}/refund",
+            f"/merchants/{acme.id}/orders/{order.id}/refund",
             {"amount": 500},
             role="merchant",
             key="refund-" + new_key(),
         ).json()
-        Order.objects.filter(id=bought.id).update(merchant_order_id="NR. 2026/17")
+        Order.objects.filter(id=order.id).update(merchant_order_id="NR. 2026/17")
         external = ExternalMovement.objects.create(
             merchant_id=acme.id,
-            order=bought,
+            order=order,
             kind="dispute",
             handler="stripe",
             reference="dp_1234567890",
@@ -55,20 +55,20 @@ class TestAnId:
             status="open",
         )
         event = a_provider_event(
-            merchant=bought.merchant,
+            merchant=order.merchant,
             event_id="evt_1234567890" + acme.id[-8:],
             reference="ch_1234567890" + acme.id[-8:],
-            payment=bought.payment_reference,
+            payment=order.payment_reference,
         )
-        charge = Operation.objects.get(order=bought, type="charge")
-        told = OutboxEvent.objects.filter(subject=bought.id)[0]
+        charge = Operation.objects.get(order=order, type="charge")
+        outbox_event = OutboxEvent.objects.filter(subject=order.id)[0]
         for text in (
-            bought.id,
-            bought.id.upper(),
-            f"  {bought.id}\n",
-            bought.idempotency_key,
-            bought.checkout_id,
-            bought.payment_reference,
+            order.id,
+            order.id.upper(),
+            f"  {order.id}\n",
+            order.idempotency_key,
+            order.checkout_id,
+            order.payment_reference,
             charge.id,
             charge.request_id,
             refund["id"],
@@ -79,20 +79,20 @@ class TestAnId:
             event.reference,
             "NR. 2026/17",
             "nr. 2026/17",
-            f'"{bought.idempotency_key}"',
+            f'"{order.idempotency_key}"',
             charge.handler_key,
             charge.mutation_id,
-            told.event_id,
-            bought.id[:20],
+            outbox_event.event_id,
+            order.id[:20],
         ):
             result = search(text, merchants=[acme.id])
-            assert [purchase.id for purchase in result.purchases] == [bought.checkout_id], text
-            assert result.is_exact == (text != bought.id[:20]), text
-            assert bought.checkout_id in found(text, None), text
+            assert [purchase.id for purchase in result.purchases] == [order.checkout_id], text
+            assert result.is_exact == (text != order.id[:20]), text
+            assert order.checkout_id in found(text, None), text
             assert found(text, rival) == [], text
         assert search(external.reference, merchants=[acme.id]).named.movements == [external]
 
-    def test_finds_what_never_became_an_order(
+    def test_finds_a_declined_checkout(
         self, acme: Shop, rival: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(buyer=BUYER), new_key()
@@ -110,63 +110,63 @@ class TestAnId:
         assert found(BUYER["email"].upper(), acme) == [checkout]
         assert search(BUYER["email"], merchants=[rival.id]).is_empty
 
-    def test_of_the_shop_finds_a_charge_that_has_no_order_yet(
+    def test_merchant_order_number_finds_a_charge_without_an_order(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        mine, email = new_key("A"), f"{new_key()}@example.com"
-        basket = acme.checkout(metadata={"merchant_order_id": mine})
-        acme.complete(basket, new_key(), "pm_sandbox_drop_after", buyer={"email": email})
+        order_number, email = new_key("A"), f"{new_key()}@example.com"
+        checkout = acme.checkout(metadata={"merchant_order_id": order_number})
+        acme.complete(checkout, new_key(), "pm_sandbox_drop_after", buyer={"email": email})
 
-        for text in (mine, email):
-            assert found(text, None) == [basket], text
+        for text in (order_number, email):
+            assert found(text, None) == [checkout], text
 
-    def test_of_a_request_that_was_only_repeated_finds_what_it_repeated(
-        self, acme: Shop, bought: Order, stripe: SandboxControl
+    def test_replayed_request_id_finds_the_original_purchase(
+        self, acme: Shop, order: Order, stripe: SandboxControl
     ) -> None:
-        again = acme.complete(bought.checkout_id, bought.idempotency_key)
-        acme.get(f"{{m}}/idempotency-keys/{bought.idempotency_key}")  # lets the arrivals settle
+        retry = acme.complete(order.checkout_id, order.idempotency_key)
+        acme.get(f"{{m}}/idempotency-keys/{order.idempotency_key}")  # flushes the request log
 
-        result = search(again.headers["Request-Id"], merchants=[acme.id])
+        result = search(retry.headers["Request-Id"], merchants=[acme.id])
 
-        assert again.replayed
-        assert [purchase.id for purchase in result.purchases] == [bought.checkout_id]
-        assert [record.key for record in result.named.keys] == [bought.idempotency_key]
+        assert retry.replayed
+        assert [purchase.id for purchase in result.purchases] == [order.checkout_id]
+        assert [record.key for record in result.named.keys] == [order.idempotency_key]
 
     @pytest.mark.parametrize("text", ["pi_doesnotexist", "0" * 24, f"op_{'0' * 32}"])
-    def test_that_nothing_has_finds_nothing(self, acme: Shop, text: str) -> None:
+    def test_unknown_id_finds_nothing(self, acme: Shop, text: str) -> None:
         assert search(text, merchants=[acme.id]).is_empty
 
     def test_is_found_by_its_last_characters(self, acme: Shop, stripe: SandboxControl) -> None:
-        bought = Order.objects.get(id=acme.bought(metadata={"merchant_order_id": "W-2026/1047"}))
-        refused = acme.checkout(metadata={"merchant_order_id": "W-2026/1048"})
-        acme.complete(refused, new_key(), "pm_card_chargeDeclined")
+        order = Order.objects.get(id=acme.bought(metadata={"merchant_order_id": "W-2026/1047"}))
+        declined = acme.checkout(metadata={"merchant_order_id": "W-2026/1048"})
+        acme.complete(declined, new_key(), "pm_card_chargeDeclined")
 
         for text in (
             "1047",
             "w2026/1047",
             "W 2026 1047",
-            bought.id[-6:],
-            bought.id[-20:],
-            bought.checkout_id[-6:],
-            bought.payment_reference[-6:],
-            bought.idempotency_key[-8:],
+            order.id[-6:],
+            order.id[-20:],
+            order.checkout_id[-6:],
+            order.payment_reference[-6:],
+            order.idempotency_key[-8:],
         ):
-            assert found(text, acme) == [bought.checkout_id], text
-        for text in ("1048", "2026/1048", refused[-6:]):
-            assert found(text, acme) == [refused], text
+            assert found(text, acme) == [order.checkout_id], text
+        for text in ("1048", "2026/1048", declined[-6:]):
+            assert found(text, acme) == [declined], text
 
 
 class TestAnAmount:
     @pytest.mark.parametrize(
         "text", ["35", "35.00", "35,00", "35.0", "$35", "35 USD", "usd 35.00", "$35.00"]
     )
-    def test_is_read_in_one_way(self, acme: Shop, bought: Order, text: str) -> None:
-        assert found(text, acme) == [bought.checkout_id]
+    def test_matches_in_any_common_format(self, acme: Shop, order: Order, text: str) -> None:
+        assert found(text, acme) == [order.checkout_id]
 
     @pytest.mark.parametrize(
         "text", ["3500", "3,500", "35.000", "35 EUR", "350", "35.01", "-35", "35 USD EUR"]
     )
-    def test_that_differs_is_not_found(self, acme: Shop, bought: Order, text: str) -> None:
+    def test_that_differs_is_not_found(self, acme: Shop, order: Order, text: str) -> None:
         assert found(text, acme) == []
 
     def test_has_as_many_decimals_as_its_currency(self, acme: Shop, stripe: SandboxControl) -> None:
@@ -184,28 +184,32 @@ class TestAnAmount:
         assert found("12,345.00", acme) == [dollar]
         assert found("12,345 JPY", acme) == [yen]
 
-    def test_finds_what_was_refused_or_never_paid(self, acme: Shop, stripe: SandboxControl) -> None:
-        refused, unpaid = acme.checkout(), acme.checkout()
-        acme.complete(refused, new_key(), "pm_card_chargeDeclined")
+    def test_finds_declined_and_unpaid_checkouts(self, acme: Shop, stripe: SandboxControl) -> None:
+        declined, unpaid = acme.checkout(), acme.checkout()
+        acme.complete(declined, new_key(), "pm_card_chargeDeclined")
 
-        assert found("35.00", acme) == [unpaid, refused]
+        assert found("35.00", acme) == [unpaid, declined]
 
-    def test_beside_a_day_is_of_that_day(self, acme: Shop, bought: Order) -> None:
+    def test_can_be_combined_with_a_date(self, acme: Shop, order: Order) -> None:
         at = datetime(2025, 12, 10, 23, 30, tzinfo=UTC)
-        Order.objects.filter(id=bought.id).update(created_at=at)
-        purchase = [bought.checkout_id]
+        Order.objects.filter(id=order.id).update(created_at=at)
+        purchase = [order.checkout_id]
 
-        def of(text: str, time_zone: str = "UTC") -> list[str]:
+        def search_ids(text: str, time_zone: str = "UTC") -> list[str]:
             result = search(text, merchants=[acme.id], time_zone=time_zone)
             return [purchase.id for purchase in result.purchases]
 
         for text in ("35.00 10 Dec 2025", "10.12.2025 $35", "35 2025-12-10", "zoë 10 Dec 2025"):
-            assert of(text) == purchase, text
+            assert search_ids(text) == purchase, text
         for text in ("35.00 11 Dec 2025", "35.01 10 Dec 2025", "35 yesterday", "zoe last week"):
-            assert of(text) == [], text
+            assert search_ids(text) == [], text
         # It was half past eight in the morning in Tokyo.
-        assert of("35.00 11 Dec 2025", "Asia/Tokyo") == of("2025-12-11", "Asia/Tokyo") == purchase
-        assert of("35.00 10 Dec 2025", "Asia/Tokyo") == []
+        assert (
+            search_ids("35.00 11 Dec 2025", "Asia/Tokyo")
+            == search_ids("2025-12-11", "Asia/Tokyo")
+            == purchase
+        )
+        assert search_ids("35.00 10 Dec 2025", "Asia/Tokyo") == []
 
 
 class TestABuyer:
@@ -224,27 +228,29 @@ class TestABuyer:
             "sure@example",
         ],
     )
-    def test_is_found_by_the_beginnings_of_words(
-        self, acme: Shop, rival: Shop, bought: Order, text: str
+    def test_is_found_by_word_prefixes(
+        self, acme: Shop, rival: Shop, order: Order, text: str
     ) -> None:
-        assert found(text, acme) == [bought.checkout_id]
-        assert bought.checkout_id in found(text, None)
+        assert found(text, acme) == [order.checkout_id]
+        assert order.checkout_id in found(text, None)
         assert found(text, rival) == []
 
     @pytest.mark.parametrize(
         "text",
         ["oe.100", "zoe 101", "ara", "%", "_", "\\", "'", "& |", "<", "z:*"],
     )
-    def test_is_not_found_by_what_is_not_there(self, acme: Shop, bought: Order, text: str) -> None:
+    def test_is_not_matched_by_substrings_or_wildcards(
+        self, acme: Shop, order: Order, text: str
+    ) -> None:
         assert search(text, merchants=[acme.id]).is_empty
 
     @pytest.mark.parametrize(
         "text", ["", " ", "\0", "x" * 10_000, "漢字", "\ud800".encode("utf-8", "replace").decode()]
     )
-    def test_may_be_asked_for_with_anything(self, acme: Shop, text: str) -> None:
+    def test_unusual_queries_return_no_results(self, acme: Shop, text: str) -> None:
         assert search(text, merchants=[acme.id]).is_empty
 
-    def test_may_have_the_longest_name_and_address_that_are_taken(
+    def test_is_found_with_a_maximum_length_name_and_email(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         buyer = {"name": "漢" * 200, "email": f"{'e' * 64}@{'d' * 60}.{'d' * 60}.example"}
@@ -255,12 +261,14 @@ class TestABuyer:
         assert found(buyer["name"], acme) == [checkout]
         assert found(buyer["email"], acme) == [checkout]
 
-    def test_without_name_or_address_can_buy(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_without_name_or_email_can_buy(self, acme: Shop, stripe: SandboxControl) -> None:
         assert acme.complete(acme.checkout(), new_key()).status == 200
 
 
 class TestAResult:
-    def test_has_whatever_the_text_can_mean(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_includes_every_interpretation_of_the_query(
+        self, acme: Shop, stripe: SandboxControl
+    ) -> None:
         by_amount, by_key = acme.checkout(), acme.checkout(shipping_amount=100)
         for checkout, key in ((by_amount, new_key()), (by_key, "35")):
             assert acme.complete(checkout, key).status == 200
@@ -270,7 +278,7 @@ class TestAResult:
         assert [purchase.id for purchase in result.purchases] == [by_key, by_amount]
         assert not result.is_exact
 
-    def test_says_how_many_there_are(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_includes_the_total_count(self, acme: Shop, stripe: SandboxControl) -> None:
         checkouts = [acme.checkout() for _ in range(4)]
         for checkout in checkouts[:3]:
             acme.complete(checkout, new_key())
@@ -280,7 +288,7 @@ class TestAResult:
         assert [purchase.id for purchase in result.purchases] == [checkouts[2], checkouts[1]]
         assert str(result.count) == "4"
 
-    def test_begins_with_what_is_in_doubt(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_lists_unknown_outcomes_first(self, acme: Shop, stripe: SandboxControl) -> None:
         unknown, later = acme.checkout(buyer=BUYER), acme.checkout(buyer=BUYER)
         assert acme.complete(unknown, new_key(), "pm_sandbox_drop_after").status == 202
         assert acme.complete(later, new_key()).status == 200
@@ -288,15 +296,15 @@ class TestAResult:
         for text in ("zoe", "35.00", BUYER["email"]):
             assert found(text, acme) == [unknown, later], text
 
-    def test_narrows_a_list_down(
-        self, acme: Shop, rival: Shop, bought: Order, stripe: SandboxControl
+    def test_filters_a_queryset(
+        self, acme: Shop, rival: Shop, order: Order, stripe: SandboxControl
     ) -> None:
-        refused = acme.checkout(buyer=BUYER)
-        acme.complete(refused, new_key(), "pm_card_chargeDeclined")
+        declined = acme.checkout(buyer=BUYER)
+        acme.complete(declined, new_key(), "pm_card_chargeDeclined")
         orders, checkouts = Order.objects.all(), CheckoutSession.objects.all()
 
         for text in ("zoe", BUYER["email"], "35.00"):
-            assert set(matching(orders, text, merchants=[acme.id])) == {bought}, text
+            assert set(matching(orders, text, merchants=[acme.id])) == {order}, text
             purchases = matching(checkouts, text, merchants=[acme.id])
-            assert {purchase.id for purchase in purchases} == {refused, bought.checkout_id}, text
+            assert {purchase.id for purchase in purchases} == {declined, order.checkout_id}, text
             assert not matching(checkouts, text, merchants=[rival.id]), text

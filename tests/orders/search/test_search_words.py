@@ -1,4 +1,4 @@
-"""How what a customer says finds the purchase, however either of them has been written."""
+"""Search term normalisation: alternative spellings, name parts and typos."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ pytestmark = pytest.mark.slow
 
 COMPOSED, DECOMPOSED = (unicodedata.normalize(form, "José") for form in ("NFC", "NFD"))
 
-# Of each row, every name finds a buyer of every other one.
-SAME = [
+# The spellings in each row all match one another.
+EQUIVALENT_NAMES = [
     ["Müller", "Muller", "Mueller", "MÜLLER"],
     ["O'Brien", "O’Brien", "OBrien", "o´brien", "O`Brien", "OʼBrien"],
     [COMPOSED, DECOMPOSED, "Jose", "JOSÉ"],
@@ -45,13 +45,13 @@ PARTS = [
 
 
 def found(text: str, shop: Shop) -> list[str]:
-    """Return the purchases that a text finds, without those of a similar name."""
+    """Return the IDs of matching purchases, excluding fuzzy matches."""
     result = search(text, merchants=[shop.id])
     return [] if result.are_similar else [purchase.id for purchase in result.purchases]
 
 
 class TestAName:
-    @pytest.mark.parametrize("names", SAME, ids=lambda names: names[0])
+    @pytest.mark.parametrize("names", EQUIVALENT_NAMES, ids=lambda names: names[0])
     def test_is_found_in_every_spelling(self, acme: Shop, names: list[str]) -> None:
         checkouts = {acme.checkout(buyer={"name": name}) for name in names}
         acme.checkout(buyer={"name": "Somebody Else"})
@@ -69,9 +69,7 @@ class TestAName:
             assert found(other, acme) == [], other
 
     @pytest.mark.parametrize("typo", ["Lindqvits", "Lindqist", "Lindqvisst", "Kindqvist"])
-    def test_is_found_with_a_small_typo_and_says_so(
-        self, acme: Shop, rival: Shop, typo: str
-    ) -> None:
+    def test_with_a_typo_is_a_fuzzy_match(self, acme: Shop, rival: Shop, typo: str) -> None:
         checkout = acme.checkout(buyer={"name": "Anna Lindqvist"})
         acme.checkout(buyer={"name": "Anna Lindström"})
         write_names()
@@ -82,12 +80,12 @@ class TestAName:
         assert result.are_similar
         assert search(typo, merchants=[rival.id]).is_empty
 
-    def test_of_its_payment_finds_a_purchase_that_was_refused(
+    def test_given_at_payment_finds_a_checkout_without_an_order(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        refused, unknown = acme.checkout(), acme.checkout()
+        declined, unknown = acme.checkout(), acme.checkout()
         for checkout, token, name in (
-            (refused, "pm_card_chargeDeclined", "Nadia Okafor"),
+            (declined, "pm_card_chargeDeclined", "Nadia Okafor"),
             (unknown, "pm_sandbox_drop_after", "Omar Haddad"),
         ):
             acme.complete(checkout, new_key(), token, buyer={"name": name})
@@ -96,13 +94,13 @@ class TestAName:
 
 
 class TestAPurchase:
-    def test_is_found_by_its_goods_its_address_and_its_parcel(
+    def test_is_found_by_item_address_and_tracking_number(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        goods = {"sku": "LAMP-3/b", "name": "Schreibtischlampe", "quantity": 1, "unit_amount": 99}
+        item = {"sku": "LAMP-3/b", "name": "Schreibtischlampe", "quantity": 1, "unit_amount": 99}
         address = {"name": "Zoë Berg", "line1": "Nørregade 7", "city": "Århus", "country": "DK"}
         checkout = acme.checkout(
-            line_items=[goods],
+            line_items=[item],
             shipping_address=address,
             buyer={"email": "z@example.com", "phone": "+45 12 34 56 78"},
         )
@@ -119,20 +117,20 @@ class TestAPurchase:
             assert found(text, acme) == [checkout], text
 
     def test_is_found_by_its_card(self, acme: Shop, stripe: SandboxControl) -> None:
-        paid, refused = acme.checkout(), acme.checkout()
+        paid, declined = acme.checkout(), acme.checkout()
         assert acme.complete(paid, new_key()).status == 200
-        assert acme.complete(refused, new_key(), "pm_card_chargeDeclined").status == 402
+        assert acme.complete(declined, new_key(), "pm_card_chargeDeclined").status == 402
 
         for text in ("visa 4242", "4242 visa", "4242"):
             assert found(text, acme) == [paid], text
-        assert found("visa", acme) == [paid, refused]
-        assert found("0002", acme) == [refused]
+        assert found("visa", acme) == [paid, declined]
+        assert found("0002", acme) == [declined]
         assert found("visa 4243", acme) == found("amex 4242", acme) == []
 
 
-class TestOneLetter:
+class TestFuzzyMatching:
     @pytest.mark.parametrize(
-        ("word", "other", "is_off"),
+        ("word", "other", "matches"),
         [
             ("muller", "muler", True),
             ("muller", "mulller", True),
@@ -144,10 +142,10 @@ class TestOneLetter:
             ("smith", "htims", False),
         ],
     )
-    def test_may_be_wrong(self, word: str, other: str, is_off: bool) -> None:
-        assert is_one_letter_off(word, other) == is_one_letter_off(other, word) == is_off
-        if is_off:
+    def test_allows_one_edit(self, word: str, other: str, matches: bool) -> None:
+        assert is_one_letter_off(word, other) == is_one_letter_off(other, word) == matches
+        if matches:
             assert set(neighbours(word)) & set(neighbours(other))
 
-    def test_counts_in_names_alone(self) -> None:
+    def test_applies_only_to_names(self) -> None:
         assert names_in("Zoë van O'Hara-Lindström 王小明 x1234") == {"hara", "lindstrom"}

@@ -33,8 +33,8 @@ def ada(acme):
     return Acp(acme, acme.another_key("agent", "ada"))
 
 
-def look_up(shop, key, **how):
-    return shop.call("GET", f"/merchants/{shop.id}/idempotency-keys/{key}", **how)
+def look_up(shop, key, **options):
+    return shop.call("GET", f"/merchants/{shop.id}/idempotency-keys/{key}", **options)
 
 
 def found(key, shop=None):
@@ -51,8 +51,8 @@ class TestSentKey:
         document = look_up(acme, key, token=acme.another_key("agent", "ada")).json()
 
         assert (document["order_id"], document["sent_key"]) == (order_id, key)
-        assert [each["platform"] for each in document["arrivals"]] == ["ACP"] * 2
-        assert [each["route"] for each in document["other_requests"]] == ["create_checkout"]
+        assert [logged["platform"] for logged in document["arrivals"]] == ["ACP"] * 2
+        assert [logged["route"] for logged in document["other_requests"]] == ["create_checkout"]
         assert look_up(acme, key, token=acme.another_key("agent", "bob")).status == 404
         assert look_up(rival, key, role="merchant").status == 404
         assert (found(key, acme), found(key), found(key, rival)) == ([checkout], [checkout], [])
@@ -147,5 +147,5 @@ class TestPages:
             assert (paying in page, "ACP" in page) == (True, True)
         assert f"{keys}{record.id}/" in staff.see(f"{keys}?key={paying}")
         assert ":response" not in staff.see(f"{keys}?merchant={acme.id}")
-        trail = staff.see(f"/admin/audit/mutationattempt/?idempotency_key={paying}")
-        assert Order.objects.get(checkout=checkout).id in trail
+        audit_log = staff.see(f"/admin/audit/mutationattempt/?idempotency_key={paying}")
+        assert Order.objects.get(checkout=checkout).id in audit_log

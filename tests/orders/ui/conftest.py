@@ -1,4 +1,4 @@
-"""Both web faces, each with somebody who may do everything to an order."""
+"""Signed-in users for the merchant UI and the back office."""
 
 from __future__ import annotations
 
@@ -20,45 +20,45 @@ def ui():
 
 
 @dataclass(frozen=True)
-class Desk:
-    """Somebody at one of the two faces."""
+class UiUser:
+    """A signed-in user and the URL patterns of their UI."""
 
     person: Person
     pattern: str
     order_pattern: str
 
-    def path(self, order_id: str, verb: str) -> str:
-        """Return where something is done to an order."""
-        return self.pattern.format(order_id, verb)
+    def path(self, order_id: str, action: str) -> str:
+        """Return the path of an order's action form."""
+        return self.pattern.format(order_id, action)
 
     def order(self, order_id: str) -> str:
-        """Return the address of an order's page."""
+        """Return the path of an order's page."""
         return self.order_pattern.format(order_id)
 
 
-def desk_of(face: str, shop: Shop, role: str = "") -> Desk:
-    """Sit somebody down: a manager or a viewer of the shop, or staff of a group."""
-    if face == "pages":
-        return Desk(member_of(shop, role or "manager"), "/orders/{}/{}", "/orders/{}")
+def sign_in_to(ui: str, shop: Shop, role: str = "") -> UiUser:
+    """Sign in to a UI, by default as a manager or as finance staff."""
+    if ui == "pages":
+        return UiUser(member_of(shop, role or "manager"), "/orders/{}/{}", "/orders/{}")
     staff = staff_of(role or "finance")
-    return Desk(staff, "/admin/purchases/{}/{}/", "/admin/orders/order/{}/")
+    return UiUser(staff, "/admin/purchases/{}/{}/", "/admin/orders/order/{}/")
 
 
 @pytest.fixture
-def desk(acme: Shop, ui: str) -> Desk:
-    return desk_of(ui, acme)
+def ui_user(acme: Shop, ui: str) -> UiUser:
+    return sign_in_to(ui, acme)
 
 
 @dataclass
 class Reader:
-    """Somebody who reads the pages of one face."""
+    """A signed-in user who opens purchase pages in one UI."""
 
     person: Person
     base: str
     end: str
 
     def see(self, purchase_id: str, page: str = "", *, status: int = 200) -> str:
-        """Open a purchase's page, or another one about it."""
+        """Open a purchase's page, or one of its subpages."""
         request_log.flush_and_wait()
         return self.person.see(f"{self.base}{purchase_id}{page}{self.end}", status=status)
 

@@ -1,4 +1,4 @@
-"""The two web faces, for tests of what both of them have."""
+"""The merchant UI and the back office, for tests that run in both."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ from tests.shop import Shop
 
 
 @dataclass(frozen=True)
-class Face:
-    """One face, with somebody who may act there and somebody who may only look."""
+class Site:
+    """A UI, with factories for a user who can make changes and a read-only user."""
 
     name: str
     actor_at: Callable[[Shop], Person]
@@ -22,12 +22,11 @@ class Face:
         return self.name == "back office"
 
     @property
-    def other(self) -> Face:
-        """The face that the people of this one do not use."""
-        return next(face for face in FACES if face is not self)
+    def other(self) -> Site:
+        return next(site for site in SITES if site is not self)
 
 
-FACES = [
-    Face("back office", lambda _: staff_of("support"), lambda _: staff_of("auditor")),
-    Face("shop", lambda shop: member_of(shop, "manager"), lambda shop: member_of(shop, "viewer")),
+SITES = [
+    Site("back office", lambda _: staff_of("support"), lambda _: staff_of("auditor")),
+    Site("shop", lambda shop: member_of(shop, "manager"), lambda shop: member_of(shop, "viewer")),
 ]

@@ -1,4 +1,4 @@
-"""Who may sign in, at the merchants' pages and at the back office alike."""
+"""Sign-in lockouts and revoking a user's access, in both UIs."""
 
 from __future__ import annotations
 
@@ -18,29 +18,35 @@ from tests.shop import Shop
 SIGN_INS = ("/orders/sign-in", "/admin/login/")
 
 
-def tries(path: str, addresses: list[str]) -> list[int]:
-    """Try wrong passwords for one name, one from each address, and return the statuses."""
+def failed_sign_ins(path: str, addresses: list[str]) -> list[int]:
+    """Submit a wrong password for one username from each IP address, and return the statuses."""
     form = {"username": f"nobody-{secrets.token_hex(4)}", "password": "wrong"}
-    return [Client().post(path, form, REMOTE_ADDR=one).status_code for one in addresses]
+    return [Client().post(path, form, REMOTE_ADDR=ip).status_code for ip in addresses]
 
 
 @pytest.mark.parametrize("path", SIGN_INS)
 class TestWrongPasswords:
     def test_are_counted_by_ipv6_network(self, database: str, path: str) -> None:
-        statuses = tries(path, [f"2001:db8:1:2:{number:x}::{number:x}" for number in range(1, 8)])
+        statuses = failed_sign_ins(
+            path, [f"2001:db8:1:2:{number:x}::{number:x}" for number in range(1, 8)]
+        )
 
         assert statuses == [200] * 4 + [429] * 3
 
-    def test_from_other_networks_are_counted_apart(self, database: str, path: str) -> None:
-        assert tries(path, [f"2001:db8:1:{number:x}::1" for number in range(6)]) == [200] * 6
-        assert tries(path, [f"::ffff:192.0.2.{number}" for number in range(6)]) == [200] * 6
+    def test_from_other_networks_are_counted_separately(self, database: str, path: str) -> None:
+        assert (
+            failed_sign_ins(path, [f"2001:db8:1:{number:x}::1" for number in range(6)]) == [200] * 6
+        )
+        assert (
+            failed_sign_ins(path, [f"::ffff:192.0.2.{number}" for number in range(6)]) == [200] * 6
+        )
 
-    def test_from_an_ipv4_address_are_counted_however_it_is_written(
+    def test_from_ipv4_and_its_ipv6_mapping_are_counted_together(
         self, database: str, path: str
     ) -> None:
-        assert tries(path, ["192.0.2.1", "::ffff:192.0.2.1"] * 3) == [200] * 4 + [429] * 2
+        assert failed_sign_ins(path, ["192.0.2.1", "::ffff:192.0.2.1"] * 3) == [200] * 4 + [429] * 2
 
-    def test_for_a_name_longer_than_any_fit_nobody(self, database: str, path: str) -> None:
+    def test_overlong_username_gets_the_usual_error(self, database: str, path: str) -> None:
         response = Client().post(path, {"username": "x" * 300, "password": "wrong"})
 
         assert response.status_code == 200
@@ -54,9 +60,9 @@ class TestRevokePerson:
         call_command("revoke_person", person.username, *options, stdout=output)
         return output.getvalue()
 
-    @pytest.mark.parametrize("who", ["member", "staff"])
-    def test_ends_sessions_and_sign_in_at_once(self, acme: Shop, who: str) -> None:
-        person = member_of(acme, "manager") if who == "member" else staff_of("finance")
+    @pytest.mark.parametrize("kind", ["member", "staff"])
+    def test_ends_sessions_and_blocks_sign_in(self, acme: Shop, kind: str) -> None:
+        person = member_of(acme, "manager") if kind == "member" else staff_of("finance")
         user = User.objects.get(username=person.username)
         TOTPDevice.objects.create(user=user, confirmed=False)
         assert person.client.get(person.home).status_code == 200
@@ -84,16 +90,16 @@ class TestRevokePerson:
         assert f"this user created them: {key.prefix}" in self.revoke(manager)
         assert not valid.exists()
         assert acme.get(f"/merchants/{acme.id}/orders").status == 200, "other keys still work"
-        [line] = acme.mutations(mutation_type="end_access")[1:]
-        assert line["handler_response"] == {"username": manager.username}
+        [entry] = acme.mutations(mutation_type="end_access")[1:]
+        assert entry["handler_response"] == {"username": manager.username}
 
     def test_can_be_done_by_finance_for_a_member(self, acme: Shop) -> None:
         viewer = member_of(acme, "viewer")
         row = Member.objects.get(user__username=viewer.username)
-        address = f"/admin/orders/member/{row.pk}/end-access/"
+        path = f"/admin/orders/member/{row.pk}/end-access/"
 
-        assert staff_of("support").client.get(address).status_code == 403
-        page = staff_of("finance").do(address)
+        assert staff_of("support").client.get(path).status_code == 403
+        page = staff_of("finance").do(path)
 
         assert "was removed and signed out" in page
         assert viewer.client.get("/orders/").status_code == 302

@@ -1,4 +1,4 @@
-"""Totals: captured, reserved, refunded and disputed money, each by itself, on both web faces."""
+"""The totals page in both UIs."""
 
 from __future__ import annotations
 
@@ -15,16 +15,16 @@ from tests.shop import Shop
 FIGURE = re.compile(r"<dt>([^<]+)</dt><dd>([^<]+)</dd>")
 
 
-def page_of(face: str, shop: Shop) -> str:
-    if face == "support":
-        return staff_of(face).see(f"/admin/purchases/totals/?merchant={shop.id}")
-    return member_of(shop, face).see("/orders/totals")
+def totals_page(role: str, shop: Shop) -> str:
+    if role == "support":
+        return staff_of(role).see(f"/admin/purchases/totals/?merchant={shop.id}")
+    return member_of(shop, role).see("/orders/totals")
 
 
-@pytest.mark.parametrize("face", ["viewer", "support"])
+@pytest.mark.parametrize("role", ["viewer", "support"])
 class TestTotals:
-    def test_tell_reserved_and_disputed_money_apart(
-        self, acme: Shop, stripe: SandboxControl, face: str
+    def test_separate_authorised_and_disputed_amounts(
+        self, acme: Shop, stripe: SandboxControl, role: str
     ) -> None:
         acme.bought(capture="manual")
         refunded, disputed = acme.bought(), acme.bought()
@@ -32,7 +32,7 @@ class TestTotals:
         stripe.dispute(payment_of(acme, disputed), account=acme.account)
         acme.hear_all(stripe)
 
-        page = page_of(face, acme)
+        page = totals_page(role, acme)
 
         assert dict(FIGURE.findall(page)) == {
             "Gross": "70.00 USD",
@@ -44,15 +44,15 @@ class TestTotals:
             "Payments": "2",
             "Authorised, not captured": "35.00 USD",
         }
-        assert page.count("<svg") == page.count('class="chart"') + 1  # and the mark
+        assert page.count("<svg") == page.count('class="chart"') + 1  # plus the logo
 
-    def test_draw_nothing_for_a_currency_without_sales(
-        self, acme: Shop, stripe: SandboxControl, face: str
+    def test_have_no_chart_for_a_currency_without_sales(
+        self, acme: Shop, stripe: SandboxControl, role: str
     ) -> None:
         acme.bought()
         acme.bought(capture="manual", currency="eur")
 
-        page = page_of(face, acme)
+        page = totals_page(role, acme)
 
         assert "35.00 EUR" in page
         assert re.findall(r'aria-label="Gross, in (\w+)', page) == ["USD"]
@@ -81,7 +81,7 @@ def test_a_wrong_date_range_is_explained(acme: Shop) -> None:
 
 
 class TestStaff:
-    def test_are_told_when_there_is_no_such_merchant(self) -> None:
+    def test_see_an_error_for_an_unknown_merchant(self) -> None:
         page = staff_of("support").see("/admin/purchases/totals/?merchant=nobody")
 
         assert "There is no merchant with this id." in page

@@ -1,4 +1,4 @@
-"""What people are told of money is true: in searches, lists, files and forms, on both web faces."""
+"""Search, lists, exports and forms report payment states accurately in both UIs."""
 
 from __future__ import annotations
 
@@ -24,12 +24,12 @@ from tests.people import Person, member_of, staff_of
 from tests.shop import Shop, new_key
 
 ATTEMPTED_ORDER = re.compile(r'href="(/admin/purchases/[0-9a-f]{24}/)"')
-OFFERED = re.compile(r'<option value="(\w+)"')
+OPTION = re.compile(r'<option value="(\w+)"')
 
 
 @dataclass(frozen=True)
-class Side:
-    """Somebody who reads the pages of one face, and only of one merchant."""
+class MerchantView:
+    """A signed-in user who views one merchant's purchases in one UI."""
 
     person: Person
     base: str
@@ -38,10 +38,10 @@ class Side:
     exporter: str
 
     def see(self, page: str = "", **query: str) -> str:
-        """Open a page that both faces have."""
+        """Open a page that both UIs have."""
         request_log.flush_and_wait()
-        address = f"{self.base}{page}{self.end if page else ''}"
-        return self.person.see(f"{address}?{urlencode(query)}" if query else address)
+        path = f"{self.base}{page}{self.end if page else ''}"
+        return self.person.see(f"{path}?{urlencode(query)}" if query else path)
 
     def listed(self, **query: str) -> str:
         """Open the merchant's list of purchases."""
@@ -49,16 +49,16 @@ class Side:
 
 
 @pytest.fixture
-def side(ui: str, acme: Shop) -> Side:
+def merchant_view(ui: str, acme: Shop) -> MerchantView:
     if ui == "pages":
-        return Side(member_of(acme, "manager"), "/orders/", "", {}, "viewer")
+        return MerchantView(member_of(acme, "manager"), "/orders/", "", {}, "viewer")
     support = staff_of("support")
-    return Side(support, "/admin/purchases/", "/", {"merchant": acme.id}, "finance")
+    return MerchantView(support, "/admin/purchases/", "/", {"merchant": acme.id}, "finance")
 
 
 @in_both_uis
-def test_a_purchase_that_may_be_paid_is_found_by_whatever_names_it(
-    acme: Shop, stripe: SandboxControl, side: Side
+def test_unknown_payment_is_found_by_each_identifier(
+    acme: Shop, stripe: SandboxControl, merchant_view: MerchantView
 ) -> None:
     key = new_key()
     buyer = {"email": f"{key}@example.com"}
@@ -66,73 +66,75 @@ def test_a_purchase_that_may_be_paid_is_found_by_whatever_names_it(
     acme.complete(checkout, key, "pm_sandbox_drop_after")
 
     for text in (f"W-{key}", buyer["email"], key, checkout):
-        page = side.see("search", q=text)
+        page = merchant_view.see("search", q=text)
         assert "Being checked" in page, text
         assert "No money was taken" not in page
 
 
 @pytest.mark.parametrize("status", ["under_review", "lost"])
-def test_disputed_goods_are_nowhere_said_to_be_sent(
-    acme: Shop, stripe: SandboxControl, side: Side, status: str
+def test_disputed_order_is_never_shown_as_ready_to_ship(
+    acme: Shop, stripe: SandboxControl, merchant_view: MerchantView, status: str
 ) -> None:
     order_id = acme.bought()
     dispute = stripe.dispute(payment_of(acme, order_id), account=acme.account)
     stripe.move_dispute(dispute["id"], status)
     acme.hear_all(stripe)
 
-    page = side.see(order_id)
+    page = merchant_view.see(order_id)
     assert headline(page)[1].startswith("Do not ship the order.")
-    assert 'class="button primary"' not in page  # shipping is not what comes next
-    word = "Dispute lost: do not ship" if status == "lost" else "Under review: do not ship"
-    assert word in side.listed()
-    assert names(side.listed(queue="to_ship")) == []
-    assert [row["state"] for row in lines(taken(side.exporter, acme))] == [word]
+    assert 'class="button primary"' not in page  # shipping is not the primary action
+    label = "Dispute lost: do not ship" if status == "lost" else "Under review: do not ship"
+    assert label in merchant_view.listed()
+    assert names(merchant_view.listed(queue="to_ship")) == []
+    assert [row["state"] for row in lines(taken(merchant_view.exporter, acme))] == [label]
 
 
-def test_a_search_by_amount_is_complete_or_says_that_it_is_not(acme: Shop, side: Side) -> None:
-    shipping = 1_000_000 + secrets.randbelow(9_000_000)  # an amount of its own
+def test_search_by_amount_reports_truncated_results(
+    acme: Shop, merchant_view: MerchantView
+) -> None:
+    shipping = 1_000_000 + secrets.randbelow(9_000_000)  # unique to this test
     for _ in range(AT_ONCE + 1):
         acme.checkout(shipping_amount=shipping)
     amount = f"{(3000 + shipping) / 100:.2f}"
 
     for text in (amount, amount.replace(".", ","), f"{amount} {timezone.now():%d %b}"):
-        page = side.see("search", q=text)
+        page = merchant_view.see("search", q=text)
         assert f"Showing {AT_ONCE} of {AT_ONCE + 1} purchases." in page, text
 
 
 @in_both_uis
-def test_money_of_which_the_provider_has_another_amount_is_told_with_that_amount(
-    acme: Shop, stripe: SandboxControl, side: Side
+def test_wrong_amount_charge_shows_the_providers_amount(
+    acme: Shop, stripe: SandboxControl, merchant_view: MerchantView
 ) -> None:
     checkout = acme.checkout()
     acme.complete(checkout, new_key(), "pm_sandbox_wrong_amount")
 
-    page = side.see(checkout)
+    page = merchant_view.see(checkout)
 
     assert headline(page)[0].startswith("Charged 36.00 USD in error, not refunded yet.")
     assert "may have" not in page
 
 
-def test_a_refund_that_came_back_is_not_said_to_be_the_doing_of_who_asked_for_it(
-    acme: Shop, stripe: SandboxControl, side: Side
+def test_refund_failure_is_attributed_to_the_provider(
+    acme: Shop, stripe: SandboxControl, merchant_view: MerchantView
 ) -> None:
     order_id = acme.bought()
     stripe.end_refund(acme.ask(order_id, "refund").json()["reference"], "failed")
     acme.hear_all(stripe, "refund.failed")
 
-    _, _, history = side.see(order_id).rpartition("Refund of 35.00 USD failed")
+    _, _, history = merchant_view.see(order_id).rpartition("Refund of 35.00 USD failed")
 
     assert "Stripe" in history[:200]
 
 
-def test_settling_by_hand_offers_the_verdict_that_it_takes(
+def test_manual_resolution_offers_only_the_valid_outcome(
     acme: Shop, stripe: SandboxControl
 ) -> None:
     order_id, operation = lost(acme, stripe, "refund", "drop_after")
     finance, path = staff_of("finance"), settle_page(operation)
 
     page = finance.see(path)
-    [verdict] = OFFERED.findall(page)
+    [verdict] = OPTION.findall(page)
     [reference] = re.findall(r"Provider ID: (\w+)", page)
     settled = finance.do(path, verdict=verdict, reference=reference, reason=FINDING)
 
@@ -141,28 +143,28 @@ def test_settling_by_hand_offers_the_verdict_that_it_takes(
     assert acme.order(order_id)["amount_refunded"] == 3500
 
 
-def test_the_audit_log_leads_to_the_purchase_of_an_order_that_never_came_to_be(acme: Shop) -> None:
+def test_audit_log_links_a_declined_attempt_to_its_purchase(acme: Shop) -> None:
     key = new_key()
     acme.complete(acme.checkout(), key, "pm_card_chargeDeclined")
     support = staff_of("support")
 
-    [address] = set(
+    [path] = set(
         ATTEMPTED_ORDER.findall(support.see(f"/admin/audit/mutationattempt/?idempotency_key={key}"))
     )
 
-    assert headline(support.see(address))[0].startswith("Declined: ")
+    assert headline(support.see(path))[0].startswith("Declined: ")
 
 
-def test_support_asks_finance_for_what_it_may_not_refund(acme: Shop) -> None:
-    """The limit is in dollars, and says nothing of other currencies."""
+def test_support_needs_approval_without_a_limit_in_the_currency(acme: Shop) -> None:
+    """A USD limit does not apply to other currencies."""
     support = staff_of("support")
     in_dollars, in_euros = acme.bought(), acme.bought(currency="eur")
 
-    def offers(order_id: str) -> list[str]:
+    def refund_links(order_id: str) -> list[str]:
         page = support.see(f"/admin/purchases/{order_id}/")
         return re.findall(r">((?:Ask finance to r|R)efund)</a>", page)
 
-    assert offers(in_dollars) == ["Ask finance to refund"]
+    assert refund_links(in_dollars) == ["Ask finance to refund"]
     limit(acme, 1000)
-    assert offers(in_dollars) == ["Refund"]
-    assert offers(in_euros) == ["Ask finance to refund"]
+    assert refund_links(in_dollars) == ["Refund"]
+    assert refund_links(in_euros) == ["Ask finance to refund"]

@@ -48,8 +48,8 @@ class TestDashboard:
     def test_shows_each_figure_and_links_each_bar_to_its_purchases(self, acme, stripe):
         acme.ask(acme.bought(**named("ann")), "refund", {"amount": 500})
         retried, key = acme.checkout(**named("bob")), new_key()
-        for each in (key, key, key, new_key()):
-            acme.complete(retried, each)
+        for attempt_key in (key, key, key, new_key()):
+            acme.complete(retried, attempt_key)
         paid_later = acme.checkout(**named("cy"))
         acme.complete(paid_later, new_key(), DECLINE)
         acme.complete(paid_later, new_key())

@@ -8,10 +8,12 @@ from tests.vat_shop import buy_items
 
 
 @in_both_uis
-def test_shows_the_amount_first_and_refunds_once(acme, desk):
+def test_shows_the_amount_first_and_refunds_once(acme, ui_user):
     order_id = buy_items(acme)
     chosen = {"unshipped_0": "3", "shipping": "4.95", "restock": "on", "reason": "Broken"}
-    form = desk.person.opens(desk.path(order_id, "refund-items"), says="Calculate refund", **chosen)
+    form = ui_user.person.opens(
+        ui_user.path(order_id, "refund-items"), says="Calculate refund", **chosen
+    )
 
     assert "3 × The mug and shipping comes to 34.92 USD" in form.send().text
     assert acme.order(order_id)["amount_refunded"] == 0
@@ -108,18 +110,18 @@ def test_a_download_has_a_plain_quantity(acme):
 def test_only_a_refund_by_amount_says_that_it_does_not_restock(acme):
     order_id, manager = buy_items(acme), member_of(acme, "manager")
 
-    pages = [manager.see(f"/orders/{order_id}/{verb}") for verb in ("refund", "cancel-order")]
+    pages = [manager.see(f"/orders/{order_id}/{action}") for action in ("refund", "cancel-order")]
 
     assert ["does not restock" in page for page in pages] == [True, False]
 
 
-def test_the_two_refund_forms_link_to_each_other_until_one_is_sent(acme, desk):
+def test_the_two_refund_forms_link_to_each_other_until_one_is_sent(acme, ui_user):
     order_id = acme.bought()
-    by_amount, by_item = (desk.path(order_id, verb) for verb in ("refund", "refund-items"))
-    assert f'href="{by_item}"' in desk.person.see(by_amount)
-    assert f'href="{by_amount}"' in desk.person.see(by_item)
+    by_amount, by_item = (ui_user.path(order_id, action) for action in ("refund", "refund-items"))
+    assert f'href="{by_item}"' in ui_user.person.see(by_amount)
+    assert f'href="{by_amount}"' in ui_user.person.see(by_item)
 
-    form = desk.person.opens(by_amount, amount="5", reason="Late")
+    form = ui_user.person.opens(by_amount, amount="5", reason="Late")
     form.send()
 
-    assert by_item not in desk.person.see(f"{by_amount}?intent={form.fields['intent']}")
+    assert by_item not in ui_user.person.see(f"{by_amount}?intent={form.fields['intent']}")

@@ -17,7 +17,7 @@ from tests.buyer import ADDRESS, EMAIL, Tab
 from tests.orders.erasure.scans import erase
 from tests.orders.erasure.test_everywhere import run_workers
 from tests.orders.mails.conftest import mails  # noqa: F401
-from tests.orders.reports.test_evidence import evidence_in, taken, verified
+from tests.orders.reports.test_evidence import download_evidence, evidence_in, run_verify
 from tests.people import member_of, staff_of
 from tests.protocols.mcp import tool_request
 from tests.shop import open_shop
@@ -51,7 +51,7 @@ def test_a_purchase_shows_the_consent_in_force_for_it(acme, assistant, tmp_path)
     manager, support = member_of(acme, "viewer"), staff_of("support")
 
     pages = [manager.see(f"/orders/{order_id}"), support.see(f"/admin/purchases/{order_id}/")]
-    archive = taken(acme, order_id)
+    archive = download_evidence(acme, order_id)
 
     for page in pages:
         shown = facts(page)
@@ -74,8 +74,8 @@ def test_a_purchase_shows_the_consent_in_force_for_it(acme, assistant, tmp_path)
     assert escape(consent.wording) in printed
     assert facts(printed)["Limit at this payment"] == "80.00 USD a month"
     (tmp_path / "evidence.zip").write_bytes(archive)
-    assert verified(tmp_path / "evidence.zip")
-    assert evidence_in(taken(acme, acme.bought()))["consent"] is None
+    assert run_verify(tmp_path / "evidence.zip")
+    assert evidence_in(download_evidence(acme, acme.bought()))["consent"] is None
 
 
 @pytest.mark.usefixtures("mails")
@@ -84,10 +84,10 @@ def test_evidence_says_whether_the_buyer_was_emailed_until_the_erasure(acme, ass
     order_id = assistant.pay_saved(assistant.cart())["order_id"]
     run_workers(acme)
 
-    evidence = evidence_in(taken(acme, order_id))
+    evidence = evidence_in(download_evidence(acme, order_id))
     page = member_of(acme, "viewer").see(f"/orders/{order_id}")
     erase(acme.id, "--email", EMAIL, "--yes", "--force")
-    erased = evidence_in(taken(acme, order_id))
+    erased = evidence_in(download_evidence(acme, order_id))
 
     sent = evidence["consent"]["notifications"]
     assert {(mail["type"], mail["recipient"], mail["status"]) for mail in sent} == {
@@ -173,7 +173,7 @@ def test_nothing_shows_the_ids_that_could_charge_the_saved_method(handler):
         texts.append(b"".join(export.streaming_content).decode())
     for order in Order.objects.filter(merchant=shop.id):
         texts.append(staff.see(f"/admin/purchases/{order.id}/"))
-        texts.append(str(evidence_in(taken(shop, order.id))))
+        texts.append(str(evidence_in(download_evidence(shop, order.id))))
 
     secrets = {consent.token, consent.customer} - {"", consent.id}  # Adyen's customer is our id
     assert re.findall(f".{{0,80}}(?:{'|'.join(map(re.escape, secrets))})", "\n".join(texts)) == []

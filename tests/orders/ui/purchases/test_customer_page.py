@@ -1,4 +1,4 @@
-"""One customer, one page: what both web faces say of all their money at a merchant."""
+"""The customer page, with a buyer's purchases and totals at one merchant."""
 
 from __future__ import annotations
 
@@ -11,20 +11,20 @@ from tests.shop import Shop, new_key
 BUYER = {"email": "zoe@example.com", "name": "Zoe O'Hara"}
 
 
-class TestACustomer:
+class TestCustomerPage:
     @in_both_uis
-    def test_has_all_purchases_refusals_and_refunds_on_one_page(
+    def test_lists_purchases_declines_and_refunds(
         self, acme: Shop, rival: Shop, reader: Reader
     ) -> None:
         first = acme.bought(buyer=BUYER, metadata={"merchant_order_id": "W-1"})
         acme.ask(first, "refund", {"amount": 500})
         acme.bought(buyer=BUYER, currency="eur", metadata={"merchant_order_id": "W-2"})
-        refused = acme.checkout(buyer=BUYER, metadata={"merchant_order_id": "W-3"})
-        acme.complete(refused, new_key(), "pm_card_chargeDeclined")
+        declined = acme.checkout(buyer=BUYER, metadata={"merchant_order_id": "W-3"})
+        acme.complete(declined, new_key(), "pm_card_chargeDeclined")
         acme.bought(buyer={"email": "bo@example.com"}, metadata={"merchant_order_id": "W-4"})
         rival.bought(buyer=BUYER, metadata={"merchant_order_id": "W-5"})
 
-        page = reader.see(refused, "/customer")
+        page = reader.see(declined, "/customer")
 
         assert re.findall(r">(W-\d)</a>", page) == ["W-3", "W-2", "W-1"]
         sums = re.findall(r"<dt>([^<]*)</dt><dd>([^<]*)</dd>", page)
@@ -35,20 +35,20 @@ class TestACustomer:
         ]
         assert "1 payment declined." in page
 
-    def test_is_told_that_no_money_was_taken_only_where_that_is_known(
+    def test_reports_no_charge_only_when_all_outcomes_are_known(
         self, acme: Shop, reader: Reader
     ) -> None:
-        refused, unknown = acme.checkout(buyer=BUYER), acme.checkout(buyer=BUYER)
-        acme.complete(refused, new_key(), "pm_card_chargeDeclined")
-        assert "<p>No money was taken.</p>" in reader.see(refused, "/customer")
+        declined, unknown = acme.checkout(buyer=BUYER), acme.checkout(buyer=BUYER)
+        acme.complete(declined, new_key(), "pm_card_chargeDeclined")
+        assert "<p>No money was taken.</p>" in reader.see(declined, "/customer")
 
         assert acme.complete(unknown, new_key(), "pm_sandbox_drop_after").status == 202
 
-        page = reader.see(refused, "/customer")
+        page = reader.see(declined, "/customer")
         assert "<p>No money was taken.</p>" not in page
         assert "Being checked: 35.00 USD may have been taken" in page
 
-    def test_has_unknown_refunds_apart_from_those_on_their_way(
+    def test_separates_unknown_and_pending_refunds(
         self, acme: Shop, stripe: SandboxControl, reader: Reader
     ) -> None:
         pending = acme.bought("pm_card_pendingRefund", buyer=BUYER)

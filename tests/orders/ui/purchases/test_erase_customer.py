@@ -29,11 +29,11 @@ def buyer_of(order_id):
 
 @pytest.mark.usefixtures("mails")
 @in_both_uis
-def test_previews_then_erases_once_with_the_password(acme, desk):
+def test_previews_then_erases_once_with_the_password(acme, ui_user):
     with_address(member_of(acme, "manager"))
     consent = Assistant.of(stocked(acme)).grant()
-    order_id, person = Order.objects.get(checkout=consent.checkout_id).id, desk.person
-    path = re.search(r'href="(\S*erase\S*)"', person.see(desk.path(order_id, "customer")))[1]
+    order_id, person = Order.objects.get(checkout=consent.checkout_id).id, ui_user.person
+    path = re.search(r'href="(\S*erase\S*)"', person.see(ui_user.path(order_id, "customer")))[1]
     notices = Mail.objects.filter(merchant=acme.id, kind="security", subject__contains="erased")
 
     preview = person.see(path)

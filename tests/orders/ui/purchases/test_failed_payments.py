@@ -29,16 +29,16 @@ def test_an_account_that_cannot_charge_is_reported_until_a_retry_succeeds(acme, 
     assert (concern_titles(acme), metric_queues(acme)) == ([], [])
 
 
-def test_a_form_names_the_missing_permission(acme, stripe, desk):
+def test_a_form_names_the_missing_permission(acme, stripe, ui_user):
     order_id = acme.bought()
     acme.charge_through(stripe.restricted_key(acme.account, without=["refunds:write"]))
 
-    page = desk.person.do(desk.path(order_id, "refund"), reason="Returned")
+    page = ui_user.person.do(ui_user.path(order_id, "refund"), reason="Returned")
 
     assert "rak_refund_write" in page.partition("payment setup is not working")[2]
 
 
-def test_a_used_payment_method_is_no_decline(acme, stripe, reader):
+def test_a_used_payment_method_is_not_a_decline(acme, stripe, reader):
     token, checkout = stripe.payment_method(acme.account), acme.checkout()
     acme.bought(token)
     acme.complete(checkout, new_key(), token)

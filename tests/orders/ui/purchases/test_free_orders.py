@@ -6,7 +6,7 @@ from zipfile import ZipFile
 from orders.purchases.request_status import what_happened
 from tests.orders.mails.conftest import mails as mails
 from tests.orders.mails.test_send import deliver
-from tests.orders.ui.purchases.test_purchase_page import answer, headline
+from tests.orders.ui.purchases.test_purchase_page import charge_verdict, headline
 from tests.orders.ui.states import (
     findings,
     is_listed,
@@ -28,7 +28,7 @@ class TestAFreeOrder:
         page = reader.see(order_id)
 
         assert headline(page) == (MESSAGE, "Ship the order.")
-        assert answer(page)[:2] == ("good", f"No. {MESSAGE}")
+        assert charge_verdict(page)[:2] == ("good", f"No. {MESSAGE}")
         assert "Free order placed" in page
         for phrase in ("No payment attempts", "Paid", "Captured", ">Refund<"):
             assert phrase not in page

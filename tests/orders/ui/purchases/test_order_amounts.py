@@ -6,7 +6,7 @@ from django.utils import timezone
 from orders.currencies import MAX_AMOUNT
 from orders.reports.totals import daily_totals
 from tests.orders.api.payments import payment_of
-from tests.orders.ui.purchases.test_purchase_page import answer, headline
+from tests.orders.ui.purchases.test_purchase_page import charge_verdict, headline
 from tests.orders.ui.states import (
     is_listed,
     priced,
@@ -19,14 +19,14 @@ from tests.shop import new_key
 
 
 class TestAPartialCapture:
-    def test_is_made_on_the_form_and_reported_everywhere(self, acme, desk):
+    def test_is_made_on_the_form_and_reported_everywhere(self, acme, ui_user):
         order_id = acme.bought(capture="manual")
 
-        page = desk.person.do(desk.path(order_id, "capture"), amount="20")
+        page = ui_user.person.do(ui_user.path(order_id, "capture"), amount="20")
 
         assert "20.00 USD captured, 15.00 USD released." in page
         assert "Partially captured" in page
-        assert answer(page)[1] == "No. 20.00 USD was charged once."
+        assert charge_verdict(page)[1] == "No. 20.00 USD was charged once."
         assert "Paid: 20.00 USD\nNot charged: 15.00 USD" in receipt_text(order_id)
         [row] = lines(taken("viewer", acme))
         assert (row["amount_captured"], row["amount_refunded"]) == ("20.00", "0.00")
@@ -43,13 +43,13 @@ class TestAPartialCapture:
             assert acme.order(order_id)["amount_captured"] == 0
 
 
-def test_the_rest_of_a_partly_lost_dispute_is_refunded(acme, stripe, desk):
+def test_the_rest_of_a_partly_lost_dispute_is_refunded(acme, stripe, ui_user):
     order_id = acme.bought(**priced(10_000))
     dispute = stripe.dispute(payment_of(acme, order_id), amount=3000, account=acme.account)
     stripe.move_dispute(dispute["id"], "lost", is_charge_refundable=True)
     acme.hear_all(stripe)
 
-    page = desk.person.do(desk.path(order_id, "refund"), reason="Returned")
+    page = ui_user.person.do(ui_user.path(order_id, "refund"), reason="Returned")
     assert headline(page)[0].endswith("returned 30.00 USD to the buyer. Refunded: 70.00 USD.")
 
     stripe.end_refund(acme.operations()[0]["reference"], "failed")

@@ -1,4 +1,4 @@
-"""Pending operations read as waiting, never as unknown, and reach a person when overdue."""
+"""Pending operations are shown as waiting, never as unknown, and are escalated when overdue."""
 
 from datetime import timedelta
 
@@ -10,7 +10,7 @@ from orders.handlers.base import PROVIDER, Outcome, Result
 from orders.models import Operation
 from orders.payments import look_up
 from orders.payments.settle import settle
-from tests.orders.ui.purchases.test_purchase_page import answer, headline
+from tests.orders.ui.purchases.test_purchase_page import charge_verdict, headline
 from tests.orders.ui.states import (
     concern_titles,
     findings,
@@ -35,18 +35,18 @@ class TestAHandOff:
 
         assert purchase(acme, checkout)["status_detail"] == "waiting_for_buyer"
         assert f"{deadline:%H:%M} UTC" in headline(page)[0]
-        assert "waiting for the buyer" in answer(page)[1]
+        assert "waiting for the buyer" in charge_verdict(page)[1]
         for phrase in ("Being checked", "outcome is unknown", "may have", "No money was taken"):
             assert phrase not in page
         assert is_listed(acme, checkout, "state=waiting_for_buyer")
         assert not is_listed(acme, checkout, "queue=being_checked")
         assert (concern_titles(acme), metric_queues(acme)) == ([], ["waiting_for_buyer"])
 
-    def test_is_no_unknown_outcome_for_the_buyers_other_order(self, acme, reader):
+    def test_is_not_an_unknown_outcome_for_the_buyers_other_order(self, acme, reader):
         buyer = {"email": "zoe@example.com"}
         hand_off(acme, buyer=buyer)
 
-        assert answer(reader.see(acme.bought(buyer=buyer)))[1].startswith("Not so far")
+        assert charge_verdict(reader.see(acme.bought(buyer=buyer)))[1].startswith("Not so far")
 
     def test_becomes_a_finding_if_it_outlives_its_deadline(self, acme):
         _, operation = hand_off(acme)
@@ -56,7 +56,7 @@ class TestAHandOff:
 
         assert "still waiting for the buyer" in findings(acme)["waiting_for_long"]
 
-    def test_that_expired_is_no_decline(self, acme):
+    def test_expiry_is_not_a_decline(self, acme):
         checkout, operation = hand_off(acme)
         Operation.objects.filter(id=operation["id"]).update(action_expires_at=database_now())
 
@@ -92,7 +92,7 @@ class TestAPendingRefund:
 
         assert "is pending at the payment provider" in page
 
-    def test_reaches_a_person_only_after_two_weeks(self, acme):
+    def test_is_escalated_only_after_two_weeks(self, acme):
         operation = acme.ask(acme.bought("pm_card_pendingRefund"), "refund").json()
         staff, path = staff_of("support"), f"/admin/orders/operation/?merchant={acme.id}&outcome="
 

@@ -40,8 +40,8 @@ EXPECTED = {
 }
 
 
-def act(shop: Shop, order_id: str, verb: str, **body: int) -> None:
-    path = f"/merchants/{shop.id}/orders/{order_id}/{verb}"
+def act(shop: Shop, order_id: str, action: str, **body: int) -> None:
+    path = f"/merchants/{shop.id}/orders/{order_id}/{action}"
     response = shop.call("POST", path, body, role="merchant", key=new_key())
     assert response.status < 300, response.content
 
@@ -97,9 +97,9 @@ def test_a_refund_date_is_the_refunds_own(
         created_at=at,
     )
     query = "date=refunded&since=2025-03-02&until=2025-03-02"
-    auditor, of_shop = staff_of("auditor"), f"/admin/purchases/?merchant={shop.id}&{query}"
+    auditor, staff_path = staff_of("auditor"), f"/admin/purchases/?merchant={shop.id}&{query}"
 
     both = {ours[-8:], external[-8:]}
     assert set(names(member_of(shop, "viewer").see(f"/orders/?{query}"))) == both
-    assert set(names(auditor.see(f"{of_shop}&zone=merchant"))) == both
-    assert names(auditor.see(of_shop)) == []
+    assert set(names(auditor.see(f"{staff_path}&zone=merchant"))) == both
+    assert names(auditor.see(staff_path)) == []

@@ -1,4 +1,4 @@
-"""The list of purchases: work queues, filters and views, alike for merchants and for staff."""
+"""The purchase list's work queues, filters and saved views, in both UIs."""
 
 from __future__ import annotations
 
@@ -35,46 +35,51 @@ pytestmark = pytest.mark.usefixtures("alone")
 
 
 def names(page: str) -> list[str]:
-    """Return a list's purchases by the merchant's own numbers, or else by the ends of their ids."""
-    return [end if name.startswith(("#", "No order")) else name for end, name in ROW.findall(page)]
+    """Return each listed purchase's merchant order number, or its ID suffix if it has none."""
+    return [
+        suffix if name.startswith(("#", "No order")) else name for suffix, name in ROW.findall(page)
+    ]
 
 
-def ends(ids: set[str]) -> set[str]:
-    """Return these ids as `names` does."""
-    return {each[-8:] for each in ids}
+def id_suffixes(ids: set[str]) -> set[str]:
+    """Shorten IDs in the same way as `names`."""
+    return {purchase_id[-8:] for purchase_id in ids}
 
 
 @pytest.fixture
 def manager(acme: Shop) -> Person:
-    """Return a manager of acme."""
     return member_of(acme, "manager")
 
 
 class TestAWorkQueue:
-    def test_and_the_state_filter_list_the_purchases_in_their_states(
+    def test_queues_and_state_filters_list_the_matching_purchases(
         self, acme: Shop, rival: Shop, stripe: SandboxControl, manager: Person
     ) -> None:
         purchases = {**paid_orders(acme, stripe), **checkouts_without_orders(acme, stripe)}
         rival.bought()
         support = staff_of("support")
-        baskets = {Sign.CANCELED, Sign.EXPIRED, Sign.UNPAID}
+        unattempted = {Sign.CANCELED, Sign.EXPIRED, Sign.UNPAID}
 
-        everything = manager.see("/orders/")
+        unfiltered = manager.see("/orders/")
 
-        tried = {each for each, sign in purchases.items() if sign not in baskets}
-        assert set(names(everything)) == ends(tried)
-        for sign in set(Sign) - {*baskets, *MOVED_STATES}:
-            expected = {each for each, state in purchases.items() if state == sign}
-            assert set(names(manager.see(f"/orders/?state={sign}"))) == ends(expected), sign
-        counts = dict(TAB.findall(everything))
+        attempted = {
+            purchase_id for purchase_id, flag in purchases.items() if flag not in unattempted
+        }
+        assert set(names(unfiltered)) == id_suffixes(attempted)
+        for flag in set(Sign) - {*unattempted, *MOVED_STATES}:
+            expected = {purchase_id for purchase_id, state in purchases.items() if state == flag}
+            assert set(names(manager.see(f"/orders/?state={flag}"))) == id_suffixes(expected), flag
+        counts = dict(TAB.findall(unfiltered))
         for queue in QUEUES:
             if not queue.signs:
                 continue
-            waiting = {each for each, sign in purchases.items() if sign in queue.signs}
-            assert set(names(manager.see(f"/orders/?queue={queue.name}"))) == ends(waiting)
+            waiting = {
+                purchase_id for purchase_id, flag in purchases.items() if flag in queue.signs
+            }
+            assert set(names(manager.see(f"/orders/?queue={queue.name}"))) == id_suffixes(waiting)
             assert counts.get(queue.words, "0") == str(len(waiting)), queue.name
-            of_acme = f"/admin/purchases/?queue={queue.name}&merchant={acme.id}"
-            assert set(names(support.see(of_acme))) == ends(waiting)
+            staff_path = f"/admin/purchases/?queue={queue.name}&merchant={acme.id}"
+            assert set(names(support.see(staff_path))) == id_suffixes(waiting)
 
     def test_is_counted_up_to_a_limit(self, acme, rival, stripe, manager, monkeypatch):
         monkeypatch.setattr(purchase_tabs, "COUNTED", 2)
@@ -82,29 +87,29 @@ class TestAWorkQueue:
             shop.bought()
 
         assert dict(TAB.findall(manager.see("/orders/")))["To ship"] == "2"
-        everybody = staff_of("support").see("/admin/purchases/")
-        assert dict(TAB.findall(everybody))["To ship"] == "2+"
+        staff_page = staff_of("support").see("/admin/purchases/")
+        assert dict(TAB.findall(staff_page))["To ship"] == "2+"
 
-    def test_of_likely_duplicates_has_both_until_somebody_closes_it(
+    def test_duplicates_queue_lists_and_exports_both_orders(
         self, acme: Shop, stripe: SandboxControl, manager: Person
     ) -> None:
         buyer = {"email": "twice@example.com"}
-        twice = {acme.bought(buyer=buyer) for _ in range(2)}
+        duplicates = {acme.bought(buyer=buyer) for _ in range(2)}
         acme.bought(buyer={"email": "once@example.com"})
 
         watch_anomalies()
 
-        assert set(names(manager.see("/orders/?queue=duplicates"))) == ends(twice)
+        assert set(names(manager.see("/orders/?queue=duplicates"))) == id_suffixes(duplicates)
         exported = lines(manager.client.post("/orders/export?queue=duplicates"))
-        assert {row["order_id"] for row in exported} == twice
+        assert {row["order_id"] for row in exported} == duplicates
 
-    def test_of_follow_ups_has_what_ones_own_side_wants_to_look_at_again(
+    def test_follow_ups_queue_lists_due_comments_from_the_same_ui(
         self, acme: Shop, stripe: SandboxControl, manager: Person
     ) -> None:
-        refused, unpaid, later = acme.checkout(), acme.checkout(), acme.checkout()
-        acme.complete(refused, new_key(), "pm_card_chargeDeclined")
+        declined, unpaid, later = acme.checkout(), acme.checkout(), acme.checkout()
+        acme.complete(declined, new_key(), "pm_card_chargeDeclined")
         now = timezone.now()
-        for checkout, due_at in ((refused, now), (unpaid, now), (later, now + timedelta(days=1))):
+        for checkout, due_at in ((declined, now), (unpaid, now), (later, now + timedelta(days=1))):
             Comment.objects.create(
                 id=new_key("com_"),
                 merchant_id=acme.id,
@@ -115,19 +120,23 @@ class TestAWorkQueue:
                 follow_up_at=due_at,
             )
 
-        assert set(names(manager.see("/orders/?queue=follow_ups"))) == ends({refused, unpaid})
-        of_staff = staff_of("support").see(f"/admin/purchases/?queue=follow_ups&merchant={acme.id}")
-        assert names(of_staff) == []
+        assert set(names(manager.see("/orders/?queue=follow_ups"))) == id_suffixes(
+            {declined, unpaid}
+        )
+        staff_page = staff_of("support").see(
+            f"/admin/purchases/?queue=follow_ups&merchant={acme.id}"
+        )
+        assert names(staff_page) == []
 
 
 class TestTheList:
-    @pytest.mark.parametrize("is_refused_first", [False, True])
-    def test_has_a_charge_that_only_the_provider_knows(
-        self, acme: Shop, stripe: SandboxControl, manager: Person, is_refused_first: bool
+    @pytest.mark.parametrize("is_declined_first", [False, True])
+    def test_includes_a_charge_recorded_only_at_the_provider(
+        self, acme: Shop, stripe: SandboxControl, manager: Person, is_declined_first: bool
     ) -> None:
         checkout, _, _ = bought(acme)
         lose_purchase(checkout)
-        if is_refused_first:
+        if is_declined_first:
             assert acme.complete(checkout, new_key(), "pm_card_chargeDeclined").status == 402
         reconciled(acme)
 
@@ -135,7 +144,7 @@ class TestTheList:
             assert names(manager.see(f"/orders/{filters}")) == [checkout[-8:]], filters
         assert names(manager.see("/orders/?state=refused")) == []
 
-    def test_has_a_lost_charge_however_many_another_merchant_has(
+    def test_limits_lost_charges_per_merchant(
         self, acme: Shop, rival: Shop, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setattr("orders.purchases.purchase_lists.FEW", 1)
@@ -149,7 +158,7 @@ class TestTheList:
             page = member_of(shop, "viewer").see("/orders/?queue=being_checked")
             assert names(page) == [checkout[-8:]]
 
-    def test_has_a_purchase_once_that_was_refused_before_it_was_paid(
+    def test_lists_a_purchase_once_after_declines_and_a_payment(
         self, acme: Shop, stripe: SandboxControl, manager: Person
     ) -> None:
         checkout = acme.checkout()
@@ -161,19 +170,19 @@ class TestTheList:
 
         assert names(manager.see("/orders/")) == [order[-8:]]
 
-    def test_shows_orders_and_refusals_once_there_and_back(
+    def test_paginates_orders_and_declines_in_both_directions(
         self, acme: Shop, manager: Person
     ) -> None:
         at = timezone.now()
-        made = set()
+        created = set()
         for number in range(AT_ONCE + 10):
             checkout = a_checkout(merchant_id=acme.id)
             moment = at - timedelta(seconds=number // 3)  # some at the same moment
             if number % 2:
-                made.add(an_order(checkout=checkout, created_at=moment).id)
+                created.add(an_order(checkout=checkout, created_at=moment).id)
             else:
                 brought_to(an_operation(checkout=checkout, created_at=moment), "failed")
-                made.add(checkout.id)
+                created.add(checkout.id)
 
         first = manager.see("/orders/")
         query = NEXT.search(first)
@@ -183,8 +192,8 @@ class TestTheList:
         assert back is not None
 
         assert len(names(first)) == AT_ONCE
-        assert set(names(first) + names(second)) == ends(made)
-        assert len(names(first) + names(second)) == len(made)
+        assert set(names(first) + names(second)) == id_suffixes(created)
+        assert len(names(first) + names(second)) == len(created)
         assert names(manager.see(f"/orders/?{back[1]}")) == names(first)
 
     @pytest.mark.parametrize(("counted", "count"), [(3, "more than 3"), (12, "12")])
@@ -193,32 +202,32 @@ class TestTheList:
     ):
         monkeypatch.setattr(purchase_list, "AT_ONCE", 2)
         monkeypatch.setattr(purchase_lists, "COUNTED", counted)
-        at, made = timezone.now(), []
+        at, created = timezone.now(), []
         for age, kind in enumerate("ddoddddoodod"):
             checkout, moment = a_checkout(merchant_id=acme.id), at - timedelta(seconds=age)
             if kind == "o":
-                made.append(an_order(checkout=checkout, created_at=moment).id[-8:])
+                created.append(an_order(checkout=checkout, created_at=moment).id[-8:])
             else:
                 brought_to(an_operation(checkout=checkout, created_at=moment), "failed")
-                made.append(checkout.id[-8:])
+                created.append(checkout.id[-8:])
 
         pages = [manager.see("/orders/")]
         while query := NEXT.search(pages[-1]):
             pages.append(manager.see(f"/orders/?{query[1]}"))
         back = manager.see(f"/orders/?{PREVIOUS.search(pages[-1])[1]}")
 
-        assert [name for page in pages for name in names(page)] == made
+        assert [name for page in pages for name in names(page)] == created
         assert names(back) == names(pages[-2])
         assert all(f">{count} results" in page for page in pages)
 
-    def test_calls_an_order_by_the_merchants_own_number(
+    def test_shows_the_merchants_order_number(
         self, acme: Shop, stripe: SandboxControl, manager: Person
     ) -> None:
         acme.bought(metadata={"merchant_order_id": "W-1047"})
 
         assert names(manager.see("/orders/")) == ["W-1047"]
 
-    def test_of_everybody_can_be_narrowed_to_a_merchant(
+    def test_staff_can_filter_by_merchant(
         self, acme: Shop, rival: Shop, stripe: SandboxControl
     ) -> None:
         auditor, order = staff_of("auditor"), acme.bought()
@@ -232,9 +241,7 @@ class TestTheList:
 
 
 class TestAView:
-    def test_is_saved_renamed_and_deleted_by_its_owner_alone(
-        self, acme: Shop, manager: Person
-    ) -> None:
+    def test_is_managed_only_by_its_owner(self, acme: Shop, manager: Person) -> None:
         other = member_of(acme, "viewer")
         query = "state=refused&amp;since=2026-01-01"
 
@@ -244,13 +251,11 @@ class TestAView:
 
         assert f'href="/orders/?{query}">Refused this year</a>' in manager.see("/orders/")
         assert "Refused this year" not in other.see("/orders/")
-        [address] = re.findall(r'action="(/orders/views/\d+)"', manager.see("/orders/views"))
+        [path] = re.findall(r'action="(/orders/views/\d+)"', manager.see("/orders/views"))
         form = manager.form("/orders/views")
-        assert (
-            other.send(address, {**other.form("/orders/views"), "delete": "yes"}).status_code == 404
-        )
-        assert "View renamed to Refused" in manager.send(address, {**form, "name": "Refused"}).text
-        assert "View Refused deleted" in manager.send(address, {**form, "delete": "yes"}).text
+        assert other.send(path, {**other.form("/orders/views"), "delete": "yes"}).status_code == 404
+        assert "View renamed to Refused" in manager.send(path, {**form, "name": "Refused"}).text
+        assert "View Refused deleted" in manager.send(path, {**form, "delete": "yes"}).text
         assert "No saved views" in manager.see("/orders/views")
 
 

@@ -1,4 +1,4 @@
-"""One purchase, one page: what both web faces say of it in every state."""
+"""The purchase page in each state, in both UIs."""
 
 from __future__ import annotations
 
@@ -14,30 +14,28 @@ from tests.restores import after_restore, bought, close_all, lose_checkout, lose
 from tests.shop import Shop, new_key
 
 HEADLINE = re.compile(r'<p class="headline">([^<]*)</p>(?:\s*<p>([^<]*)</p>)?')
-ANSWER = re.compile(r'<p class="answer (\w*)">([^<]*)</p>(?:\s*<p>([^<]*)</p>)?')
+CHARGE_VERDICT = re.compile(r'<p class="answer (\w*)">([^<]*)</p>(?:\s*<p>([^<]*)</p>)?')
 BUYER = {"email": "zoe@example.com", "name": "Zoe O'Hara"}
 
-# A restore closes all merchants, and compares each with its provider.
+# A restore suspends all merchants and reconciles each with its provider.
 pytestmark = pytest.mark.usefixtures("alone")
 
 
 def headline(page: str) -> tuple[str, str]:
-    """Return a page's headline and what to do next."""
-    [found] = HEADLINE.findall(page)
-    return found
+    """Return a page's headline and advice."""
+    [match] = HEADLINE.findall(page)
+    return match
 
 
-def answer(page: str) -> tuple[str, str, str]:
-    """Return whether the customer was charged twice: its tone, its sentence, and what else."""
-    [found] = ANSWER.findall(page)
-    return found
+def charge_verdict(page: str) -> tuple[str, str, str]:
+    """Return the tone, summary and detail of the page's double charge check."""
+    [match] = CHARGE_VERDICT.findall(page)
+    return match
 
 
 class TestAPurchase:
     @in_both_uis
-    def test_is_called_by_the_merchants_number_and_its_buyer(
-        self, acme: Shop, reader: Reader
-    ) -> None:
+    def test_title_has_the_order_number_and_buyer(self, acme: Shop, reader: Reader) -> None:
         checkout = acme.checkout(metadata={"merchant_order_id": "W-1047"}, buyer=BUYER)
         order_id = acme.complete(checkout, new_key()).json()["order_id"]
 
@@ -47,7 +45,7 @@ class TestAPurchase:
             assert "Visa •••• 4242" in page
             assert headline(page) == ("Paid: 35.00 USD.", "Ship the order.")
 
-    def test_that_was_refused_says_why_and_that_no_money_was_taken(
+    def test_decline_shows_the_reason_and_that_no_money_was_taken(
         self, acme: Shop, reader: Reader
     ) -> None:
         checkout = acme.checkout()
@@ -58,16 +56,18 @@ class TestAPurchase:
         sentence = "the card has insufficient funds. No money was taken."
         assert headline(page)[0] == f"Declined: {sentence}"
         assert f"<p>T{sentence[1:]}</p>" in page
-        assert answer(page)[:2] == ("good", "No. No money was taken.")
+        assert charge_verdict(page)[:2] == ("good", "No. No money was taken.")
 
     @in_both_uis
-    def test_is_found_by_the_order_that_never_came_to_be(self, acme: Shop, reader: Reader) -> None:
-        """The audit log names it, and links to it."""
+    def test_is_found_by_the_order_id_of_a_declined_attempt(
+        self, acme: Shop, reader: Reader
+    ) -> None:
+        """The audit log links to this ID, although no order was created."""
         key = new_key()
         acme.complete(acme.checkout(), key, "pm_card_chargeDeclined")
-        [line] = acme.mutations(idempotency_key=key)
+        [entry] = acme.mutations(idempotency_key=key)
 
-        assert headline(reader.see(line["order_id"]))[0].startswith("Declined: the card")
+        assert headline(reader.see(entry["order_id"]))[0].startswith("Declined: the card")
         reader.see("0" * 24, status=404)
 
     @in_both_uis
@@ -83,9 +83,9 @@ class TestAPurchase:
             "Being checked: 35.00 USD may have been taken. The buyer is not charged again."
         )
         assert "No money was taken" not in page
-        assert answer(page)[0] == "warn"
+        assert charge_verdict(page)[0] == "warn"
 
-    def test_whose_refund_is_being_checked_asks_nobody_to_ship(
+    def test_unknown_refund_warns_against_shipping(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id, manager = acme.bought(), member_of(acme, "manager")
@@ -99,7 +99,7 @@ class TestAPurchase:
         assert 'class="button primary" href' not in page
         assert "Do not ship the order until the outcome is known." in page
 
-    def test_whose_refund_came_back_says_so_and_what_to_do(
+    def test_failed_refund_shows_the_reason_and_advice(
         self, acme: Shop, stripe: SandboxControl, reader: Reader
     ) -> None:
         order_id = acme.bought()
@@ -118,9 +118,7 @@ class TestAPurchase:
         )
         assert "<dt>Refunded" not in page
 
-    def test_whose_refund_is_on_its_way_says_how_long_that_takes(
-        self, acme: Shop, reader: Reader
-    ) -> None:
+    def test_pending_refund_shows_the_expected_delay(self, acme: Shop, reader: Reader) -> None:
         order_id = acme.bought("pm_card_pendingRefund")
         acme.ask(order_id, "refund")
 
@@ -129,7 +127,7 @@ class TestAPurchase:
         assert headline(page)[0] == ("Refund pending: 35.00 USD. Banks usually take 5 to 10 days.")
         assert "outcome is unknown" not in page
 
-    def test_that_is_disputed_says_until_when_to_answer(
+    def test_dispute_shows_the_response_deadline(
         self, acme: Shop, stripe: SandboxControl, reader: Reader
     ) -> None:
         order_id = acme.bought(buyer=BUYER)
@@ -142,11 +140,11 @@ class TestAPurchase:
         assert sentence.startswith("Disputed since ")
         assert advice.startswith("Do not ship the order. Respond to the dispute in")
         assert "Respond in the Stripe Dashboard by" in page
-        assert answer(page)[0] == "good"
-        assert answer(page)[1].endswith("35.00 USD of it was withdrawn in a dispute.")
+        assert charge_verdict(page)[0] == "good"
+        assert charge_verdict(page)[1].endswith("35.00 USD of it was withdrawn in a dispute.")
 
     @in_both_uis
-    def test_whose_records_were_lost_is_charged_and_not_ordered(
+    def test_lost_records_show_a_charge_without_an_order(
         self, acme: Shop, stripe: SandboxControl, reader: Reader
     ) -> None:
         checkout, _, _ = bought(acme)
@@ -165,22 +163,22 @@ class TestAPurchase:
             assert "Charged once: 35.00 USD" in headline(page)[0]
             assert "Do not let the buyer pay again" in page
 
-    def test_of_another_merchant_is_not_there(self, acme: Shop, rival: Shop) -> None:
+    def test_returns_404_for_another_merchant(self, acme: Shop, rival: Shop) -> None:
         checkout = rival.checkout(buyer=BUYER)
         order_id = rival.complete(checkout, new_key()).json()["order_id"]
-        refused = new_key()
-        rival.complete(rival.checkout(), refused, "pm_card_chargeDeclined")
-        [line] = rival.mutations(idempotency_key=refused)
+        declined_key = new_key()
+        rival.complete(rival.checkout(), declined_key, "pm_card_chargeDeclined")
+        [entry] = rival.mutations(idempotency_key=declined_key)
         manager = Reader(member_of(acme, "manager"), "/orders/", "")
 
-        for purchase_id in (checkout, order_id, line["order_id"]):
+        for purchase_id in (checkout, order_id, entry["order_id"]):
             manager.see(purchase_id, status=404)
             manager.see(purchase_id, "/customer", status=404)
 
 
 class TestTheHistory:
     @in_both_uis
-    def test_is_told_newest_first_and_to_people(
+    def test_is_newest_first_with_technical_entries_separate(
         self, acme: Shop, stripe: SandboxControl, reader: Reader
     ) -> None:
         order_id = acme.bought()
@@ -189,36 +187,34 @@ class TestTheHistory:
 
         page = reader.see(order_id)
 
-        people, systems = page[page.index('id="history"') :].split("Logs and events")
-        titles = re.findall(r'<p class="strong">([^<]*)</p>', people)
+        summary, technical = page[page.index('id="history"') :].split("Logs and events")
+        titles = re.findall(r'<p class="strong">([^<]*)</p>', summary)
         assert titles == [
             "5.00 USD refunded",
             "35.00 USD paid",
             "Checkout created for 35.00 USD",
         ]
-        assert "Stripe reported payment_intent.succeeded" in systems
+        assert "Stripe reported payment_intent.succeeded" in technical
         is_staff = reader.person.actor.startswith("staff:")
         assert ("<dt>response " in page) == is_staff
 
 
-class TestWhetherTheCustomerWasChargedTwice:
+class TestDoubleChargeCheck:
     @in_both_uis
-    def test_is_answered_with_the_purchase_that_looks_the_same(
-        self, acme: Shop, reader: Reader
-    ) -> None:
+    def test_links_to_a_likely_duplicate(self, acme: Shop, reader: Reader) -> None:
         order_id, other = (acme.bought(buyer=BUYER) for _ in range(2))
 
         page = reader.see(order_id)
 
-        tone, sentence, besides = answer(page)
+        tone, sentence, detail = charge_verdict(page)
         assert (tone, sentence[:30]) == ("warn", "Possibly: zoe@example.com also")
-        assert besides == "This order: 35.00 USD was charged once."
+        assert detail == "This order: 35.00 USD was charged once."
         assert f'{other}{reader.end}" data-open>' in page
         assert "same items and price" in page
         assert "all-clear" not in page
 
     @in_both_uis
-    def test_is_answered_with_yes_where_the_provider_has_two_payments(
+    def test_reports_two_payments_at_the_provider(
         self, acme: Shop, stripe: SandboxControl, reader: Reader
     ) -> None:
         checkout = acme.checkout(buyer=BUYER)
@@ -230,16 +226,16 @@ class TestWhetherTheCustomerWasChargedTwice:
         page = reader.see(checkout)
 
         assert headline(page)[0].startswith("Charged twice: 35.00 USD")
-        assert answer(page)[0] == "bad"
-        assert answer(page)[1].startswith("Yes. Charged more than once:")
+        assert charge_verdict(page)[0] == "bad"
+        assert charge_verdict(page)[1].startswith("Yes. Charged more than once:")
         assert "charged once" not in page
 
-    def test_does_not_deny_requests_that_came(self, acme: Shop, reader: Reader) -> None:
+    def test_reports_one_charge_after_a_decline(self, acme: Shop, reader: Reader) -> None:
         checkout = acme.checkout(buyer=BUYER)
         acme.complete(checkout, new_key(), "pm_card_chargeDeclined")
         acme.complete(checkout, new_key())
 
         page = reader.see(checkout)
 
-        assert answer(page) == ("good", "No. 35.00 USD was charged once.", "")
+        assert charge_verdict(page) == ("good", "No. 35.00 USD was charged once.", "")
         assert "card all-clear" in page

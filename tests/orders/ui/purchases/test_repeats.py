@@ -1,4 +1,4 @@
-"""Likely duplicates of which a person says that both purchases were meant."""
+"""Dismissing likely duplicates as intentional repeat purchases."""
 
 from __future__ import annotations
 
@@ -21,57 +21,56 @@ REASON = "One is a present"
 
 
 def buy(shop: Shop) -> Order:
-    """Have Zoe buy the same once more."""
     return Order.objects.get(id=shop.bought(buyer=BUYER))
 
 
 def duplicates(shop: Shop) -> list[list[str]]:
-    """Return the pairs of orders that the API tells of."""
-    found: list[dict[str, Any]] = shop.get("{m}/anomalies?kind=likely_duplicate").json()["data"]
-    return [anomaly["order_ids"] for anomaly in found]
+    """Return the pairs of order IDs that the API reports."""
+    results: list[dict[str, Any]] = shop.get("{m}/anomalies?kind=likely_duplicate").json()["data"]
+    return [anomaly["order_ids"] for anomaly in results]
 
 
-def question(person: Person, *orders: Order) -> str:
-    """Return where somebody says that two purchases were meant."""
+def dismiss_path(person: Person, *orders: Order) -> str:
+    """Return the path of the "Not a duplicate" form."""
     path = "/meant/".join(order.checkout_id for order in orders)
     is_staff = person.actor.startswith("staff:")
     return f"/admin/purchases/{path}/" if is_staff else f"/orders/{path}"
 
 
 class TestALikelyDuplicate:
-    @pytest.mark.parametrize("who", ["manager", "finance"])
-    def test_that_was_meant_never_comes_back(self, acme: Shop, who: str) -> None:
+    @pytest.mark.parametrize("role", ["manager", "finance"])
+    def test_stays_dismissed(self, acme: Shop, role: str) -> None:
         first, second = buy(acme), buy(acme)
         watch_anomalies()
         assert duplicates(acme) == [[first.id, second.id]]
-        person = staff_of(who) if who == "finance" else member_of(acme, who)
+        person = staff_of(role) if role == "finance" else member_of(acme, role)
 
-        page = person.do(question(person, second, first), reason=REASON)
+        page = person.do(dismiss_path(person, second, first), reason=REASON)
 
         assert "Marked as not a duplicate" in page
         for _ in range(2):
             assert duplicates(acme) == []
             assert not Finding.still_open().filter(merchant=acme.id).exists()
-            # The address is spelt otherwise, so that the finding would say something else.
+            # Changing the email's case would change the finding's details.
             Order.objects.filter(id=second.id).update(buyer={"email": "ZOE@example.com"})
             watch_anomalies()
         verdict = buyer_verdict(first)
         assert verdict.verdict == "alone"
         assert REASON in verdict.sentence
-        [line] = [one for one in acme.mutations() if one["mutation_type"] == "confirm_repeat"]
-        assert (line["actor"], line["error_message"]) == (person.actor, REASON)
+        [entry] = [row for row in acme.mutations() if row["mutation_type"] == "confirm_repeat"]
+        assert (entry["actor"], entry["error_message"]) == (person.actor, REASON)
 
-    def test_that_was_meant_says_nothing_of_the_next_purchase(self, acme: Shop) -> None:
+    def test_dismissal_does_not_cover_a_later_purchase(self, acme: Shop) -> None:
         first, second = buy(acme), buy(acme)
         person = staff_of("finance")
-        person.do(question(person, first, second), reason=REASON)
+        person.do(dismiss_path(person, first, second), reason=REASON)
 
         third = buy(acme)
 
         assert duplicates(acme) == [[second.id, third.id]]
         assert buyer_verdict(first).verdict == "likely_duplicates"
 
-    def test_is_closed_for_good_with_its_finding(self, acme: Shop) -> None:
+    def test_is_dismissed_by_closing_its_finding(self, acme: Shop) -> None:
         buy(acme), buy(acme)
         watch_anomalies()
         finding = Finding.objects.get(merchant=acme.id)
@@ -83,24 +82,24 @@ class TestALikelyDuplicate:
         assert (finding.ended_as, finding.closed_because) == ("gone", REASON)
         assert duplicates(acme) == []
 
-    def test_is_decided_with_a_reason_by_who_may(self, acme: Shop, rival: Shop) -> None:
+    def test_dismissal_requires_a_reason_and_permission(self, acme: Shop, rival: Shop) -> None:
         pair = buy(acme), buy(acme)
         finance = staff_of("finance")
 
-        assert "This field is required." in finance.send(question(finance, *pair), {}).text
+        assert "This field is required." in finance.send(dismiss_path(finance, *pair), {}).text
         for person, status in (
             (staff_of("support"), 403),
             (member_of(acme, "viewer"), 403),
             (member_of(rival, "manager"), 404),
         ):
-            person.see(question(person, *pair), status=status)
+            person.see(dismiss_path(person, *pair), status=status)
         assert len(duplicates(acme)) == 1
 
 
-class TestBetweenTwoRuns:
-    """Runs sort the orders of a week; what pages show in between costs little and is as true."""
+class TestBetweenScans:
+    """A scan covers a week of orders. Between scans, cheaper queries keep the results current."""
 
-    def test_a_new_duplicate_is_there_at_once(self, acme: Shop) -> None:
+    def test_new_duplicate_appears_immediately(self, acme: Shop) -> None:
         first, second = buy(acme), buy(acme)
         watch_anomalies()
 
@@ -109,7 +108,7 @@ class TestBetweenTwoRuns:
         assert duplicates(acme) == [[second.id, third.id], [first.id, second.id]]
 
     @pytest.mark.parametrize("refunded", [0, 1])
-    def test_one_whose_money_went_back_is_gone_at_once(self, acme: Shop, refunded: int) -> None:
+    def test_refunded_duplicate_disappears_immediately(self, acme: Shop, refunded: int) -> None:
         pair = buy(acme), buy(acme)
         watch_anomalies()
 
@@ -117,7 +116,7 @@ class TestBetweenTwoRuns:
 
         assert duplicates(acme) == []
 
-    def test_pages_follow_one_another(self, acme: Shop) -> None:
+    def test_pagination_covers_scanned_and_new_duplicates(self, acme: Shop) -> None:
         orders = [buy(acme) for _ in range(3)]
         watch_anomalies()
         orders += [buy(acme) for _ in range(2)]

@@ -1,4 +1,4 @@
-"""What the search says of the purchases that it finds."""
+"""Purchase statuses in search results."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from tests.shop import Shop, new_key
 
 
 class TestASearch:
-    def test_shows_a_purchase_that_is_paid_for_again_as_that(
+    def test_shows_the_new_attempt_after_an_expired_authorisation(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout = acme.checkout(capture="manual", buyer={"email": "zed@example.com"})

@@ -1,4 +1,4 @@
-"""Rows of a shipment are read by heading, and unclear columns lead to a question."""
+"""Parsing shipment rows by column heading. Ambiguous columns are never guessed."""
 
 from __future__ import annotations
 
@@ -28,12 +28,12 @@ class TestLines:
             "Order number,Tracking,Carrier\r\n\r\nW-1 , TRACK , DHL , more\r\n",
         ],
     )
-    def test_are_read_as_spreadsheets_write_them(self, text: str) -> None:
+    def test_accept_spreadsheet_formats(self, text: str) -> None:
         [line] = written_lines(text)
 
         assert (line.order, line.tracking_number, line.carrier) == ("W-1", "TRACK", "DHL")
 
-    def test_may_have_an_order_alone(self) -> None:
+    def test_need_only_an_order(self) -> None:
         assert [line.order for line in written_lines("W-1\nW-2,\n\n…0123abcd")] == [
             "W-1",
             "W-2",
@@ -110,7 +110,7 @@ class TestBadRows:
         ],
         ids=range(4),
     )
-    def test_name_their_cause_and_leave_the_others(self, row: str, cause: str) -> None:
+    def test_report_the_cause_without_affecting_other_rows(self, row: str, cause: str) -> None:
         bad, good = read(f"Order,Carrier,Tracking\n{row}\n1002,DHL,{NUMBER}")
 
         assert cause in bad.error

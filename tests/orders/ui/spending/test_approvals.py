@@ -21,12 +21,12 @@ BADGE = re.compile(r'>(\d+)<span class="unseen"> to approve')
 
 
 def described(person, shop, action, **fields):
-    """Return the plain-words request, which the approval form must repeat."""
+    """Return the request's description, which the approval form must repeat."""
     path = f"{BASE}/approvals/{new_intent(shop, action, **fields)}"
-    words = section(person.see(path), "request").removeprefix("Request ")
-    words = words.partition(" Request body")[0]
-    assert words in text(person.see(f"{path}/approve"))
-    return words
+    description = section(person.see(path), "request").removeprefix("Request ")
+    description = description.partition(" Request body")[0]
+    assert description in text(person.see(f"{path}/approve"))
+    return description
 
 
 class TestRequest:
@@ -63,10 +63,10 @@ class TestRequest:
     def test_spells_out_what_a_mandate_leaves_open(self, acme, manager):
         body = {**TERMS, "max_total": None, "expires_at": None, "replaces": None}
 
-        words = described(manager, acme, "create_mandate", body=body)
+        description = described(manager, acme, "create_mandate", body=body)
 
-        assert words.count("No limit") == 6
-        assert words.endswith("Expires Never")
+        assert description.count("No limit") == 6
+        assert description.endswith("Expires Never")
 
     def test_describes_the_other_actions(self, acme, manager):
         card = new_card(acme, max_total=700, description="Travel")
@@ -101,7 +101,7 @@ class TestRequest:
         ]:
             assert re.fullmatch(pattern, described(manager, acme, action, **fields)), action
 
-    def test_shows_a_field_that_it_has_no_words_for(self, acme, manager):
+    def test_shows_a_field_without_a_label(self, acme, manager):
         intent = new_intent(acme, "create_mandate", body=TERMS)
         stored = ConfirmationIntent.objects.get(id=intent)
         stored.id, stored.body = f"ci_{new_key()[-8:]:0>32}", {**TERMS, "max_per_year": 5}
