@@ -1,4 +1,4 @@
-"""Who or what pauses a budget, who is told, and who can resume it."""
+"""Pausing a budget: the causes, the notifications and who can resume it."""
 
 from contextlib import suppress
 from datetime import timedelta
@@ -156,7 +156,7 @@ def sync(shop, order):
 
 class TestAFraudDispute:
     @pytest.mark.parametrize("handler", PAY_ON_PAGE)
-    def test_pauses_the_budget_and_tells_both_sides(self, assistant, budget, handler):
+    def test_pauses_the_budget_and_notifies_both_sides(self, assistant, budget, handler):
         shop = assistant.shop
         manager = with_address(member_of(shop, "manager"))
         assert buy(assistant) == PAID

@@ -1,4 +1,4 @@
-"""Checkouts that were canceled, and that money came for after all."""
+"""Cancelled checkouts whose charge succeeds late."""
 
 from __future__ import annotations
 
@@ -14,24 +14,22 @@ from tests.threads import Threads
 pytestmark = pytest.mark.slow
 
 
-class TestACanceledCheckoutThatWasPaidFor:
-    def test_is_not_told_as_one_that_nobody_was_charged_for(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
-        """A caller that believes it opens another checkout, and pays twice."""
+class TestCancelledCheckoutWithLateCharge:
+    def test_is_not_reported_as_uncharged(self, acme: Shop, stripe: SandboxControl) -> None:
+        """Otherwise the caller would open another checkout and pay twice."""
         key = new_key()
         with Threads(1) as pool:
-            checkout, sent, go = held(pool, acme, stripe, key, "before")
+            checkout, sent, release = held(pool, acme, stripe, key, "before")
             give_up(acme, key)
             path = f"/checkout/{checkout}/cancel"
             assert acme.call("POST", path, {}, role="agent", key=new_key()).status == 200
-            go()
+            release()
             sent.result(PATIENCE)
 
-        deliver(acme, key)  # the money stays for a person, and its guardian comes to an end
+        deliver(acme, key)  # recovery ends, and leaves the charge to staff
 
-        answers = [acme.complete(checkout, one) for one in (key, new_key())]
+        responses = [acme.complete(checkout, used_key) for used_key in (key, new_key())]
 
-        assert [one.json()["code"] for one in answers] == ["checkout_in_progress"] * 2
-        assert "Do not pay again in another checkout" in answers[0].json()["detail"]
+        assert [response.json()["code"] for response in responses] == ["checkout_in_progress"] * 2
+        assert "Do not pay again in another checkout" in responses[0].json()["detail"]
         assert stripe.summary(acme.account).charges == 1

@@ -1,4 +1,4 @@
-"""Stock, code limits and the shares of a discount, at their functions."""
+"""Unit tests of stock, code limits and discount allocation."""
 
 import pytest
 

@@ -20,13 +20,12 @@ pytestmark = pytest.mark.slow
 
 
 def cancel(shop: Shop, checkout: str, key: str | None = None, *, role: str = "agent") -> Reply:
-    """Ask for a checkout's cancellation."""
     return shop.call("POST", f"/checkout/{checkout}/cancel", key=key, role=role)
 
 
 class TestCreateCheckout:
     @pytest.mark.fast
-    def test_tells_where_the_session_is_and_all_that_is_in_it(self, acme: Shop) -> None:
+    def test_returns_the_session_and_its_location(self, acme: Shop) -> None:
         body = {
             **BASKET,
             "tax_amount": 10,
@@ -55,7 +54,7 @@ class TestCreateCheckout:
         read = acme.get(response.headers["Location"], role="agent")
         assert read.json() == session | {"buyer_url": read.json()["buyer_url"]}  # one per actor
 
-    def test_repeats_its_answer_under_the_same_key(self, acme: Shop) -> None:
+    def test_replays_the_response_under_the_same_key(self, acme: Shop) -> None:
         key = new_key()
 
         first, again = create(acme, BASKET, key=key), create(acme, BASKET, key=key)
@@ -74,7 +73,7 @@ class TestCreateCheckout:
     def test_makes_another_session_each_time_without_a_key(self, acme: Shop) -> None:
         assert acme.checkout() != acme.checkout()
 
-    def test_makes_one_session_for_equal_requests_at_once(self, acme: Shop, web: str) -> None:
+    def test_creates_one_session_for_concurrent_duplicates(self, acme: Shop, web: str) -> None:
         key, shop = new_key(), acme.at(web)
 
         replies = at_once(*[lambda: create(shop, BASKET, key=key)] * 20)
@@ -95,19 +94,19 @@ class TestCreateCheckout:
 
 class TestCancelCheckout:
     @pytest.mark.fast
-    def test_closes_the_session_for_good(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_closes_the_session_permanently(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout = acme.checkout()
 
-        told, again = cancel(acme, checkout), cancel(acme, checkout, role="merchant")
+        first, again = cancel(acme, checkout), cancel(acme, checkout, role="merchant")
 
-        assert (told.status, again.status) == (200, 200)
-        assert told.json()["status"] == again.json()["status"] == "canceled"
+        assert (first.status, again.status) == (200, 200)
+        assert first.json()["status"] == again.json()["status"] == "canceled"
         problem(acme.complete(checkout, new_key()), "checkout_canceled")
-        lines = [one["mutation_type"] for one in acme.mutations()]
-        assert lines.count("cancel_checkout") == 1
+        mutation_types = [entry["mutation_type"] for entry in acme.mutations()]
+        assert mutation_types.count("cancel_checkout") == 1
         assert stripe.requests(account=acme.account) == []
 
-    def test_repeats_its_answer_under_the_same_key(self, acme: Shop) -> None:
+    def test_replays_the_response_under_the_same_key(self, acme: Shop) -> None:
         checkout, key = acme.checkout(), new_key()
 
         first, again = cancel(acme, checkout, key), cancel(acme, checkout, key)
@@ -119,21 +118,21 @@ class TestCancelCheckout:
         problem(elsewhere, "idempotency_key_reused")
 
     def test_binds_no_key_when_it_changes_nothing(self, acme: Shop, stripe: SandboxControl) -> None:
-        order_id, dead, key = acme.bought(), acme.checkout(), new_key("refund")
-        cancel(acme, dead)
+        order_id, cancelled, key = acme.bought(), acme.checkout(), new_key("refund")
+        cancel(acme, cancelled)
 
-        in_vain = cancel(acme, dead, key)
+        no_op = cancel(acme, cancelled, key)
         path = f"{{m}}/idempotency-keys/{key}"
 
-        assert (in_vain.status, in_vain.json()["status"]) == (200, "canceled")
-        assert "Idempotency-Expires" not in in_vain.headers
+        assert (no_op.status, no_op.json()["status"]) == (200, "canceled")
+        assert "Idempotency-Expires" not in no_op.headers
         assert acme.get(path).status == 404
         assert acme.ask(order_id, "refund", key=key).status == 200
-        outcomes = [one["outcome"] for one in acme.get(path).json()["arrivals"]]
+        outcomes = [request["outcome"] for request in acme.get(path).json()["arrivals"]]
         assert outcomes == ["changed_nothing", "fresh"]
 
     @pytest.mark.fast
-    def test_tells_the_merchant_who_took_a_key_and_agents_nothing(
+    def test_reveals_who_used_a_key_only_to_the_merchant(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id, checkout, key = acme.bought(), acme.checkout(), new_key()
@@ -157,12 +156,12 @@ class TestCancelCheckout:
 
         assert problem(response, "checkout_already_completed")["order_id"] == order
         refused = acme.mutations(idempotency_key=key)
-        assert [(one["mutation_type"], one["local_status"]) for one in refused] == [
+        assert [(entry["mutation_type"], entry["local_status"]) for entry in refused] == [
             ("cancel_checkout", "refused")
         ]
         assert cancel(acme, acme.checkout(), key).status == 200
 
-    def test_is_refused_while_the_charge_is_under_way(
+    def test_is_refused_while_the_charge_is_in_progress(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, gate = acme.checkout(), new_key("gate")
@@ -172,14 +171,17 @@ class TestCancelCheckout:
             try:
                 assert stripe.waiting_at(gate, at_least=1) == 1
                 response = cancel(acme, checkout)
-                seen = acme.get(f"/checkout/{checkout}").json()
+                session = acme.get(f"/checkout/{checkout}").json()
             finally:
                 stripe.open_gate(gate)
             paid = completing.result(PATIENCE)
 
-        found = problem(response, "checkout_in_progress")
-        assert found["operation"]["status"] == "submitting"
-        assert (seen["status"], seen["operation"]["id"]) == ("completing", found["operation"]["id"])
+        error = problem(response, "checkout_in_progress")
+        assert error["operation"]["status"] == "submitting"
+        assert (session["status"], session["operation"]["id"]) == (
+            "completing",
+            error["operation"]["id"],
+        )
         assert paid.status == 200
 
     def test_is_refused_while_the_outcome_is_unknown(
@@ -204,7 +206,7 @@ class TestCancelCheckout:
 
 
 class TestReadCheckout:
-    def test_tells_the_order_or_the_operation_once_there_is_one(
+    def test_includes_the_order_or_operation_once_it_exists(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         done, unknown = acme.checkout(), acme.checkout()
@@ -220,8 +222,8 @@ class TestReadCheckout:
             assert ("complete_attempts" in first) is (role != "agent")
 
 
-class TestTooManyAtTheProvider:
-    def test_is_told_as_unavailable_with_nothing_begun(
+class TestProviderConcurrencyLimit:
+    def test_returns_unavailable_without_starting_an_operation(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         assert settings.SARVEX_SLOW_REQUESTS < settings.SARVEX_WEB_THREADS
@@ -243,7 +245,7 @@ class TestTooManyAtTheProvider:
         assert acme.get(f"{{m}}/idempotency-keys/{key}").status == 404
         assert acme.complete(checkout, key).status == 200
 
-    def test_leaves_room_for_the_events_that_end_what_is_unknown(
+    def test_still_accepts_events_that_resolve_unknown_outcomes(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setattr(capacity, "_places", Places(1))
@@ -260,10 +262,10 @@ class TestTooManyAtTheProvider:
                 stripe.open_gate(gate)
             assert completing.result(PATIENCE).status == 200
 
-        assert {one.status for one in responses} == {200}
+        assert {response.status for response in responses} == {200}
         assert ended["status"] == "completed"
 
-    def test_of_one_merchant_leaves_room_for_the_others(
+    def test_reached_by_one_merchant_does_not_block_others(
         self, acme: Shop, rival: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setattr(capacity, "_places", Places(4))
@@ -274,15 +276,15 @@ class TestTooManyAtTheProvider:
             try:
                 assert stripe.waiting_at(gate, at_least=2) == 2
                 refused = acme.complete(acme.checkout(), new_key())
-                of_another = rival.complete(rival.checkout(), new_key())
+                rival_response = rival.complete(rival.checkout(), new_key())
             finally:
                 stripe.open_gate(gate)
-            assert [one.result(PATIENCE).status for one in waiting] == [200, 200]
+            assert [future.result(PATIENCE).status for future in waiting] == [200, 200]
 
         problem(refused, "service_unavailable")
-        assert of_another.status == 200
+        assert rival_response.status == 200
 
-    def test_is_never_because_of_providers_events(
+    def test_is_not_used_up_by_provider_events(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setattr(capacity, "_places", Places(1))
@@ -292,7 +294,7 @@ class TestTooManyAtTheProvider:
             payment = acme.order(order_id)["payment"]["reference"]
             stripe.dashboard_refund(payment, 500, account=acme.account)
         first, second = [
-            one for one in stripe.events(acme.account) if one["type"] == "refund.created"
+            event for event in stripe.events(acme.account) if event["type"] == "refund.created"
         ]
         stripe.gate(gate, account=acme.account, method="GET")
         with Threads(1) as pool:
@@ -307,7 +309,7 @@ class TestTooManyAtTheProvider:
         acme.take_up_events()
 
         assert (stored.status, bought.status) == (200, 200)
-        assert [acme.order(one)["amount_refunded"] for one in orders] == [500, 500]
+        assert [acme.order(order_id)["amount_refunded"] for order_id in orders] == [500, 500]
 
 
 def _moment(text: str) -> datetime:

@@ -1,4 +1,4 @@
-"""Completing a checkout: one charge, one order, one answer."""
+"""Completing a checkout makes one charge and one order, and retries replay the response."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class TestCompleteCheckout:
         assert stripe.summary(acme.account).amount_captured == 3500
         assert acme.get(f"{{m}}/orders/{order['order_id']}").json() == order
 
-    def test_repeats_its_answer_without_charging_again(
+    def test_replays_the_response_without_charging_again(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -42,7 +42,7 @@ class TestCompleteCheckout:
         assert again.replayed
         assert len(stripe.requests(account=acme.account)) == 1
 
-    def test_repeats_its_answer_whatever_became_of_the_cache(
+    def test_replays_the_response_regardless_of_the_cache(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -55,7 +55,7 @@ class TestCompleteCheckout:
         assert again.replayed
         assert charges(stripe, acme) == 1
 
-    def test_takes_member_order_and_white_space_for_the_same_request(
+    def test_ignores_field_order_and_whitespace_in_a_retry(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -106,20 +106,18 @@ class TestCompleteCheckout:
             assert acme.complete(checkout, key).replayed
 
         assert warm.captured_queries == []
-        said = [one["sql"].split()[0] for one in cold.captured_queries]
-        assert len(said) <= 3
-        assert not {"INSERT", "UPDATE"} & set(said)
+        keywords = [query["sql"].split()[0] for query in cold.captured_queries]
+        assert len(keywords) <= 3
+        assert not {"INSERT", "UPDATE"} & set(keywords)
 
-    def test_only_reserves_the_money_of_a_manual_capture(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_only_authorises_with_manual_capture(self, acme: Shop, stripe: SandboxControl) -> None:
         order = acme.complete(acme.checkout(capture="manual"), new_key()).json()
 
         assert (order["status"], order["payment"]["status"]) == ("created", "authorized")
         assert order["amount_captured"] == 0
         assert stripe.summary(acme.account).amount_captured == 0
 
-    def test_leaves_confirming_to_a_merchant_that_confirms_by_hand(
+    def test_does_not_confirm_if_the_merchant_confirms_manually(
         self, stripe: SandboxControl
     ) -> None:
         shop = open_shop("byhand", confirm="manual")
@@ -128,9 +126,7 @@ class TestCompleteCheckout:
 
         assert (order["status"], order["payment"]["status"]) == ("created", "captured")
 
-    def test_refuses_another_amount_than_the_caller_expects(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_rejects_an_unexpected_amount(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key = acme.checkout(), new_key()
 
         response = acme.complete(checkout, key, expected_amount_total=3400)
@@ -144,20 +140,20 @@ class TestCompleteCheckout:
     def test_needs_a_key_unless_the_merchant_made_it_optional(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        easy = open_shop("easy", idempotency="optional")
-        checkout = easy.checkout()
+        keyless_shop = open_shop("easy", idempotency="optional")
+        checkout = keyless_shop.checkout()
 
         refused = acme.complete(acme.checkout(), None)
-        first, again = easy.complete(checkout, None), easy.complete(checkout, None)
+        first, again = keyless_shop.complete(checkout, None), keyless_shop.complete(checkout, None)
 
         assert (refused.status, refused.json()["code"]) == (400, "idempotency_key_missing")
         assert first.json()["idempotency_key"] == f"sarvex:checkout:{checkout}:1"
         assert again.content == first.content
-        assert charges(stripe, easy) == 1
+        assert charges(stripe, keyless_shop) == 1
 
 
-class TestTheTrailOfAnOrder:
-    def test_tells_the_charge_and_the_confirmation(
+class TestOrderAuditLog:
+    def test_records_the_charge_and_the_confirmation(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         headers = {
@@ -177,7 +173,9 @@ class TestTheTrailOfAnOrder:
         assert create["completed_at"] >= create["attempted_at"]
         assert confirm["mutation_type"] == "transition"
         assert (confirm["from_status"], confirm["to_status"]) == ("created", "confirmed")
-        assert {one["name"]: one["passed"] for one in confirm["preconditions"]} == {
+        assert {
+            condition["name"]: condition["passed"] for condition in confirm["preconditions"]
+        } == {
             "status": True,
             "captured": True,
             "stock": True,

@@ -1,4 +1,4 @@
-"""Completing a checkout: the provider or the service fails, and nobody is charged twice."""
+"""Provider and internal failures during completion never cause a second charge."""
 
 from __future__ import annotations
 
@@ -27,13 +27,13 @@ AMBIGUOUS_AND_CHARGED = [
 
 class TestAnUnknownOutcome:
     @pytest.mark.parametrize("token", AMBIGUOUS_AND_CHARGED)
-    def test_is_a_202_that_the_next_equal_request_looks_up(
+    def test_returns_202_and_is_looked_up_on_retry(
         self, acme: Shop, stripe: SandboxControl, token: str
     ) -> None:
         checkout, key = acme.checkout(), new_key()
 
         unknown = acme.complete(checkout, key, token)
-        known = acme.complete(checkout, key, token)
+        resolved = acme.complete(checkout, key, token)
         again = acme.complete(checkout, key, token)
 
         assert unknown.status == 202
@@ -41,21 +41,21 @@ class TestAnUnknownOutcome:
         assert unknown.headers["Location"].endswith(f"/operations/{unknown.json()['id']}")
         assert "Retry-After" in unknown.headers
         assert "Idempotency-Expires" not in unknown.headers
-        assert known.status == 200
-        assert again.content == known.content
+        assert resolved.status == 200
+        assert again.content == resolved.content
         assert charges(stripe, acme) == 1
         sent = stripe.requests(account=acme.account, path="/v1/payment_intents")
-        assert [one["method"] for one in sent].count("POST") == 1
+        assert [request["method"] for request in sent].count("POST") == 1
 
-    def test_is_what_a_time_out_leaves(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_results_from_a_timeout(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key = acme.checkout(), new_key()
 
         with giving_up(stripe, acme.account):
             unknown = acme.complete(checkout, key, "pm_sandbox_timeout")
-        known = acme.complete(checkout, key, "pm_sandbox_timeout")
+        resolved = acme.complete(checkout, key, "pm_sandbox_timeout")
 
         assert unknown.status == 202
-        assert known.status == 200
+        assert resolved.status == 200
         assert charges(stripe, acme) == 1
 
     @pytest.mark.parametrize(
@@ -90,12 +90,12 @@ class TestAnUnknownOutcome:
         paid = acme.complete(checkout, key)
 
         assert (first.status, paid.status) == (202, 200)
-        tries = acme.operations(idempotency_key=key)
-        assert [one["retry_count"] for one in tries] == [1, 0]
-        assert len({one["handler_key"] for one in tries}) == 1
+        attempts = acme.operations(idempotency_key=key)
+        assert [attempt["retry_count"] for attempt in attempts] == [1, 0]
+        assert len({attempt["handler_key"] for attempt in attempts}) == 1
         assert charges(stripe, acme) == 1
 
-    def test_stays_unknown_when_stripe_has_the_key_in_use(
+    def test_stays_unknown_while_the_key_is_in_use_at_stripe(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         response = acme.complete(acme.checkout(), new_key(), "pm_sandbox_in_use")
@@ -103,7 +103,7 @@ class TestAnUnknownOutcome:
         assert (response.status, response.json()["status"]) == (202, "indeterminate")
 
     @pytest.mark.fast
-    def test_stays_unknown_when_the_provider_speaks_of_another_amount(
+    def test_stays_unknown_when_the_provider_reports_another_amount(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -130,8 +130,8 @@ class TestAnUnknownOutcome:
 
         assert acme.operations(idempotency_key=key)[0]["status"] == "succeeded"
         assert acme.complete(checkout, key, "pm_sandbox_drop_after").replayed
-        trail = acme.mutations(idempotency_key=key, mutation_type="create")
-        assert trail[0]["handler_response"]["settled_by"] == "system:reconcile"
+        entries = acme.mutations(idempotency_key=key, mutation_type="create")
+        assert entries[0]["handler_response"]["settled_by"] == "system:reconcile"
 
     @pytest.mark.fast
     def test_never_expires(self, acme: Shop, stripe: SandboxControl) -> None:
@@ -149,7 +149,7 @@ class TestAnUnknownOutcome:
 
 
 class TestAChargeThatWasNotSent:
-    def test_is_told_as_unavailable_and_tried_again_under_the_same_provider_key(
+    def test_returns_unavailable_and_is_retried_under_the_same_provider_key(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -162,10 +162,13 @@ class TestAChargeThatWasNotSent:
         assert "Retry-After" in refused.headers
         assert refused.json()["operation"]["error"]["code"] == "not_sent"
         assert paid.status == 200
-        assert [one["retry_count"] for one in acme.operations(idempotency_key=key)] == [1, 0]
+        assert [operation["retry_count"] for operation in acme.operations(idempotency_key=key)] == [
+            1,
+            0,
+        ]
         assert charges(stripe, acme) == 1
 
-    def test_sends_the_very_same_parameters_again(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_resends_identical_parameters(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key = acme.checkout(), new_key()
         stripe.fault("rate_limited", account=acme.account)
 
@@ -179,7 +182,7 @@ class TestAChargeThatWasNotSent:
         assert sent[0]["idempotency_key"] == f"{acme.id}:{key}"
 
     @pytest.mark.fast
-    def test_is_told_as_misconfigured_when_the_credentials_are_refused(
+    def test_returns_misconfigured_when_the_credentials_are_rejected(
         self, stripe: SandboxControl
     ) -> None:
         from orders.models import Merchant
@@ -195,7 +198,7 @@ class TestAChargeThatWasNotSent:
         assert (response.status, response.json()["code"]) == (502, "payment_handler_misconfigured")
         assert "sk_test" not in response.content.decode()
 
-    def test_keeps_its_key_for_equal_requests_only(
+    def test_reserves_its_key_for_identical_retries(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -207,8 +210,8 @@ class TestAChargeThatWasNotSent:
         assert response.json()["code"] == "idempotency_key_reused"
 
 
-class TestOurOwnFailureAfterTheCharge:
-    def test_is_told_as_under_way_and_never_charges_again(
+class TestInternalFailureAfterTheCharge:
+    def test_is_reported_as_in_progress_and_never_charges_again(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         from orders.payments.movements import charge
@@ -219,11 +222,11 @@ class TestOurOwnFailureAfterTheCharge:
             response = acme.complete(checkout, key)
         other = acme.complete(checkout, new_key())
         acme.let_time_pass(63)
-        known = acme.complete(checkout, key)
+        resolved = acme.complete(checkout, key)
 
         assert response.status == 202
         assert other.json()["code"] == "checkout_in_progress"
-        assert known.status == 200
+        assert resolved.status == 200
         assert charges(stripe, acme) == 1
 
 

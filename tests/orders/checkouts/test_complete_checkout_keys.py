@@ -1,4 +1,4 @@
-"""Completing a checkout: what its idempotency key means, for how long, and what became of it."""
+"""Scope, expiry and history of the idempotency key that completes a checkout."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from tests.orders.api.payments import charges
 from tests.shop import Shop, new_key
 
 
-class TestAKeyThatMeansSomethingElse:
+class TestReusedKey:
     def test_is_refused_for_another_body(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key = acme.checkout(), new_key()
         first = acme.complete(checkout, key)
@@ -32,7 +32,7 @@ class TestAKeyThatMeansSomethingElse:
         assert (response.status, response.json()["code"]) == (409, "idempotency_key_reused")
         assert charges(stripe, acme) == 1
 
-    def test_is_refused_for_another_agent_without_showing_the_first_ones_answer(
+    def test_is_refused_for_another_agent_without_revealing_the_response(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -43,7 +43,7 @@ class TestAKeyThatMeansSomethingElse:
         assert (response.status, response.json()["code"]) == (409, "idempotency_key_reused")
         assert order_id not in response.content.decode()
 
-    def test_is_not_the_same_key_at_another_merchant(
+    def test_is_independent_at_another_merchant(
         self, acme: Shop, rival: Shop, stripe: SandboxControl
     ) -> None:
         key = new_key()
@@ -65,7 +65,9 @@ class TestAKeyThatMeansSomethingElse:
 
 
 class TestAnotherKeyForTheSameCheckout:
-    def test_is_told_of_the_order_that_stands(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_gets_an_error_that_names_the_existing_order(
+        self, acme: Shop, stripe: SandboxControl
+    ) -> None:
         checkout = acme.checkout()
         order_id = acme.complete(checkout, new_key()).json()["order_id"]
 
@@ -106,7 +108,7 @@ class TestAnotherKeyForTheSameCheckout:
         assert paid.status == 200
         assert charges(stripe, acme) == 1
 
-    def test_is_told_of_a_mistyped_payment_method(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_reports_a_mistyped_payment_method(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key = acme.checkout(), new_key()
 
         first = acme.complete(checkout, key, "pm_crad_visa")
@@ -121,7 +123,7 @@ class TestAnotherKeyForTheSameCheckout:
         assert corrected.status == 200
         assert charges(stripe, acme) == 1
 
-    def test_is_told_when_the_buyer_must_act(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_reports_that_the_buyer_must_act(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout = acme.checkout()
 
         response = acme.complete(checkout, new_key(), "pm_card_authenticationRequired")
@@ -131,8 +133,8 @@ class TestAnotherKeyForTheSameCheckout:
         assert acme.get(f"/checkout/{checkout}").json()["status"] == "open"
 
 
-class TestTheWindowOfAKey:
-    def test_replays_until_it_ends_and_then_may_name_a_new_intention(
+class TestKeyExpiry:
+    def test_replays_until_expiry_and_then_allows_a_new_request(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         first_checkout, second_checkout, key = acme.checkout(), acme.checkout(), new_key()
@@ -141,7 +143,7 @@ class TestTheWindowOfAKey:
         early = acme.complete(second_checkout, key)
 
         let_answers_age(settings.SARVEX_REPLAY_WINDOW, merchant=acme.id)
-        redis_client().flushdb()  # it lets go of them by itself, after as long
+        redis_client().flushdb()  # cached responses expire after the same time
         late = acme.complete(first_checkout, key)
         new = acme.complete(acme.checkout(), key)
 
@@ -150,12 +152,12 @@ class TestTheWindowOfAKey:
         assert (late.replayed, late.json()) == (True, first.json())
         assert (new.status, new.json()["generation"]) == (200, 1)
         assert new.json()["order_id"] != first.json()["order_id"]
-        sent = [one["idempotency_key"] for one in stripe.requests(account=acme.account)]
+        sent = [request["idempotency_key"] for request in stripe.requests(account=acme.account)]
         assert sent == [f"{acme.id}:{key}", f"{acme.id}:{key}:1"]
 
 
-class TestWhatBecameOfMyRequest:
-    def test_tells_every_arrival_and_the_one_effect(
+class TestKeyHistory:
+    def test_lists_every_request_and_the_single_effect(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -167,9 +169,13 @@ class TestWhatBecameOfMyRequest:
 
         assert (document["state"], document["answer_status"]) == ("answered", 200)
         assert document["order_id"] == order["order_id"]
-        assert [one["outcome"] for one in document["arrivals"]] == ["fresh", "replayed", "mismatch"]
+        assert [request["outcome"] for request in document["arrivals"]] == [
+            "fresh",
+            "replayed",
+            "mismatch",
+        ]
 
-    def test_tells_which_request_was_sent_after_one_that_was_not(
+    def test_shows_which_request_was_sent_after_an_unsent_one(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -179,13 +185,13 @@ class TestWhatBecameOfMyRequest:
 
         document = acme.get(f"{{m}}/idempotency-keys/{key}").json()
         assert statuses == [503, 200, 200]
-        assert [one["outcome"] for one in document["arrivals"]] == [
+        assert [request["outcome"] for request in document["arrivals"]] == [
             "fresh",
             "sent_again",
             "replayed",
         ]
 
-    def test_is_told_to_the_agent_itself_and_to_no_other(
+    def test_is_hidden_from_other_agents(
         self, acme: Shop, rival: Shop, stripe: SandboxControl
     ) -> None:
         key = new_key()

@@ -1,4 +1,4 @@
-"""Completing a checkout: what is refused before the provider is asked."""
+"""Completion errors that occur before the provider is called."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ from tests.orders.api.payments import charges
 from tests.shop import Shop, new_key
 
 
-class TestARefusalBeforeAnythingBegan:
-    def test_does_not_burn_the_key(self, acme: Shop, stripe: SandboxControl) -> None:
+class TestRejectionBeforeTheCharge:
+    def test_leaves_the_key_unused(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key = acme.checkout(), new_key()
         path = f"/checkout/{checkout}/complete"
 
@@ -29,7 +29,7 @@ class TestARefusalBeforeAnythingBegan:
         assert "payment.handler" in unknown.json()["errors"]
         assert good.status == 200
 
-    def test_is_told_for_a_total_that_nobody_would_charge(
+    def test_applies_to_a_total_that_cannot_be_charged(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         tiny = {"name": "Pin", "quantity": 1, "unit_amount": 1}
@@ -41,7 +41,7 @@ class TestARefusalBeforeAnythingBegan:
         assert acme.get(f"/checkout/{checkout}").json()["status"] == "open"
         assert not stripe.requests(account=acme.account)
 
-    def test_is_told_for_canceled_and_expired_checkouts(
+    def test_applies_to_cancelled_and_expired_checkouts(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         canceled, expired = acme.checkout(), acme.checkout(expires_in=1)
@@ -50,50 +50,50 @@ class TestARefusalBeforeAnythingBegan:
         response = acme.complete(canceled, new_key())
         with time_machine.travel(datetime.now(UTC) + timedelta(seconds=2)):
             late = acme.complete(expired, new_key())
-            seen = acme.get(f"/checkout/{expired}").json()
+            session = acme.get(f"/checkout/{expired}").json()
 
         assert (response.status, response.json()["code"]) == (409, "checkout_canceled")
         assert (late.status, late.json()["code"]) == (409, "checkout_expired")
-        assert seen["status"] == "expired"
+        assert session["status"] == "expired"
         assert charges(stripe, acme) == 0
 
-    def test_stands_in_the_trail_and_among_the_tries(
+    def test_appears_in_the_audit_log_and_the_completion_attempts(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, first, second = acme.checkout(), new_key(), new_key()
         acme.complete(checkout, first)
         acme.complete(checkout, first)
         acme.complete(checkout, second)
-        acme.call("POST", f"/checkout/{checkout}/cancel", key=new_key())  # no try to complete it
+        acme.call("POST", f"/checkout/{checkout}/cancel", key=new_key())  # not a completion attempt
 
         refused = acme.mutations(idempotency_key=second)
-        tries = acme.get(f"/checkout/{checkout}").json()["complete_attempts"]
+        attempts = acme.get(f"/checkout/{checkout}").json()["complete_attempts"]
 
         assert refused[0]["local_status"] == "refused"
         assert refused[0]["preconditions"] == [{"name": "no_live_charge", "passed": False}]
-        assert [(one["idempotency_key"], one["outcome"]) for one in tries] == [
+        assert [(attempt["idempotency_key"], attempt["outcome"]) for attempt in attempts] == [
             (first, "fresh"),
             (first, "replayed"),
             (second, "refused:checkout_already_completed"),
         ]
 
 
-class TestAnOrderIdThatIsTaken:
-    def test_is_found_before_the_provider_is_asked(
+class TestOrderIdCollision:
+    def test_is_detected_before_the_provider_is_called(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         from orders.checkouts import charge
         from orders.models.orders import derive_order_id
 
-        taken = acme.complete(acme.checkout(), new_key()).json()["order_id"]
+        existing_id = acme.complete(acme.checkout(), new_key()).json()["order_id"]
         real = derive_order_id
 
         def colliding(*, salt: int = 0, **parts: object) -> str:
-            return real(salt=salt, **parts) if salt else taken  # type: ignore[arg-type]
+            return real(salt=salt, **parts) if salt else existing_id  # type: ignore[arg-type]
 
         monkeypatch.setattr(charge, "derive_order_id", colliding)
         order = acme.complete(acme.checkout(), new_key()).json()
 
-        assert order["order_id"] != taken
+        assert order["order_id"] != existing_id
         assert json.loads(json.dumps(order))["status"] == "confirmed"
         assert charges(stripe, acme) == 2

@@ -83,7 +83,7 @@ class TestCompleting:
     @pytest.mark.parametrize(
         ("price", "stock", "code"), [(1300, None, "amount_changed"), (1200, 1, "out_of_stock")]
     )
-    def test_charges_nothing_if_the_store_has_changed_its_mind(
+    def test_charges_nothing_if_the_stores_quote_has_changed(
         self, acme, stripe, store, price, stock, code
     ):
         checkout = open_cart(acme, **HOME)

@@ -52,7 +52,7 @@ def restock(shop, count):
 
 
 def pay_late(shop: Shop, stripe: SandboxControl, checkout, key, meanwhile):
-    """Let a charge reach the provider after Sarvex gave it up, and after `meanwhile`."""
+    """Deliver a charge to the provider after Sarvex has abandoned it and `meanwhile` has run."""
     stripe.gate(key, when="before", account=shop.account, method="POST", times=1)
     with Threads(1) as pool:
         sent = pool.submit(shop.complete, checkout, key)

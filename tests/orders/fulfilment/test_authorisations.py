@@ -1,4 +1,4 @@
-"""Reserved money that the provider gives up, or that others capture."""
+"""Authorisations that expire at the provider or are captured outside Sarvex."""
 
 from __future__ import annotations
 
@@ -11,9 +11,7 @@ from tests.shop import Shop, new_key
 
 
 class TestAnAuthorisation:
-    def test_that_the_provider_gives_up_lets_the_checkout_be_bought_again(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_expiry_reopens_the_checkout(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout = acme.checkout(capture="manual")
         first = acme.complete(checkout, new_key()).json()
         stripe.expire(first["payment"]["reference"])
@@ -24,8 +22,8 @@ class TestAnAuthorisation:
         order = acme.order(first["order_id"])
         assert (order["status"], order["payment"]["status"]) == ("cancelled", "voided")
         assert acme.get(f"/checkout/{checkout}").json()["status"] == "open"
-        step = lines(acme, first["order_id"], "transition")
-        assert [(one["to_status"], one["actor"]) for one in step] == [
+        entries = lines(acme, first["order_id"], "transition")
+        assert [(entry["to_status"], entry["actor"]) for entry in entries] == [
             ("cancelled", "system:stripe-event")
         ]
         second = acme.complete(checkout, new_key())
@@ -33,9 +31,7 @@ class TestAnAuthorisation:
         assert second.json()["order_id"] != first["order_id"]
         assert acme.complete(checkout, new_key()).json()["order_id"] == second.json()["order_id"]
 
-    def test_that_is_captured_at_the_providers_desk_is_captured_here(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_dashboard_capture_is_synced(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought(capture="manual")
         captured = stripe_client(acme, stripe).v1.payment_intents.capture(
             payment_of(acme, order_id)
@@ -48,7 +44,7 @@ class TestAnAuthorisation:
         assert acme.ask(order_id, "capture").status == 409
         assert Operation.objects.filter(order_id=order_id, type="capture").count() == 0
 
-    def test_that_is_captured_in_part_elsewhere_is_captured_with_that_part(
+    def test_partial_external_capture_is_synced_with_its_amount(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = acme.bought(capture="manual")
@@ -65,16 +61,16 @@ class TestAnAuthorisation:
         assert stripe.summary(acme.account).amount_refunded == 3000
 
     @pytest.mark.slow
-    def test_that_is_captured_before_its_order_is_there_makes_an_order_with_that_part(
+    def test_partial_capture_before_the_order_exists_is_recorded_on_the_order(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(capture="manual"), new_key()
         stripe.fault("drop_after", account=acme.account, method="POST")
         assert acme.complete(checkout, key).status == 202
         [intent] = [
-            one["data"]["object"]["id"]
-            for one in stripe.events(acme.account)
-            if one["type"] == "payment_intent.created"
+            event["data"]["object"]["id"]
+            for event in stripe.events(acme.account)
+            if event["type"] == "payment_intent.created"
         ]
         capture_elsewhere(acme, stripe, intent, 3000)
 

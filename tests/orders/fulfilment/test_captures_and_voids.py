@@ -1,4 +1,4 @@
-"""Capturing and voiding money that others have captured or released already."""
+"""Capturing and voiding a payment that was already captured or released outside Sarvex."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ pytestmark = pytest.mark.slow
 
 class TestACapture:
     @pytest.mark.fast
-    def test_of_money_that_the_provider_has_given_up_cancels_the_order(
+    def test_cancels_the_order_if_the_authorisation_has_expired(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(capture="manual"), new_key()
@@ -34,7 +34,7 @@ class TestACapture:
         assert acme.get(f"/checkout/{checkout}").json()["status"] == "open"
         assert acme.complete(checkout, new_key()).status == 200
 
-    def test_that_somebody_made_already_is_a_success(
+    def test_succeeds_if_the_payment_is_already_captured(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = ready(acme, "capture")
@@ -46,7 +46,7 @@ class TestACapture:
 
 
 class TestAVoid:
-    def test_of_money_that_somebody_has_taken_says_so_and_refunds_nothing(
+    def test_reports_an_external_capture_and_refunds_nothing(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id, key = ready(acme, "void"), new_key()
@@ -74,5 +74,5 @@ class TestAVoid:
 
 
 def stripe_at(shop: Shop, stripe: SandboxControl) -> Any:
-    """Return a client of the merchant's own account, as somebody else in its house would have."""
+    """Return a Stripe client for acting on the merchant's account outside Sarvex."""
     return sdk.StripeClient(shop.account, base_addresses={"api": stripe.base_url})

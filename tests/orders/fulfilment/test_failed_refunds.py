@@ -1,4 +1,4 @@
-"""The mugs' refund fails: the beans ship, the mugs stay, and the buyer is told."""
+"""After the mugs' refund fails, the beans ship, the mugs are held and the buyer is notified."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Shipping holds stay true once money has gone back, and stop the API only by the setting."""
+"""Shipping holds stay accurate after refunds, and block the API only if the setting says so."""
 
 import pytest
 
@@ -28,7 +28,7 @@ def test_an_assignment_returns_the_holds_that_remain(acme, stripe):
     assert codes(acme.ask(order_id, "assign", MUGS).json()) == ["fraud_warning"]
 
 
-def test_nobody_is_told_to_refund_a_buyer_who_was_repaid(acme, stripe):
+def test_does_not_prompt_a_refund_for_a_buyer_who_was_repaid(acme, stripe):
     order_id, manager = fail_refund(acme, stripe, "declined"), member_of(acme, "manager")
     acme.ask(order_id, "ship")
     assert "Refund the buyer" in manager.see(f"/orders/{order_id}/ship")

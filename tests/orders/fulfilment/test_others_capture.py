@@ -1,4 +1,4 @@
-"""Money that somebody captures at the provider's own desk, and goods whose money goes back."""
+"""Dashboard captures while an operation is queued, and shipping during a pending refund."""
 
 from __future__ import annotations
 
@@ -17,24 +17,23 @@ from tests.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 
-LATER = {"Prefer": "respond-async"}
+ASYNC = {"Prefer": "respond-async"}
 
 
-def capture_at_the_desk(shop: Shop, stripe: SandboxControl, order_id: str) -> None:
-    """Have a colleague take the reserved money on Stripe's dashboard."""
+def capture_in_dashboard(shop: Shop, stripe: SandboxControl, order_id: str) -> None:
     client = sdk.StripeClient(shop.account, base_addresses={"api": stripe.base_url})
     client.v1.payment_intents.capture(shop.order(order_id)["payment"]["reference"])
 
 
-def waiting(shop: Shop, order_id: str, verb: str) -> dict[str, Any]:
-    """Ask a verb that a worker has yet to send, and return its operation."""
-    operation: dict[str, Any] = shop.ask(order_id, verb, headers=LATER).json()
+def queue_operation(shop: Shop, order_id: str, verb: str) -> dict[str, Any]:
+    """Request an operation asynchronously, and return it before a worker sends it."""
+    operation: dict[str, Any] = shop.ask(order_id, verb, headers=ASYNC).json()
     assert operation["status"] == "accepted"
     return operation
 
 
 def cancel(shop: Shop, operation: dict[str, Any]) -> None:
-    """Cancel an operation, and let a worker do what is due after it."""
+    """Cancel an operation, and deliver the outbox events that follow."""
     path = f"/merchants/{shop.id}/operations/{operation['id']}/cancel"
     assert shop.call("POST", path, {}, role="merchant", key=new_key()).status == 200
     events = OutboxEvent.objects.filter(subject=operation["id"], topic=ORDER_INTENT)
@@ -42,15 +41,15 @@ def cancel(shop: Shop, operation: dict[str, Any]) -> None:
         guard_intention(event)
 
 
-class TestMoneyThatIsCapturedWhileOursWaits:
+class TestDashboardCaptureWhileAnOperationIsQueued:
     @pytest.mark.fast
     @pytest.mark.parametrize("verb", ["capture", "void"])
-    def test_is_not_told_as_reserved_once_ours_is_cancelled(
+    def test_is_synced_once_the_operation_is_cancelled(
         self, acme: Shop, stripe: SandboxControl, verb: str
     ) -> None:
         order_id = acme.bought(capture="manual")
-        operation = waiting(acme, order_id, verb)
-        capture_at_the_desk(acme, stripe, order_id)
+        operation = queue_operation(acme, order_id, verb)
+        capture_in_dashboard(acme, stripe, order_id)
         acme.hear_all(stripe, "payment_intent.succeeded")
         assert state(acme, order_id) == ("created", "authorized")
 
@@ -58,13 +57,13 @@ class TestMoneyThatIsCapturedWhileOursWaits:
 
         assert state(acme, order_id) == ("confirmed", "captured")
 
-    def test_ends_the_order_where_it_has_gone_back_since(
+    def test_closes_the_order_if_it_was_refunded_since(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         metadata = {"merchant_order_id": "A-2"}
         order_id = acme.bought(capture="manual", metadata=metadata)
-        operation = waiting(acme, order_id, "capture")
-        capture_at_the_desk(acme, stripe, order_id)
+        operation = queue_operation(acme, order_id, "capture")
+        capture_in_dashboard(acme, stripe, order_id)
         acme.refund_at_the_desk(stripe, order_id)
         acme.hear_all(stripe)
 
@@ -74,21 +73,21 @@ class TestMoneyThatIsCapturedWhileOursWaits:
         assert acme.ask(order_id, "ship").status == 409
         assert acme.bought(metadata=metadata) != order_id
 
-    def test_confirms_nothing_that_was_to_be_called_off(
+    def test_does_not_confirm_an_order_that_was_being_voided(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = acme.bought(capture="manual")
         stripe.fault("rate_limited", account=acme.account)
         assert acme.ask(order_id, "void").status == 503
 
-        capture_at_the_desk(acme, stripe, order_id)
+        capture_in_dashboard(acme, stripe, order_id)
         acme.hear_all(stripe, "payment_intent.succeeded")
 
         assert state(acme, order_id) == ("created", "captured")
 
 
-class TestGoodsWhoseMoneyIsOnItsWayBack:
-    def test_are_shipped_only_by_who_says_so(self, acme: Shop, stripe: SandboxControl) -> None:
+class TestOrderWithPendingRefund:
+    def test_ships_only_with_an_override(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought()
         stripe.fault("drop_after", account=acme.account, path="/v1/refunds", method="POST")
         assert acme.ask(order_id, "refund").status == 202

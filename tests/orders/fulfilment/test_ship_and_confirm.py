@@ -10,7 +10,7 @@ from tests.shop import Shop, new_key, open_shop
 
 class TestShippingAndConfirming:
     @pytest.mark.slow
-    def test_answer_with_the_order_and_repeat_it(self, stripe: SandboxControl) -> None:
+    def test_return_the_order_and_replay_it(self, stripe: SandboxControl) -> None:
         shop = open_shop("acme", confirm="manual")
         order_id, key = shop.bought(), new_key()
         parcel = {"carrier": "Post", "tracking_number": "RR1"}
@@ -18,19 +18,28 @@ class TestShippingAndConfirming:
         confirmed = [shop.ask(order_id, "confirm", key=key) for _ in range(2)]
         shipped = [shop.ask(order_id, "ship", parcel, key=f"{key}-ship") for _ in range(2)]
 
-        assert [one.json()["status"] for one in confirmed] == ["confirmed"] * 2
-        assert [one.json()["shipping"] for one in shipped] == [parcel] * 2
-        assert [one.replayed for one in (*confirmed, *shipped)] == [False, True, False, True]
-        told = [
-            one for one in shop.mutations(order_id=order_id) if one["mutation_type"] != "create"
+        assert [response.json()["status"] for response in confirmed] == ["confirmed"] * 2
+        assert [response.json()["shipping"] for response in shipped] == [parcel] * 2
+        assert [response.replayed for response in (*confirmed, *shipped)] == [
+            False,
+            True,
+            False,
+            True,
         ]
-        assert [(one["mutation_type"], one["from_status"], one["to_status"]) for one in told] == [
+        entries = [
+            entry
+            for entry in shop.mutations(order_id=order_id)
+            if entry["mutation_type"] != "create"
+        ]
+        assert [
+            (entry["mutation_type"], entry["from_status"], entry["to_status"]) for entry in entries
+        ] == [
             ("confirm", "created", "confirmed"),
             ("ship", "confirmed", "shipped"),
         ]
-        assert [one["idempotency_key"] for one in told] == [key, f"{key}-ship"]
+        assert [entry["idempotency_key"] for entry in entries] == [key, f"{key}-ship"]
 
-    def test_need_the_goods(self, stripe: SandboxControl) -> None:
+    def test_require_stock(self, stripe: SandboxControl) -> None:
         shop = open_shop("acme", confirm="manual")
         order_id = shop.bought()
 
@@ -42,9 +51,7 @@ class TestShippingAndConfirming:
         assert {"name": "stock", "passed": False} in checked
         assert shop.ask(order_id, "confirm", {"stock_available": True}).status == 200
 
-    def test_remember_that_the_goods_are_missing_until_they_are_there(
-        self, stripe: SandboxControl
-    ) -> None:
+    def test_remember_missing_stock_until_it_is_available(self, stripe: SandboxControl) -> None:
         shop = open_shop("acme", confirm="manual")
         order_id, key = shop.bought(), new_key()
 
@@ -53,20 +60,22 @@ class TestShippingAndConfirming:
             for body in ({"stock_available": False}, None, {"stock_available": False}, None)
         ]
 
-        assert [one.status for one in responses] == [409] * 4
-        assert all("stock" in one.json()["violations"][0] for one in responses)
+        assert [response.status for response in responses] == [409] * 4
+        assert all("stock" in response.json()["violations"][0] for response in responses)
         assert shop.ask(order_id, "confirm", {"stock_available": True}).status == 200
 
     @pytest.mark.slow
-    def test_are_not_done_by_a_capture_while_the_goods_are_missing(
+    def test_do_not_follow_a_capture_while_stock_is_missing(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        missing, found = acme.bought(capture="manual"), acme.bought(capture="manual")
-        for order_id in (missing, found):
+        missing, in_stock = acme.bought(capture="manual"), acme.bought(capture="manual")
+        for order_id in (missing, in_stock):
             assert acme.ask(order_id, "confirm", {"stock_available": False}).status == 409
-        assert acme.ask(found, "confirm", {"stock_available": True}).status == 409
+        assert acme.ask(in_stock, "confirm", {"stock_available": True}).status == 409
 
-        captured = [acme.ask(order_id, "capture").json()["order"] for order_id in (missing, found)]
+        captured = [
+            acme.ask(order_id, "capture").json()["order"] for order_id in (missing, in_stock)
+        ]
 
-        assert [one["payment"]["status"] for one in captured] == ["captured"] * 2
-        assert [one["status"] for one in captured] == ["created", "confirmed"]
+        assert [order["payment"]["status"] for order in captured] == ["captured"] * 2
+        assert [order["status"] for order in captured] == ["created", "confirmed"]

@@ -1,4 +1,4 @@
-"""Every place shows the same reasons not to ship, and none ships past them unasked."""
+"""Shipping holds are the same everywhere, and shipping despite them needs an override."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""What a mandate allows."""
+"""A mandate's limits, periods and scope."""
 
 from collections import Counter
 from datetime import UTC, datetime, timedelta

@@ -1,4 +1,4 @@
-"""Suspending and revoking say exactly what still goes through."""
+"""Suspending or revoking a mandate reports exactly which payments still go through."""
 
 from collections import Counter
 from datetime import timedelta
@@ -194,14 +194,16 @@ class TestRevocationRace:
                 partial(race, submit.submit_accepted, queued),
             )
 
-            (said,) = (name for name, ids in listed(response.json()).items() if ids == [queued])
+            (list_name,) = (
+                name for name, ids in listed(response.json()).items() if ids == [queued]
+            )
             charges = stripe.summary(acme.account, metadata={"sarvex_operation": queued}).charges
             actual = (
                 Operation.objects.get(id=queued).status,
                 charges,
                 spent_and_held(acme, mandate),
             )
-            was_sent = said != "cancelled"
+            was_sent = list_name != "cancelled"
             assert actual == (("succeeded", 1, (3500, 0)) if was_sent else ("cancelled", 0, (0, 0)))
             outcomes[was_sent] += 1
 

@@ -21,7 +21,7 @@ from tests.vat_shop import ADDRESS, BUYER, buy_items
 pytestmark = pytest.mark.slow
 
 
-def answer(request, action="confirm"):
+def buyer_decides(request, action="confirm"):
     response = Client().post(confirmation_path(request["id"]), {"action": action})
     return Client().get(response["Location"])
 
@@ -43,7 +43,7 @@ def test_a_new_address_needs_the_buyer_and_then_the_merchant(acme):
     assert path not in Client().get(link_of(order_id)).text
     assert (request["waiting_for"], decide(acme, request, "accept").status) == ("buyer", 409)
 
-    assert "You have confirmed" in answer(request).text
+    assert "You have confirmed" in buyer_decides(request).text
     assert acme.order(order_id)["shipping_address"] == ADDRESS
     [hold] = acme.order(order_id)["shipping_holds"]
     assert [decide(acme, request, "accept").json()["status"] for _ in range(2)] == ["accepted"] * 2
@@ -75,7 +75,7 @@ def test_the_old_address_stays_approved_only_if_the_new_one_is_too(acme, is_appr
     if is_approved:
         paid_order(assistant, 1, other)
     result = assistant.call("request_address_change", order_id=order_id, shipping_address=other)
-    answer(result["request"])
+    buyer_decides(result["request"])
 
     assert decide(acme, result["request"], "accept").status == 200
 
@@ -105,11 +105,11 @@ def test_a_confirmation_is_for_one_address(acme):
     order_id = buy_items(acme)
     first, second = (ask_for_address(acme, order_id, line1=f"{n} Quay").json() for n in (1, 2))
 
-    assert "is closed" in answer(first).text
+    assert "is closed" in buyer_decides(first).text
     assert current(acme, second)["waiting_for"] == "buyer"
-    answer(second)
+    buyer_decides(second)
     assert ask_for_address(acme, order_id, line1="3 Quay").status == 409
-    assert "is closed" in answer(second, "reject").text
+    assert "is closed" in buyer_decides(second, "reject").text
     assert decide(acme, second, "accept").status == 409
 
 
@@ -131,7 +131,7 @@ def test_the_address_must_be_usable_and_in_time(acme):
     model = StrictModel(acme)
     result = model.call("request_address_change", order_id=order_id, shipping_address=OFFICE)
     assert "Contact the merchant to confirm" in result["next_step"]
-    answer(result["request"])
+    buyer_decides(result["request"])
 
     acme.ask(order_id, "ship")
 
@@ -151,14 +151,14 @@ def test_without_email_the_merchant_asks_the_buyer_and_corrects_the_order(acme):
 
 @pytest.mark.usefixtures("alone")
 def test_the_address_is_erased_everywhere(acme):
-    order_id, words = buy_items(acme), ["Heron Yard", "E8 3PH"]
-    request = ask_for_address(acme, order_id, line1=words[0], postal_code=words[1]).json()
+    order_id, fragments = buy_items(acme), ["Heron Yard", "E8 3PH"]
+    request = ask_for_address(acme, order_id, line1=fragments[0], postal_code=fragments[1]).json()
     acme.ask(order_id, "ship")
     while publish_events():
         pass
-    assert "orders_orderrequest.shipping_address" in places(everything(), words)
+    assert "orders_orderrequest.shipping_address" in places(everything(), fragments)
 
     erase(acme.id, "--email", BUYER["email"], "--yes")
 
-    assert places(everything(), words) == set()
+    assert places(everything(), fragments) == set()
     assert current(acme, request)["status"] == "closed"

@@ -7,7 +7,7 @@ from orders.models import AddressBook
 from tests.budgets import Assistant, stocked
 from tests.buyer import ADDRESS as HOME
 from tests.order_requests import OFFICE, ask_for_address, decide
-from tests.orders.order_requests.test_addresses import answer, paid_order
+from tests.orders.order_requests.test_addresses import buyer_decides, paid_order
 from tests.protocols.models import StrictModel
 from tests.vat_shop import ADDRESS, buy_items
 
@@ -40,7 +40,7 @@ def test_another_recipient_of_one_order_does_not_get_later_ones(acme, is_upgrade
     if is_upgraded:
         AddressBook.objects.filter(buyer=assistant.connection.buyer_id).delete()
     saved = read_book(assistant.connection.buyer_id).entries
-    answer(request)
+    buyer_decides(request)
 
     assert decide(acme, request, "accept").status == 200
 

@@ -12,16 +12,16 @@ from tests.shop import Shop, new_key
 pytestmark = pytest.mark.slow
 
 
-class TestTakingAnOperationBack:
-    def test_is_written_down_with_who_did_it(self, acme: Shop, stripe: SandboxControl) -> None:
-        later = {"Prefer": "respond-async"}
-        accepted = acme.complete(acme.checkout(), new_key(), headers=later).json()
+class TestCancelOperation:
+    def test_is_audited_with_its_actor(self, acme: Shop, stripe: SandboxControl) -> None:
+        headers = {"Prefer": "respond-async"}
+        accepted = acme.complete(acme.checkout(), new_key(), headers=headers).json()
 
         response = take_back(acme, accepted)
 
-        line = MutationAttempt.objects.get(
+        entry = MutationAttempt.objects.get(
             mutation_type="cancel_operation", operation_id=accepted["id"]
         )
         assert response.status == 200
-        assert (line.to_status, line.local_status) == ("cancelled", "succeeded")
+        assert (entry.to_status, entry.local_status) == ("cancelled", "succeeded")
         assert stripe.summary(acme.account).charges == 0

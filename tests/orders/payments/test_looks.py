@@ -1,4 +1,4 @@
-"""When operations of unknown outcome are looked up by themselves."""
+"""Automatic look-ups of operations with an unknown outcome."""
 
 from __future__ import annotations
 
@@ -17,10 +17,10 @@ pytestmark = pytest.mark.slow
 
 
 class TestAnOperationOfUnknownOutcome:
-    def test_is_looked_up_within_minutes_however_often_its_caller_has_asked(
+    def test_is_looked_up_within_minutes_however_often_the_caller_retried(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        """Who asks every few seconds and gives up must not leave the checkout held for hours."""
+        """A caller that retries rapidly and gives up must not leave the checkout held for hours."""
         checkout, key = acme.checkout(), new_key()
         stripe.fault("drop_before", account=acme.account, method="POST")
         for _ in range(10):

@@ -1,4 +1,4 @@
-"""A request whose first try was lost, and whose second try gets no answer."""
+"""A restore has lost a request, and the outcome of its retry is unknown."""
 
 from __future__ import annotations
 
@@ -14,16 +14,16 @@ from tests.shop import Shop, new_key
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
-def status_after_looks(operation_id: str) -> str:
-    """Have the guardian look twice, and return how the operation stands."""
+def status_after_look_ups(operation_id: str) -> str:
+    """Run two recovery look-ups, and return the operation's status."""
     for _ in range(2):
         look_up.look_up(operation_id, actor="system:test", now=database_now())
     return Operation.objects.get(id=operation_id).status
 
 
-class TestALostRequestWhoseRepeatGetsNoAnswer:
+class TestLostRequestWhoseRetryGetsNoResponse:
     @pytest.mark.parametrize("fault", ["drop_before", "in_use"])
-    def test_is_not_told_that_nothing_was_charged(
+    def test_is_not_reported_as_uncharged(
         self, acme: Shop, stripe: SandboxControl, fault: str
     ) -> None:
         checkout, key, order = bought(acme)
@@ -33,7 +33,7 @@ class TestALostRequestWhoseRepeatGetsNoAnswer:
         acme.let_time_pass(63)
 
         assert repeated.status == 202
-        assert status_after_looks(repeated.json()["id"]) == "succeeded"
+        assert status_after_look_ups(repeated.json()["id"]) == "succeeded"
         assert acme.complete(checkout, new_key()).json()["code"] == "checkout_already_completed"
         assert purchase_of(acme.complete(checkout, key)) == (
             order["order_id"],
@@ -41,9 +41,7 @@ class TestALostRequestWhoseRepeatGetsNoAnswer:
         )
         assert stripe.summary(acme.account).charges == 1
 
-    def test_is_not_told_that_nothing_was_refunded(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_is_not_reported_as_unrefunded(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id, key = acme.bought(), new_key()
         assert acme.ask(order_id, "refund", {"amount": 1000}, key=key).status == 200
         lose_refunds(acme, order_id)
@@ -52,6 +50,6 @@ class TestALostRequestWhoseRepeatGetsNoAnswer:
         acme.let_time_pass(63)
 
         assert repeated.status == 202
-        assert status_after_looks(repeated.json()["id"]) == "succeeded"
+        assert status_after_look_ups(repeated.json()["id"]) == "succeeded"
         assert acme.order(order_id)["amount_refunded"] == 1000
         assert stripe.summary(acme.account).refunds == 1

@@ -16,14 +16,14 @@ from tests.shop import BASKET, TEE, Reply, Shop, new_key, open_shop
 
 pytestmark = pytest.mark.slow
 
-Ask = Callable[[Shop, str], Reply]
+Send = Callable[[Shop, str], Reply]
 
 
 @pytest.fixture(scope="module")
 def wired(
     database: str, stripe_url: str, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[tuple[str, Wire]]:
-    """Run a web server that reaches its database through a wire."""
+    """Run a web server that reaches its database through a fault-injecting proxy."""
     folder: Path = tmp_path_factory.mktemp("wired")
     with (
         wire_to(database_url_of(database)) as wire,
@@ -34,58 +34,54 @@ def wired(
         yield url, wire
 
 
-def create(shop: Shop) -> Ask:
-    """Open a checkout."""
+def create(shop: Shop) -> Send:
     return lambda at, key: at.call("POST", "/checkout", BASKET, role="merchant", key=key)
 
 
-def cancel(shop: Shop) -> Ask:
-    """Cancel a checkout."""
+def cancel(shop: Shop) -> Send:
     path = f"/checkout/{shop.checkout()}/cancel"
     return lambda at, key: at.call("POST", path, role="merchant", key=key)
 
 
-def confirm(shop: Shop) -> Ask:
-    """Confirm an order."""
+def confirm(shop: Shop) -> Send:
     order_id = shop.bought()
     return lambda at, key: at.ask(order_id, "confirm", key=key)
 
 
-def ship(shop: Shop) -> Ask:
-    """Ship an order."""
+def ship(shop: Shop) -> Send:
     order_id = shop.bought()
     assert shop.ask(order_id, "confirm").status == 200
     return lambda at, key: at.ask(order_id, "ship", key=key)
 
 
 @pytest.mark.parametrize("verb", [create, cancel, confirm, ship])
-class TestACommitWhoseAnswerIsLost:
-    def test_is_told_as_not_known_and_has_one_effect(
-        self, wired: tuple[str, Wire], verb: Callable[[Shop], Ask]
+class TestUnacknowledgedCommit:
+    def test_is_reported_as_unknown_and_has_one_effect(
+        self, wired: tuple[str, Wire], verb: Callable[[Shop], Send]
     ) -> None:
         (url, wire), key = wired, new_key()
         shop = open_shop("byhand", confirm="manual").at(url)
-        ask = verb(shop)
+        send = verb(shop)
 
         # Creating reads the key first, outside the statement that commits.
         wire.cut_after_the_commit_of(TEE["name"] if verb is create else key)
-        lost, again = ask(shop, key), ask(shop, key)
+        lost, again = send(shop, key), send(shop, key)
 
-        told = problem(lost, "service_unavailable")["detail"]
-        assert "not known" in told
-        assert "same Idempotency-Key" in told
+        detail = problem(lost, "service_unavailable")["detail"]
+        assert "not known" in detail
+        assert "same Idempotency-Key" in detail
         assert (again.status // 100, again.replayed) == (2, True)
         assert len(shop.mutations(idempotency_key=key)) == 1
 
 
 class TestAGuardedStatement:
     # Of a purchase's statements only accept has the token, and only settle this actor.
-    @pytest.mark.parametrize("word", ["pm_card_visa", "system:auto-confirm"])
-    def test_whose_response_is_lost_still_gives_one_charge_and_one_order(self, wired, acme, word):
+    @pytest.mark.parametrize("marker", ["pm_card_visa", "system:auto-confirm"])
+    def test_whose_response_is_lost_still_gives_one_charge_and_one_order(self, wired, acme, marker):
         url, wire = wired
         shop, checkout = acme.at(url), acme.checkout()
 
-        wire.cut_after_the_commit_of(word)
+        wire.cut_after_the_commit_of(marker)
         first, retry = shop.complete(checkout, "buy"), shop.complete(checkout, "buy")
 
         assert wire.word == b""
@@ -108,13 +104,15 @@ class TestAGuardedStatement:
         assert (len(acme.operations()), acme.provider().summary().charges) == (1, 0)
 
     @pytest.mark.parametrize(
-        ("word", "first_status"), [("pm_card_visa", 503), ("system:auto-confirm", 200)]
+        ("marker", "first_status"), [("pm_card_visa", 503), ("system:auto-confirm", 200)]
     )
-    def test_that_arrives_after_the_purchase_changes_nothing(self, wired, acme, word, first_status):
+    def test_that_arrives_after_the_purchase_changes_nothing(
+        self, wired, acme, marker, first_status
+    ):
         url, wire = wired
         shop, checkout = acme.at(url), acme.checkout()
 
-        wire.cut_before_delivering(word)
+        wire.cut_before_delivering(marker)
         first, retry = shop.complete(checkout, "buy"), shop.complete(checkout, "buy")
         entries = acme.mutations()
         wire.released.set()

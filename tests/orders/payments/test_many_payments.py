@@ -1,4 +1,4 @@
-"""A merchant may take many payments for one order of its own shop, and may change its mind."""
+"""The setting that allows several payments for one merchant order, and turning it off."""
 
 from __future__ import annotations
 
@@ -23,21 +23,19 @@ from tests.threads import Threads
 pytestmark = pytest.mark.slow
 
 
-class TestAMerchantThatTakesManyPayments:
+class TestManyPaymentsPerMerchantOrder:
     @pytest.mark.fast
-    def test_is_told_of_those_for_one_order_as_of_one_purchase(
-        self, stripe: SandboxControl
-    ) -> None:
+    def test_are_reported_as_one_purchase(self, stripe: SandboxControl) -> None:
         shop = open_shop("parts", order_payments="many")
         buyer = {"email": "zoe@example.com"}
         orders = [shop.order(paid(shop, buyer=buyer)), shop.order(paid(shop, buyer=buyer))]
-        payments = [one["payment"]["reference"] for one in orders]
+        payments = [order["payment"]["reference"] for order in orders]
 
         [anomaly] = anomalies(shop)
 
         assert anomaly["kind"] == "two_payments_for_one_order"
-        assert anomaly["order_ids"] == [one["order_id"] for one in orders]
-        assert all(one in anomaly["detail"] for one in [*payments, "A-2"])
+        assert anomaly["order_ids"] == [order["order_id"] for order in orders]
+        assert all(reference in anomaly["detail"] for reference in [*payments, "A-2"])
         for order in orders:
             checkout = CheckoutSession.objects.get(id=order["checkout_session_id"])
             verdicts = (checkout_verdict(checkout), key_verdict(shop.id, order["idempotency_key"]))
@@ -45,29 +43,25 @@ class TestAMerchantThatTakesManyPayments:
                 assert verdict.verdict == "more_than_once"
                 assert f"has the payments {' and '.join(payments)}." in verdict.sentence
 
-    def test_is_told_of_both_while_the_buyers_bank_disputes_one(
-        self, stripe: SandboxControl
-    ) -> None:
-        """Who was charged twice disputes the second payment: that is when it is asked."""
+    def test_are_both_reported_while_one_is_disputed(self, stripe: SandboxControl) -> None:
+        """The merchant looks the purchase up when a buyer disputes the second charge."""
         shop = open_shop("parts", order_payments="many")
         orders = [shop.order(paid(shop)), shop.order(paid(shop))]
         second = orders[1]["payment"]["reference"]
         dispute = stripe.dispute(second, account=shop.account)
         shop.hear_all(stripe, "charge.dispute.created")
 
-        told = [key_verdict(shop.id, one["idempotency_key"]).verdict for one in orders]
-        kinds = [one["kind"] for one in anomalies(shop)]
+        verdicts = [key_verdict(shop.id, order["idempotency_key"]).verdict for order in orders]
+        kinds = [anomaly["kind"] for anomaly in anomalies(shop)]
         stripe.move_dispute(dispute["id"], "lost")
         shop.hear_all(stripe)
 
-        assert told == ["more_than_once", "more_than_once"]
+        assert verdicts == ["more_than_once", "more_than_once"]
         assert kinds == ["two_payments_for_one_order"]
         assert anomalies(shop) == []
 
     @pytest.mark.fast
-    def test_and_wants_one_from_now_on_is_not_paid_again_for_what_was_paid(
-        self, stripe: SandboxControl
-    ) -> None:
+    def test_turning_off_blocks_an_order_that_is_paid(self, stripe: SandboxControl) -> None:
         shop = open_shop("parts", order_payments="many")
         order_id = paid(shop)
 
@@ -76,13 +70,11 @@ class TestAMerchantThatTakesManyPayments:
         assert problem(pay(shop), "merchant_order_already_paid")["order_id"] == order_id
         assert shop.ask(order_id, "refund").status == 200
         assert pay(shop).status == 200
-        [line] = shop.mutations(mutation_type="set_order_payments")
-        assert line["handler_response"] == {"before": "many", "after": "one"}
+        [entry] = shop.mutations(mutation_type="set_order_payments")
+        assert entry["handler_response"] == {"before": "many", "after": "one"}
 
     @pytest.mark.fast
-    def test_and_wants_one_from_now_on_is_not_paid_again_for_what_may_have_been_paid(
-        self, stripe: SandboxControl
-    ) -> None:
+    def test_turning_off_blocks_an_order_that_may_be_paid(self, stripe: SandboxControl) -> None:
         shop = open_shop("parts", order_payments="many")
         stripe.fault("drop_after", account=shop.account, method="POST")
         unknown = pay(shop)
@@ -93,7 +85,7 @@ class TestAMerchantThatTakesManyPayments:
         assert (unknown.status, other["operation"]["id"]) == (202, unknown.json()["id"])
         assert stripe.summary(shop.account).charges == 1
 
-    def test_and_wants_one_from_now_on_waits_for_what_is_being_accepted(
+    def test_turning_off_waits_for_a_charge_that_is_being_accepted(
         self, database: str, stripe: SandboxControl
     ) -> None:
         shop = open_shop("parts", order_payments="many")
@@ -104,22 +96,22 @@ class TestAMerchantThatTakesManyPayments:
             return shop.complete(checkouts[1], new_key())
 
         with Threads(2) as threads, psycopg.connect(database_url_of(database)) as other:
-            # Both charges would be written down, and neither of them is.
+            # Both charges are ready to be recorded, and neither is yet.
             other.execute("LOCK TABLE orders_operation IN SHARE MODE")
             first = threads.submit(shop.complete, checkouts[0], new_key())
             wait_for_waiting(other, 1)
             second = threads.submit(pay_after_the_change)
             wait_for_waiting(other, 2)
             other.rollback()
-            told = [first.result(PATIENCE), second.result(PATIENCE)]
+            responses = [first.result(PATIENCE), second.result(PATIENCE)]
 
-        assert [one.status for one in told] == [200, 409]
+        assert [response.status for response in responses] == [200, 409]
         assert stripe.summary(shop.account).charges == 1
 
-    def test_and_wants_one_from_now_on_sees_a_charge_that_ends_while_it_looks(
+    def test_turning_off_detects_a_charge_that_settles_during_the_check(
         self, stripe: SandboxControl
     ) -> None:
-        """At first there is no order of it yet, and a moment later nothing is under way."""
+        """The first query finds no order yet, and the next finds no charge in progress."""
         shop, gate = open_shop("parts", order_payments="many"), new_key("gate")
         checkouts = [shop.checkout(**SHOP_ORDER) for _ in range(2)]
         stripe.gate(gate, when="after", account=shop.account, method="POST", times=1)
@@ -129,20 +121,20 @@ class TestAMerchantThatTakesManyPayments:
             stripe.waiting_at(gate, at_least=1)
             call_command("set_merchant", shop.id, "--order-payments=one", stdout=StringIO())
 
-            def look(execute: Any, sql: str, *rest: Any) -> Any:
-                answer = execute(sql, *rest)
+            def settle_after_query(execute: Any, sql: str, *rest: Any) -> Any:
+                result = execute(sql, *rest)
                 if connection.in_atomic_block and "merchant_order_id" in sql and not first.done():
                     stripe.open_gate(gate)
                     first.result(PATIENCE)
-                return answer
+                return result
 
-            with connection.execute_wrapper(look):
+            with connection.execute_wrapper(settle_after_query):
                 second = shop.complete(checkouts[1], new_key())
 
         assert (first.result().status, second.status) == (200, 409)
         assert stripe.summary(shop.account).charges == 1
 
-    def test_is_each_that_was_there_before_there_was_a_choice(self, database: str) -> None:
+    def test_are_allowed_for_merchants_that_predate_the_setting(self, database: str) -> None:
         merchant_id = new_key("older")
         with connection.cursor() as cursor:
             cursor.execute(

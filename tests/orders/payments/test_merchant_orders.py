@@ -1,4 +1,4 @@
-"""One order of the merchant's own shop is paid for once, whichever checkouts are opened for it."""
+"""A merchant order is paid once, however many checkouts are created for it."""
 
 from __future__ import annotations
 
@@ -22,12 +22,12 @@ SHOP_ORDER = {"metadata": {"merchant_order_id": "A-2"}}
 
 
 def pay(shop: Shop, pm: str = "pm_card_visa", **changes: Any) -> Reply:
-    """Open a checkout for the shop's order A-2, and complete it under a key of its own."""
+    """Create a checkout for merchant order A-2, and complete it with a new key."""
     return shop.complete(shop.checkout(**SHOP_ORDER, **changes), new_key(), pm)
 
 
 def paid(shop: Shop, pm: str = "pm_card_visa", **changes: Any) -> str:
-    """Pay for the shop's order A-2, and return the order that came of it."""
+    """Pay for merchant order A-2, and return the id of the resulting order."""
     response = pay(shop, pm, **changes)
     assert response.status == 200, response.content
     order_id: str = response.json()["order_id"]
@@ -35,9 +35,8 @@ def paid(shop: Shop, pm: str = "pm_card_visa", **changes: Any) -> str:
 
 
 def anomalies(shop: Shop) -> list[dict[str, Any]]:
-    """Return a merchant's anomalies."""
-    found: list[dict[str, Any]] = shop.get("{m}/anomalies").json()["data"]
-    return found
+    items: list[dict[str, Any]] = shop.get("{m}/anomalies").json()["data"]
+    return items
 
 
 def refunded(shop: Shop, stripe: SandboxControl) -> None:
@@ -84,11 +83,11 @@ def refunded_in_part(shop: Shop, stripe: SandboxControl) -> None:
     assert shop.ask(paid(shop), "refund", {"amount": 3499}).status == 200
 
 
-def on_its_way_back(shop: Shop, stripe: SandboxControl) -> None:
+def refund_pending(shop: Shop, stripe: SandboxControl) -> None:
     assert shop.ask(paid(shop, "pm_card_pendingRefund"), "refund").status == 202
 
 
-def on_its_way_back_from_the_provider(shop: Shop, stripe: SandboxControl) -> None:
+def dashboard_refund_pending(shop: Shop, stripe: SandboxControl) -> None:
     payment = payment_of(shop, paid(shop, "pm_card_pendingRefund"))
     stripe.dashboard_refund(payment, account=shop.account)
     shop.hear_all(stripe, "refund.created")
@@ -99,14 +98,14 @@ def disputed(shop: Shop, stripe: SandboxControl) -> None:
     shop.hear_all(stripe)
 
 
-def reserved(shop: Shop, stripe: SandboxControl) -> None:
+def authorised(shop: Shop, stripe: SandboxControl) -> None:
     paid(shop, capture="manual")
 
 
 Before = Callable[[Shop, SandboxControl], None]
 
 
-class TestAnOrderOfTheShop:
+class TestMerchantOrder:
     def test_that_is_paid_is_not_charged_in_another_checkout(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -114,23 +113,25 @@ class TestAnOrderOfTheShop:
 
         response = acme.complete(second, key)
 
-        refusal = problem(response, "merchant_order_already_paid")
-        assert (response.status, refusal["order_id"], refusal["retryable"]) == (409, first, False)
+        error = problem(response, "merchant_order_already_paid")
+        assert (response.status, error["order_id"], error["retryable"]) == (409, first, False)
         assert stripe.summary(acme.account).charges == 1
         assert acme.get(f"/checkout/{second}").json()["status"] == "open"
-        [line] = [one for one in acme.mutations() if one["local_status"] == "refused"]
-        assert line["preconditions"] == [{"name": "merchant_order_unpaid", "passed": False}]
+        [entry] = [entry for entry in acme.mutations() if entry["local_status"] == "refused"]
+        assert entry["preconditions"] == [{"name": "merchant_order_unpaid", "passed": False}]
         assert acme.complete(acme.checkout(), key).status == 200  # the key is free
 
-    def test_that_two_pay_for_at_once_is_charged_once(
+    def test_is_charged_once_for_concurrent_payments(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkouts = [acme.checkout(**SHOP_ORDER) for _ in range(4)]
 
-        responses = at_once(*(partial(acme.complete, one, new_key()) for one in checkouts))
+        responses = at_once(
+            *(partial(acme.complete, checkout, new_key()) for checkout in checkouts)
+        )
 
-        codes = {one.json()["code"] for one in responses if one.status != 200}
-        assert sorted(one.status for one in responses) == [200, 409, 409, 409]
+        codes = {response.json()["code"] for response in responses if response.status != 200}
+        assert sorted(response.status for response in responses) == [200, 409, 409, 409]
         assert codes <= {"merchant_order_already_paid", "checkout_in_progress"}
         assert stripe.summary(acme.account).charges == 1
 
@@ -147,7 +148,7 @@ class TestAnOrderOfTheShop:
             lost_in_a_dispute,
         ],
     )
-    def test_whose_money_is_back_may_be_paid_for_anew(
+    def test_can_be_paid_again_if_no_funds_remain(
         self, acme: Shop, stripe: SandboxControl, before: Before
     ) -> None:
         before(acme, stripe)
@@ -160,14 +161,14 @@ class TestAnOrderOfTheShop:
     @pytest.mark.parametrize(
         "before",
         [
-            reserved,
+            authorised,
             refunded_in_part,
-            on_its_way_back,
-            on_its_way_back_from_the_provider,
+            refund_pending,
+            dashboard_refund_pending,
             disputed,
         ],
     )
-    def test_of_whose_money_some_may_be_left_may_not(
+    def test_cannot_be_paid_again_while_funds_may_remain(
         self, acme: Shop, stripe: SandboxControl, before: Before
     ) -> None:
         before(acme, stripe)
@@ -175,9 +176,7 @@ class TestAnOrderOfTheShop:
         assert pay(acme).json()["code"] == "merchant_order_already_paid"
         assert stripe.summary(acme.account).charges == 1
 
-    def test_that_may_have_been_paid_waits_until_that_is_known(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_waits_for_an_unknown_outcome(self, acme: Shop, stripe: SandboxControl) -> None:
         stripe.fault("drop_after", account=acme.account, method="POST")
         unknown = pay(acme)
 
@@ -200,7 +199,7 @@ class TestAnOrderOfTheShop:
 
         assert pay(acme).json()["order_id"] == order_id
 
-    def test_stands_out_when_a_refund_fails_after_it_was_paid_for_anew(
+    def test_is_an_anomaly_if_a_refund_fails_after_a_second_payment(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         first = paid(acme)
@@ -210,13 +209,13 @@ class TestAnOrderOfTheShop:
 
         responses = acme.hear_all(stripe)
 
-        assert {one.status for one in responses} == {200}
-        assert [one["order_ids"] for one in anomalies(acme)] == [[first, second]]
+        assert {response.status for response in responses} == {200}
+        assert [anomaly["order_ids"] for anomaly in anomalies(acme)] == [[first, second]]
         assert acme.ask(first, "refund").status == 200
         assert anomalies(acme) == []
         assert pay(acme).json()["order_id"] == second
 
-    def test_of_another_merchant_or_without_a_name_is_another_one(
+    def test_is_distinct_at_another_merchant_or_without_an_id(
         self, acme: Shop, rival: Shop, stripe: SandboxControl
     ) -> None:
         assert {pay(acme).status, pay(rival).status} == {200}

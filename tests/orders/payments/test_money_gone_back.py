@@ -1,4 +1,4 @@
-"""Money that is back with the buyer before its order is there, or after it had been given up."""
+"""Refunds of late charges, and refunds that precede their order."""
 
 from __future__ import annotations
 
@@ -19,25 +19,27 @@ pytestmark = pytest.mark.slow
 DECLINED = "pm_card_visa_chargeDeclined"
 
 
-def send_back(shop: Shop, stripe: SandboxControl, payment: str) -> str:
-    """Refund a payment at the provider, hear of it, and return the refund's id."""
+def refund_in_dashboard(shop: Shop, stripe: SandboxControl, payment: str) -> str:
+    """Refund a payment at the provider, deliver its events, and return the refund's id."""
     refund: str = stripe.dashboard_refund(payment, account=shop.account)["id"]
     shop.hear_all(stripe)
     return refund
 
 
-class TestMoneyThatCameTooLateAndWentBack:
-    def test_holds_its_checkout_no_longer(self, acme: Shop, stripe: SandboxControl) -> None:
+class TestRefundedLateCharge:
+    def test_releases_its_checkout(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, _, payment = strayed(acme, stripe)
         assert acme.complete(checkout, new_key()).json()["code"] == "checkout_in_progress"
 
-        send_back(acme, stripe, payment)
+        refund_in_dashboard(acme, stripe, payment)
 
         assert acme.complete(checkout, new_key()).status == 200
 
-    def test_holds_it_again_when_its_refund_fails(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_holds_its_checkout_again_if_the_refund_fails(
+        self, acme: Shop, stripe: SandboxControl
+    ) -> None:
         checkout, _, payment = strayed(acme, stripe)
-        refund = send_back(acme, stripe, payment)
+        refund = refund_in_dashboard(acme, stripe, payment)
         stripe.end_refund(refund, "failed")
         acme.hear_all(stripe, "refund.failed", "refund.updated", "charge.refund.updated")
 
@@ -45,27 +47,27 @@ class TestMoneyThatCameTooLateAndWentBack:
 
         assert (other.status, other.json().get("code")) == (409, "checkout_in_progress")
 
-    def test_does_not_hold_it_once_the_charge_that_was_under_way_is_declined(
+    def test_releases_its_checkout_once_a_concurrent_charge_is_declined(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         key, other = new_key(), new_key()
         with Threads(1) as pool:
-            checkout, sent, go = held(pool, acme, stripe, key, "before")
+            checkout, sent, release = held(pool, acme, stripe, key, "before")
             give_up(acme, key)
             stripe.fault("drop_after", account=acme.account, method="POST")
             assert acme.complete(checkout, other, DECLINED).status == 202
-            go()
+            release()
             sent.result(PATIENCE)
-        send_back(acme, stripe, Operation.objects.get(idempotency_key=key).contradicted_by)
+        refund_in_dashboard(
+            acme, stripe, Operation.objects.get(idempotency_key=key).contradicted_by
+        )
 
         assert acme.complete(checkout, other, DECLINED).status == 402
         assert acme.complete(checkout, new_key()).status == 200
 
-    def test_is_told_as_back_by_the_order_that_its_own_key_gets(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_returns_a_refunded_order_on_retry(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key, payment = strayed(acme, stripe)
-        send_back(acme, stripe, payment)
+        refund_in_dashboard(acme, stripe, payment)
 
         deliver(acme, key)
         assert acme.orders(checkout_session_id=checkout) == []
@@ -76,17 +78,15 @@ class TestMoneyThatCameTooLateAndWentBack:
         assert (order["status"], order["amount_refunded"]) == ("refunded", 3500)
 
 
-class TestMoneyThatGoesBackBeforeItsOrderIsThere:
-    def test_is_counted_by_the_order_that_is_made_for_it(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+class TestRefundBeforeTheOrderExists:
+    def test_is_counted_when_the_order_is_created(self, acme: Shop, stripe: SandboxControl) -> None:
         key = new_key()
         with Threads(1) as pool:
-            checkout, sent, go = held(pool, acme, stripe, key, "after")
+            checkout, sent, release = held(pool, acme, stripe, key, "after")
             intent = self.intent_of(stripe, acme)
             stripe.dashboard_refund(intent, 1000, account=acme.account)
             [early] = acme.hear_all(stripe, "refund.created")
-            go()
+            release()
             response = sent.result(PATIENCE)
 
         [late] = acme.hear_all(stripe, "refund.created")
@@ -95,17 +95,17 @@ class TestMoneyThatGoesBackBeforeItsOrderIsThere:
         [order] = acme.orders(checkout_session_id=checkout)
         assert order["amount_refunded_externally"] == 1000
 
-    def test_is_heard_later_while_nobody_knows_of_the_charge(
+    def test_is_applied_later_if_the_charge_is_still_unknown(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         key = new_key()
         with Threads(1) as pool:
-            checkout, sent, go = held(pool, acme, stripe, key, "after")
+            checkout, sent, release = held(pool, acme, stripe, key, "after")
             stripe.dashboard_refund(self.intent_of(stripe, acme), 1000, account=acme.account)
             stripe.fault("error_before", status=500, account=acme.account, method="GET", times=9)
             [early] = acme.hear_all(stripe, "refund.created")
             stripe.clear_faults()
-            go()
+            release()
             sent.result(PATIENCE)
 
         acme.take_up_events()
@@ -115,9 +115,9 @@ class TestMoneyThatGoesBackBeforeItsOrderIsThere:
         assert order["amount_refunded_externally"] == 1000
 
     def intent_of(self, stripe: SandboxControl, shop: Shop) -> str:
-        made: list[dict[str, Any]] = stripe.events(shop.account)
+        events: list[dict[str, Any]] = stripe.events(shop.account)
         return next(
-            str(one["data"]["object"]["id"])
-            for one in made
-            if one["type"] == "payment_intent.succeeded"
+            str(event["data"]["object"]["id"])
+            for event in events
+            if event["type"] == "payment_intent.succeeded"
         )

@@ -1,4 +1,4 @@
-"""What capture, void and refund have in common: each once for its key, honest about the unknown."""
+"""Behaviour shared by capture, void and refund: idempotency and unknown outcomes."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ from tests.shop import Shop, new_key
 pytestmark = pytest.mark.slow
 
 MONEY = ("capture", "void", "refund")
-# An order's status and its payment's once the verb is done.
-ENDS = {
+# The order's status and payment status after each operation.
+FINAL_STATUSES = {
     "capture": ("confirmed", "captured"),
     "void": ("cancelled", "voided"),
     "refund": ("refunded", "refunded"),
@@ -26,8 +26,8 @@ ENDS = {
 
 
 @pytest.mark.parametrize("verb", MONEY)
-class TestAVerb:
-    def test_moves_the_money_once_and_repeats_its_answer(
+class TestOrderOperation:
+    def test_moves_the_money_once_and_replays_its_response(
         self, acme: Shop, stripe: SandboxControl, verb: str
     ) -> None:
         order_id, key = ready(acme, verb), new_key()
@@ -45,13 +45,15 @@ class TestAVerb:
         )
         assert (document["order_id"], document["order"]["order_id"]) == (order_id, order_id)
         assert (document["amount"], document["currency"]) == (3500, "usd")
-        assert document["order"]["status"] == ENDS[verb][0]
-        assert state(acme, order_id) == ENDS[verb]
-        assert [one["idempotency_key"] for one in sent(stripe, acme, verb)] == [f"{acme.id}:{key}"]
-        line = acme.mutations(idempotency_key=key)[0]
-        assert (line["mutation_type"], line["to_status"]) == (verb, ENDS[verb][0])
-        assert line["preconditions"]
-        assert all(one["passed"] for one in line["preconditions"])
+        assert document["order"]["status"] == FINAL_STATUSES[verb][0]
+        assert state(acme, order_id) == FINAL_STATUSES[verb]
+        assert [request["idempotency_key"] for request in sent(stripe, acme, verb)] == [
+            f"{acme.id}:{key}"
+        ]
+        entry = acme.mutations(idempotency_key=key)[0]
+        assert (entry["mutation_type"], entry["to_status"]) == (verb, FINAL_STATUSES[verb][0])
+        assert entry["preconditions"]
+        assert all(condition["passed"] for condition in entry["preconditions"])
 
     def test_needs_a_key(self, acme: Shop, stripe: SandboxControl, verb: str) -> None:
         order_id = ready(acme, verb)
@@ -60,7 +62,7 @@ class TestAVerb:
         assert (response.status, response.json()["code"]) == (400, "idempotency_key_missing")
         assert not sent(stripe, acme, verb)
 
-    def test_is_for_the_merchant_itself(
+    def test_is_only_for_the_merchant(
         self, acme: Shop, rival: Shop, stripe: SandboxControl, verb: str
     ) -> None:
         order_id = ready(acme, verb)
@@ -73,7 +75,7 @@ class TestAVerb:
         assert rival.call("POST", path, {}, role="merchant", key=new_key()).status == 404
         assert not sent(stripe, acme, verb)
 
-    def test_is_refused_for_a_key_that_means_another_order(
+    def test_rejects_a_key_used_for_another_order(
         self, acme: Shop, stripe: SandboxControl, verb: str
     ) -> None:
         first, second, key = ready(acme, verb), ready(acme, verb), new_key()
@@ -84,7 +86,7 @@ class TestAVerb:
         assert (response.status, response.json()["code"]) == (409, "idempotency_key_reused")
         assert len(sent(stripe, acme, verb)) == 1
 
-    def test_that_is_answered_by_nobody_is_looked_up_and_not_sent_again(
+    def test_is_looked_up_and_not_resent_after_a_lost_response(
         self, acme: Shop, stripe: SandboxControl, verb: str
     ) -> None:
         order_id, key = ready(acme, verb), new_key()
@@ -93,17 +95,17 @@ class TestAVerb:
 
         unknown = acme.ask(order_id, verb, key=key)
         order, meanwhile = acme.order(order_id), state(acme, order_id)
-        known = acme.ask(order_id, verb, key=key)
+        resolved = acme.ask(order_id, verb, key=key)
 
         assert (unknown.status, unknown.json()["status"]) == (202, "indeterminate")
         assert unknown.headers["Location"].endswith(unknown.json()["id"])
         assert unknown.json()["order"] == order
         assert meanwhile == before
-        assert known.status == 200
-        assert state(acme, order_id) == ENDS[verb]
+        assert resolved.status == 200
+        assert state(acme, order_id) == FINAL_STATUSES[verb]
         assert len(sent(stripe, acme, verb)) == 1
 
-    def test_that_cannot_be_settled_is_told_with_the_order_as_it_was_known(
+    def test_returns_the_last_known_order_if_settling_fails(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch, verb: str
     ) -> None:
         order_id, key = ready(acme, verb), new_key()
@@ -114,7 +116,7 @@ class TestAVerb:
         assert (response.status, response.json()["status"]) == (202, "submitting")
         assert response.json()["order"] == acme.order(order_id)
 
-    def test_that_may_still_arrive_keeps_its_hold_until_it_cannot(
+    def test_keeps_its_hold_while_the_request_can_still_arrive(
         self, acme: Shop, stripe: SandboxControl, verb: str
     ) -> None:
         order_id, key = ready(acme, verb), new_key()
@@ -125,17 +127,17 @@ class TestAVerb:
         other = acme.ask(order_id, verb)
         acme.let_time_pass(63)
         look_up.look_up(first.json()["id"], actor="system:test", now=database_now())
-        given_up = acme.operations(idempotency_key=key)[0]
+        abandoned = acme.operations(idempotency_key=key)[0]
         done = acme.ask(order_id, verb, key=key)
 
         assert (first.status, soon.status) == (202, 202)
         assert (other.status, other.json()["code"]) == (409, "operation_in_progress")
         assert other.json()["operation"]["id"] == first.json()["id"]
-        assert (given_up["status"], given_up["error"]["code"]) == ("failed", "not_sent")
+        assert (abandoned["status"], abandoned["error"]["code"]) == ("failed", "not_sent")
         assert done.status == 200
-        keys = {one["idempotency_key"] for one in sent(stripe, acme, verb)}
+        keys = {request["idempotency_key"] for request in sent(stripe, acme, verb)}
         assert keys == {f"{acme.id}:{key}"}
-        assert state(acme, order_id) == ENDS[verb]
+        assert state(acme, order_id) == FINAL_STATUSES[verb]
         assert acme.order(order_id)["amount_refund_pending"] == 0
 
     def test_that_was_not_sent_is_tried_again_under_the_same_provider_key(
@@ -151,10 +153,15 @@ class TestAVerb:
         assert (refused.status, refused.json()["code"]) == (503, "payment_handler_unavailable")
         assert held == 0
         assert done.status == 200
-        assert [one["retry_count"] for one in acme.operations(idempotency_key=key)] == [1, 0]
+        assert [operation["retry_count"] for operation in acme.operations(idempotency_key=key)] == [
+            1,
+            0,
+        ]
         assert len(sent(stripe, acme, verb)) == 1
 
-    def test_may_be_left_to_a_worker(self, acme: Shop, stripe: SandboxControl, verb: str) -> None:
+    def test_can_be_queued_for_a_worker(
+        self, acme: Shop, stripe: SandboxControl, verb: str
+    ) -> None:
         order_id, key = ready(acme, verb), new_key()
         later = {"Prefer": "respond-async"}
 
@@ -169,10 +176,10 @@ class TestAVerb:
         assert accepted.json()["order"] == order
         assert nothing_yet == 0
         assert (done.status, done.replayed) == (200, True)
-        assert state(acme, order_id) == ENDS[verb]
+        assert state(acme, order_id) == FINAL_STATUSES[verb]
         assert len(sent(stripe, acme, verb)) == 1
 
-    def test_that_is_accepted_can_be_taken_back(
+    def test_can_be_cancelled_while_queued(
         self, acme: Shop, stripe: SandboxControl, verb: str
     ) -> None:
         order_id, key = ready(acme, verb), new_key()
@@ -196,12 +203,12 @@ class TestAVerb:
         self, acme: Shop, stripe: SandboxControl, verb: str, django_assert_max_num_queries: Any
     ) -> None:
         order_id = ready(acme, verb)
-        acme.ask(acme.bought(), "ship")  # whatever is compiled or remembered once
+        acme.ask(acme.bought(), "ship")  # warm up the caches
         calls = len(stripe.requests(account=acme.account))
-        with django_assert_max_num_queries(24) as asked:
+        with django_assert_max_num_queries(24) as queries:
             assert acme.ask(order_id, verb).status == 200
 
-        commits = [one for one in asked.captured_queries if one["sql"] == "COMMIT"]
+        commits = [query for query in queries.captured_queries if query["sql"] == "COMMIT"]
         assert len(commits) == 2
         assert len(stripe.requests(account=acme.account)) == calls + 1
 

@@ -1,4 +1,4 @@
-"""Lost purchases that a person has released, and whose money has come back to the merchant."""
+"""A lost charge that staff have released, and whose refund then fails."""
 
 from __future__ import annotations
 
@@ -21,12 +21,12 @@ class TestAReleasedChargeWhoseRefundFails:
         before = reconciled(acme)
         stripe.end_refund(refund, "failed")
 
-        report, needs_person = reconciled(acme)
+        report, needs_review = reconciled(acme)
 
         assert "orphan_charge" not in before[0]
-        assert needs_person
+        assert needs_review
         assert f"LOOK orphan_charge {payment}" in report
-        assert [one["kind"] for one in acme.get("{m}/anomalies").json()["data"]] == [
+        assert [anomaly["kind"] for anomaly in acme.get("{m}/anomalies").json()["data"]] == [
             "orphan_charge"
         ]
         assert acme.complete(checkout, new_key()).json()["code"] == "checkout_in_progress"

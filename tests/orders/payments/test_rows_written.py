@@ -1,7 +1,7 @@
-"""What each request answers and writes, row for row, as `rows_written/` has it.
+"""Compare each request's response and written rows with the snapshots in `rows_written/`.
 
-Whoever changes how the money path works runs these before and after. A difference that is meant is
-written down by `REWRITE=1`, and read in the diff.
+Run these before and after changing the payment flow. To accept an intended change, run them with
+`REWRITE=1` and review the diff.
 """
 
 from __future__ import annotations
@@ -21,18 +21,17 @@ from tests.written import written_by
 pytestmark = pytest.mark.slow
 
 FOLDER = Path(__file__).parent / "rows_written"
-LATER = {"Prefer": "respond-async"}
+ASYNC = {"Prefer": "respond-async"}
 
-Ask = Callable[[], Reply]
+Send = Callable[[], Reply]
 
 
-def purchase(shop: Shop) -> Ask:
-    """Buy."""
+def purchase(shop: Shop) -> Send:
     return partial(shop.complete, shop.checkout(), "buy")
 
 
-def purchase_with_everything(shop: Shop) -> Ask:
-    """Buy with all that a caller may say, at a merchant that reserves the money first."""
+def purchase_with_everything(shop: Shop) -> Send:
+    """Buy with manual capture, metadata, a buyer and an expected total."""
     checkout = shop.checkout(
         capture="manual", metadata={"merchant_order_id": "1001", "campaign": "winter"}
     )
@@ -40,25 +39,24 @@ def purchase_with_everything(shop: Shop) -> Ask:
     return partial(shop.complete, checkout, "buy", buyer=buyer, expected_amount_total=3500)
 
 
-def declined_purchase(shop: Shop) -> Ask:
-    """Buy with a card that is declined."""
+def declined_purchase(shop: Shop) -> Send:
     return partial(shop.complete, shop.checkout(), "buy", "pm_card_chargeDeclined")
 
 
-def purchase_without_an_answer(shop: Shop) -> Ask:
-    """Buy, and hear nothing from the provider."""
+def purchase_without_an_answer(shop: Shop) -> Send:
+    """Buy, and lose the provider's response."""
     return partial(shop.complete, shop.checkout(), "buy", "pm_sandbox_drop_after")
 
 
-def purchase_that_is_looked_up(shop: Shop) -> Ask:
-    """Ask again after an answer was lost."""
+def purchase_that_is_looked_up(shop: Shop) -> Send:
+    """Retry after a lost response."""
     again = purchase_without_an_answer(shop)
     assert again().status == 202
     return again
 
 
-def purchase_that_is_tried_again(shop: Shop) -> Ask:
-    """Ask again after the provider was shown to have got nothing."""
+def purchase_that_is_tried_again(shop: Shop) -> Send:
+    """Retry after a look-up has proven that the provider received nothing."""
     again = partial(shop.complete, shop.checkout(), "buy", "pm_sandbox_drop_before")
     assert again().status == 202
     shop.let_time_pass(120)
@@ -67,57 +65,55 @@ def purchase_that_is_tried_again(shop: Shop) -> Ask:
     return again
 
 
-def repeated_purchase(shop: Shop) -> Ask:
-    """Ask again for what was bought."""
+def repeated_purchase(shop: Shop) -> Send:
+    """Retry a completed purchase."""
     again = purchase(shop)
     assert again().status == 200
     return again
 
 
-def second_purchase_of_a_checkout(shop: Shop) -> Ask:
-    """Buy under another key what was bought."""
+def second_purchase_of_a_checkout(shop: Shop) -> Send:
+    """Complete a paid checkout with another key."""
     checkout = shop.checkout()
     assert shop.complete(checkout, "buy").status == 200
     return partial(shop.complete, checkout, "buy-again")
 
 
-def accepted_purchase(shop: Shop) -> Ask:
-    """Buy without waiting."""
-    return partial(shop.complete, shop.checkout(), "buy", headers=LATER)
+def accepted_purchase(shop: Shop) -> Send:
+    """Buy asynchronously."""
+    return partial(shop.complete, shop.checkout(), "buy", headers=ASYNC)
 
 
-def accepted_purchase_after_it_was_sent(shop: Shop) -> Ask:
-    """Ask again for what a worker has sent meanwhile."""
+def accepted_purchase_after_it_was_sent(shop: Shop) -> Send:
+    """Retry an asynchronous purchase that a worker has since sent."""
     again = accepted_purchase(shop)
     submit.submit_accepted(again().json()["id"])
     return again
 
 
-def cancelled_checkout(shop: Shop) -> Ask:
-    """Cancel a checkout."""
+def cancelled_checkout(shop: Shop) -> Send:
     return partial(shop.call, "POST", f"/checkout/{shop.checkout()}/cancel", role="merchant")
 
 
-def partial_refund(shop: Shop) -> Ask:
-    """Refund a part."""
+def partial_refund(shop: Shop) -> Send:
     return partial(shop.ask, shop.bought(), "refund", {"amount": 500}, key="verb")
 
 
-def refund_beyond_the_payment(shop: Shop) -> Ask:
+def refund_beyond_the_payment(shop: Shop) -> Send:
     """Refund more than was paid."""
     return partial(shop.ask, shop.bought(), "refund", {"amount": 3501}, key="verb")
 
 
-def verb(name: str, **checkout: str) -> Callable[[Shop], Ask]:
-    """Return how to ask a verb of an order that was just bought."""
+def verb(name: str, **checkout: str) -> Callable[[Shop], Send]:
+    """Return a case that runs the named action on a new order."""
 
-    def ready(shop: Shop) -> Ask:
+    def ready(shop: Shop) -> Send:
         return partial(shop.ask, shop.bought(**checkout), name, key="verb")
 
     return ready
 
 
-CASES: dict[str, Callable[[Shop], Ask]] = {
+CASES: dict[str, Callable[[Shop], Send]] = {
     **{
         ready.__name__: ready
         for ready in (

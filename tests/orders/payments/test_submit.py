@@ -1,4 +1,4 @@
-"""What is sent to a provider, and what is not any more."""
+"""The checks that decide whether an operation is sent to the provider."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from tests.shop import Shop, new_key
 pytestmark = pytest.mark.slow
 
 
-class TestAMerchantsKeyThatWasReplaced:
+class TestReplacedSecretKey:
     @pytest.mark.fast
     def test_is_not_used_for_a_charge_that_began_with_the_former_one(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
@@ -31,7 +31,7 @@ class TestAMerchantsKeyThatWasReplaced:
         former, checkout, key = acme.account, acme.checkout(), new_key()
 
         def submit_with_new_key(intent: Intent, *, actor: str) -> Answer | None:
-            """Send as after a COMMIT whose answer was lost, when the merchant is read again."""
+            """Submit as after an unacknowledged COMMIT, which reloads the merchant."""
             acme.charge_through(f"{former}_new")
             handler = handler_for("stripe", Merchant.objects.get(id=acme.id))
             return submit.submit(replace(intent, handler=handler), actor=actor)

@@ -1,4 +1,4 @@
-"""What was accepted and not sent yet when the database lost its last commits."""
+"""Operations that were still queued at the point to which the database was restored."""
 
 from __future__ import annotations
 
@@ -23,54 +23,54 @@ from tests.shop import Shop, new_key
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
-LATER = {"Prefer": "respond-async"}
+ASYNC = {"Prefer": "respond-async"}
 
 
 @pytest.fixture(autouse=True)
-def open_again() -> Iterator[None]:
-    """Leave no merchant closed to the tests that follow."""
+def reopen_merchants() -> Iterator[None]:
+    """Reopen all merchants for later tests."""
     yield
     Merchant.objects.update(restored_since=None, compared_until=None, closed_at=None)
 
 
-def work() -> None:
-    """Let a worker deliver what is due."""
+def deliver_outbox() -> None:
+    """Deliver the due outbox events."""
     call_command("deliver_outbox", "--once", stdout=StringIO())
 
 
 def operation(shop: Shop, accepted: dict[str, Any]) -> dict[str, Any]:
-    """Return how an accepted operation stands."""
-    found: dict[str, Any] = shop.get(f"{{m}}/operations/{accepted['id']}").json()
-    return found
+    """Return the current state of an accepted operation."""
+    document: dict[str, Any] = shop.get(f"{{m}}/operations/{accepted['id']}").json()
+    return document
 
 
-class TestWhatWaitedToBeSentBeforeARestore:
+class TestOperationQueuedBeforeARestore:
     @pytest.mark.fast
-    def test_is_not_sent_since_it_may_have_been_taken_back(
+    def test_is_not_sent_because_it_may_have_been_cancelled(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id, key = acme.bought(), new_key()
         body = {"amount": 1000}
-        accepted = acme.ask(order_id, "refund", body, key=key, headers=LATER).json()
+        accepted = acme.ask(order_id, "refund", body, key=key, headers=ASYNC).json()
         close_all()
-        work()
+        deliver_outbox()
         assert operation(acme, accepted)["status"] == "accepted"
 
         after_restore()
-        work()
+        deliver_outbox()
 
-        told = operation(acme, accepted)
-        assert (told["status"], told["error"]["code"]) == ("failed", "not_sent")
+        current = operation(acme, accepted)
+        assert (current["status"], current["error"]["code"]) == ("failed", "not_sent")
         assert stripe.summary(acme.account).refunds == 0
         assert acme.order(order_id)["amount_refund_pending"] == 0
         assert acme.ask(order_id, "refund", body, key=key).status == 200
         assert stripe.summary(acme.account).refunds == 1
 
-    def test_gets_its_order_where_it_was_sent_in_the_lost_time(
+    def test_gets_its_order_if_it_was_sent_in_the_lost_period(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
-        accepted = acme.complete(checkout, key, headers=LATER).json()
+        accepted = acme.complete(checkout, key, headers=ASYNC).json()
         payment = charge_at(stripe, acme, sarvex_operation=accepted["id"], sarvex_merchant=acme.id)
         close_all()
 
@@ -80,45 +80,47 @@ class TestWhatWaitedToBeSentBeforeARestore:
         assert acme.complete(checkout, key).json()["payment"]["reference"] == payment
         assert stripe.summary(acme.account).charges == 1
 
-    def test_ends_however_old_the_backup_is(self, acme: Shop, stripe: SandboxControl) -> None:
-        accepted = acme.complete(acme.checkout(), new_key(), headers=LATER).json()
+    def test_is_resolved_however_old_the_backup_is(
+        self, acme: Shop, stripe: SandboxControl
+    ) -> None:
+        accepted = acme.complete(acme.checkout(), new_key(), headers=ASYNC).json()
         acme.let_time_pass(timedelta(days=4).total_seconds())
         close_all()
-        work()
+        deliver_outbox()
 
         after_restore()
-        work()
+        deliver_outbox()
 
         assert operation(acme, accepted)["status"] == "failed"
         assert not OutboxEvent.objects.filter(merchant=acme.id).exclude(parked_at=None).exists()
 
-    def test_sells_nothing_again_that_was_voided_in_the_lost_time(
+    def test_does_not_reopen_a_checkout_voided_in_the_lost_period(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        """A capture was taken back for that, which is lost as well."""
+        """The queued capture was cancelled before the void, and that cancellation is lost too."""
         order = acme.order(acme.bought(capture="manual"))
-        assert acme.ask(order["order_id"], "capture", headers=LATER).status == 202
+        assert acme.ask(order["order_id"], "capture", headers=ASYNC).status == 202
         path = f"/v1/payment_intents/{order['payment']['reference']}/cancel"
         requests.post(f"{stripe.base_url}{path}", auth=(acme.account, ""), timeout=PATIENCE)
         close_all()
 
         after_restore()
-        work()
+        deliver_outbox()
         again = acme.complete(order["checkout_session_id"], new_key())
 
         assert acme.order(order["order_id"])["payment"]["status"] == "voided"
         assert (again.status, again.json().get("code")) == (409, "checkout_already_completed")
 
 
-class TestAChargeThatWaitsToBeSent:
-    def test_is_not_sent_where_another_request_has_paid_in_the_lost_time(
+class TestQueuedCharge:
+    def test_is_not_sent_if_another_request_paid_in_the_lost_period(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        """It was taken back, and the buyer paid under another key."""
+        """The charge was cancelled, and the buyer paid with another key."""
         checkout, key = acme.checkout(), new_key()
-        accepted = acme.complete(checkout, key, headers=LATER).json()
-        names = {"sarvex_merchant": acme.id, "sarvex_checkout": checkout}
-        charge_at(stripe, acme, sarvex_operation="op_lost", sarvex_request="0" * 16, **names)
+        accepted = acme.complete(checkout, key, headers=ASYNC).json()
+        metadata = {"sarvex_merchant": acme.id, "sarvex_checkout": checkout}
+        charge_at(stripe, acme, sarvex_operation="op_lost", sarvex_request="0" * 16, **metadata)
         reconciled(acme)
 
         submit.submit_accepted(accepted["id"])

@@ -1,4 +1,4 @@
-"""What the comparison after a restore may not take for compared, and what it makes good."""
+"""Reconciliation after a restore: when a merchant stays closed, and which records are recovered."""
 
 from __future__ import annotations
 
@@ -26,20 +26,20 @@ from tests.people import member_of
 from tests.restores import after_restore, bought, close_all, lose_purchase, lose_refunds
 from tests.shop import Shop, new_key, open_shop
 
-ODD = json.dumps({"object": "list", "data": [{"id": "pi_1"}], "has_more": False})
+MALFORMED_LIST = json.dumps({"object": "list", "data": [{"id": "pi_1"}], "has_more": False})
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
 @pytest.fixture(autouse=True)
-def open_again() -> Iterator[None]:
-    """Leave no merchant closed to the tests that follow."""
+def reopen_merchants() -> Iterator[None]:
+    """Reopen all merchants for later tests."""
     yield
     Merchant.objects.update(restored_since=None, compared_until=None, closed_at=None)
 
 
 class TestAMerchantStaysClosed:
-    def test_while_a_payment_cannot_be_read_whose_refund_was_lost(
+    def test_while_a_payment_with_a_lost_refund_cannot_be_read(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id, key = acme.bought(), new_key()
@@ -62,33 +62,35 @@ class TestAMerchantStaysClosed:
         assert (early.status, response.status) == (503, 200)
         assert stripe.summary(acme.account).refunds == 1
 
-    def test_alone_while_the_providers_list_makes_no_sense(
+    def test_without_affecting_others_while_its_providers_list_is_malformed(
         self, acme: Shop, rival: Shop, stripe: SandboxControl
     ) -> None:
         close_all()
-        stripe.fault("error_before", account=acme.account, method="GET", status=200, body=ODD)
+        stripe.fault(
+            "error_before", account=acme.account, method="GET", status=200, body=MALFORMED_LIST
+        )
 
         error = after_restore()[1]
 
         assert acme.id in error
         assert rival.id not in error
 
-    def test_until_the_lost_time_is_compared_whatever_the_databases_clock_says(
+    def test_until_the_lost_period_is_reconciled_despite_a_wrong_database_clock(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        """A standby has taken over whose clock is behind."""
+        """The promoted standby's clock is behind."""
         checkout, _, _ = bought(acme)
         lose_purchase(checkout)
-        with settable_clock() as set_wrong:
+        with settable_clock() as shift_clock:
             since = database_now() - timedelta(hours=1)
             close_merchants(since, actor="system:test", now=timezone.now())
-            set_wrong(timedelta(hours=-5))
+            shift_clock(timedelta(hours=-5))
             list(compare_merchant(Merchant.objects.get(id=acme.id), actor="system:test"))
 
         assert acme.complete(checkout, new_key()).json()["code"] == "checkout_in_progress"
         assert stripe.summary(acme.account).charges == 1
 
-    def test_to_whoever_would_take_back_what_may_have_been_sent(
+    def test_to_cancellations_of_operations_that_may_have_been_sent(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -98,22 +100,22 @@ class TestAMerchantStaysClosed:
         lose_purchase(lost)
         close_all()
 
-        taken_back = take_back(acme, accepted)
+        cancellation = take_back(acme, accepted)
         canceled = acme.call("POST", f"/checkout/{lost}/cancel", {}, key=new_key())
 
-        for response in (taken_back, canceled):
+        for response in (cancellation, canceled):
             assert (response.status, response.json()["code"]) == (503, "service_unavailable")
 
 
-class TestAnOrderFromBeforeTheLostTime:
-    def test_follows_what_has_become_of_its_money_in_it(
+class TestOrderFromBeforeTheLostPeriod:
+    def test_syncs_payment_changes_from_the_lost_period(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        """No list of the provider's tells of it, and no event comes a second time."""
-        reserved, disputed = acme.bought(capture="manual"), acme.bought()
+        """The provider's lists do not show these changes, and it does not resend their events."""
+        authorised, disputed = acme.bought(capture="manual"), acme.bought()
         dispute = stripe.dispute(acme.order(disputed)["payment"]["reference"], account=acme.account)
         acme.hear_all(stripe)
-        path = f"/v1/payment_intents/{acme.order(reserved)['payment']['reference']}/capture"
+        path = f"/v1/payment_intents/{acme.order(authorised)['payment']['reference']}/capture"
         requests.post(f"{stripe.base_url}{path}", auth=(acme.account, ""), timeout=PATIENCE)
         stripe.move_dispute(dispute["id"], "won")
 
@@ -121,11 +123,11 @@ class TestAnOrderFromBeforeTheLostTime:
         close_merchants(tomorrow, actor="system:test", now=timezone.now())
         list(compare_merchant(Merchant.objects.get(id=acme.id), actor="system:test"))
 
-        assert acme.order(reserved)["payment"]["status"] == "captured"
+        assert acme.order(authorised)["payment"]["status"] == "captured"
         assert acme.order(disputed)["amount_disputed"] == 0
 
     @pytest.mark.parametrize("is_being_captured", [False, True])
-    def test_is_not_put_up_for_sale_where_its_void_may_be_lost(
+    def test_does_not_reopen_its_checkout_if_a_void_may_be_lost(
         self, acme: Shop, stripe: SandboxControl, is_being_captured: bool
     ) -> None:
         shop_order = {"merchant_order_id": new_key()}
@@ -147,8 +149,8 @@ class TestAnOrderFromBeforeTheLostTime:
         assert acme.complete(acme.checkout(metadata=shop_order), new_key()).status == 200
 
 
-class TestAnOrderThatWasRefundedInTheLostTime:
-    def test_is_not_shipped_before_that_is_known(self, acme: Shop, stripe: SandboxControl) -> None:
+class TestOrderRefundedInTheLostPeriod:
+    def test_cannot_ship_before_reconciliation(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id, manager = acme.bought(), member_of(acme, "manager")
         payment = acme.order(order_id)["payment"]["reference"]
         stripe.dashboard_refund(payment, account=acme.account)
@@ -162,23 +164,23 @@ class TestAnOrderThatWasRefundedInTheLostTime:
         assert acme.ask(order_id, "ship").json()["code"] == "invalid_transition"
         assert "Refunded: 35.00 USD" in member_of(acme, "manager").see(f"/orders/{order_id}")
 
-    def test_is_not_confirmed_before_that_is_known(self, stripe: SandboxControl) -> None:
-        careful = open_shop("careful", confirm="manual")
-        order_id = careful.bought()
-        payment = careful.order(order_id)["payment"]["reference"]
-        stripe.dashboard_refund(payment, account=careful.account)
+    def test_cannot_be_confirmed_before_reconciliation(self, stripe: SandboxControl) -> None:
+        shop = open_shop("careful", confirm="manual")
+        order_id = shop.bought()
+        payment = shop.order(order_id)["payment"]["reference"]
+        stripe.dashboard_refund(payment, account=shop.account)
         close_all()
 
-        early = careful.ask(order_id, "confirm")
+        early = shop.ask(order_id, "confirm")
         after_restore()
 
         assert early.status == 503
-        assert careful.order(order_id)["status"] == "refunded"
+        assert shop.order(order_id)["status"] == "refunded"
 
 
-class TestALostPurchaseWhoseMoneyHasGoneBack:
+class TestRefundedLostPurchase:
     @pytest.mark.parametrize("is_found_first", [True, False])
-    def test_is_refunded_once_it_has_its_order(
+    def test_is_recovered_as_a_refunded_order(
         self, acme: Shop, stripe: SandboxControl, is_found_first: bool
     ) -> None:
         checkout, key, order = bought(acme)
@@ -191,12 +193,12 @@ class TestALostPurchaseWhoseMoneyHasGoneBack:
         assert acme.complete(checkout, key).status == 200
         deliver(acme, key)
 
-        told = acme.order(order["order_id"])
-        assert (told["status"], told["amount_refunded"]) == ("refunded", 3500)
+        current = acme.order(order["order_id"])
+        assert (current["status"], current["amount_refunded"]) == ("refunded", 3500)
 
 
-class TestALostPurchaseThatWasAskedForBeforeItWasFound:
-    def test_is_no_longer_among_the_lost_ones_once_it_has_its_order(
+class TestLostPurchaseRetriedBeforeReconciliation:
+    def test_is_no_longer_an_orphan_once_it_has_its_order(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key, order = bought(acme)
@@ -208,12 +210,17 @@ class TestALostPurchaseThatWasAskedForBeforeItWasFound:
         assert acme.complete(checkout, key).json()["order_id"] == order["order_id"]
         assert acme.get("{m}/anomalies").json()["data"] == []
 
-    def test_gets_an_order_whatever_somebody_has_made_of_its_names(
+    def test_gets_an_order_despite_edited_metadata(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
         digits = request_digits(merchant=acme.id, key=key, generation=0)
-        names = {"operation": "op_lost", "merchant": acme.id, "request": digits, "order": "f" * 60}
+        metadata = {
+            "operation": "op_lost",
+            "merchant": acme.id,
+            "request": digits,
+            "order": "f" * 60,
+        }
         response = requests.post(
             f"{stripe.base_url}/v1/payment_intents",
             data={
@@ -223,7 +230,7 @@ class TestALostPurchaseThatWasAskedForBeforeItWasFound:
                 "confirm": "true",
                 "allowed_payment_method_types[0]": "card",
                 "error_on_requires_action": "true",
-                **{f"metadata[sarvex_{name}]": value for name, value in names.items()},
+                **{f"metadata[sarvex_{name}]": value for name, value in metadata.items()},
             },
             headers={"Idempotency-Key": f"{acme.id}:{key}"},
             auth=(acme.account, ""),
@@ -231,27 +238,29 @@ class TestALostPurchaseThatWasAskedForBeforeItWasFound:
         )
         response.raise_for_status()
 
-        told = acme.complete(checkout, key)
+        retry = acme.complete(checkout, key)
 
-        assert (told.status, told.json()["payment"]["reference"]) == (200, response.json()["id"])
+        assert (retry.status, retry.json()["payment"]["reference"]) == (200, response.json()["id"])
 
-    def test_is_unknown_while_the_providers_list_makes_no_sense(
+    def test_is_unknown_while_the_providers_list_is_malformed(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key, order = bought(acme)
         lose_purchase(checkout)
-        stripe.fault("error_before", account=acme.account, method="GET", status=200, body=ODD)
+        stripe.fault(
+            "error_before", account=acme.account, method="GET", status=200, body=MALFORMED_LIST
+        )
 
         assert acme.complete(checkout, key).status == 202
         assert acme.complete(checkout, key).json()["order_id"] == order["order_id"]
 
-    def test_is_found_whatever_the_databases_clock_says(
+    def test_is_found_despite_a_wrong_database_clock(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key, order = bought(acme)
         lose_purchase(checkout)
-        with settable_clock() as set_wrong:
-            set_wrong(timedelta(days=-3))
+        with settable_clock() as shift_clock:
+            shift_clock(timedelta(days=-3))
             again = acme.complete(checkout, key)
 
         assert (again.status, again.json().get("order_id")) == (200, order["order_id"])
@@ -272,7 +281,9 @@ class TestALostPurchaseThatWasAskedForBeforeItWasFound:
 
 
 class TestALostRefundThatWasFound:
-    def test_is_not_told_as_one_of_another_amount(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_rejects_its_key_with_a_different_amount(
+        self, acme: Shop, stripe: SandboxControl
+    ) -> None:
         order_id, key = acme.bought(), new_key()
         acme.ask(order_id, "refund", {"amount": 1000}, key=key)
         lose_refunds(acme, order_id)
@@ -284,8 +295,8 @@ class TestALostRefundThatWasFound:
         assert acme.ask(order_id, "refund", {"amount": 1000}, key=key).status == 200
 
 
-class TestALostRefundThatTheProviderHasForgottenTheKeyOf:
-    def test_is_not_told_as_declined(self, acme: Shop, stripe: SandboxControl) -> None:
+class TestLostRefundWithAnExpiredProviderKey:
+    def test_is_not_reported_as_declined(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id, key = acme.bought(), new_key()
         first = acme.ask(order_id, "refund", {"amount": 3500}, key=key).json()
         lose_refunds(acme, order_id)

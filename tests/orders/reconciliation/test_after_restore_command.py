@@ -1,4 +1,4 @@
-"""after_restore: no money moves until the lost time is compared with the provider."""
+"""after_restore: no money moves until the lost period is reconciled with the provider."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
 class TestAfterARestore:
-    def test_no_money_moves_until_the_lost_time_is_compared(
+    def test_no_money_moves_until_the_lost_period_is_reconciled(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key, order = bought(acme)
@@ -43,7 +43,7 @@ class TestAfterARestore:
         assert acme.complete(fresh, new_key()).status == 200
         assert stripe.summary(acme.account).charges == 3
 
-    def test_a_merchant_whose_provider_cannot_be_read_stays_closed_alone(
+    def test_only_the_merchant_with_an_unreadable_provider_stays_closed(
         self, acme: Shop, rival: Shop, stripe: SandboxControl
     ) -> None:
         close_all()
@@ -72,7 +72,7 @@ class TestAfterARestore:
         acme.charge_through(acme.account)
         assert acme.id not in after_restore()[1]
 
-    def test_a_shop_that_was_told_of_lost_events_reads_on_after_them(self, acme: Shop) -> None:
+    def test_new_events_are_numbered_after_the_lost_ones(self, acme: Shop) -> None:
         merchant = Merchant.objects.get(id=acme.id)
         acme.bought()
         last_number = published(merchant)[-1]["sequence"] + 100  # the last hundred are lost
@@ -93,7 +93,7 @@ class TestAfterARestore:
             ("2999-01-01T00:00Z", "future"),
         ],
     )
-    def test_the_command_needs_to_know_since_when(self, since: str, message: str) -> None:
+    def test_the_command_needs_a_valid_start_time(self, since: str, message: str) -> None:
         Merchant.objects.update(restored_since=None, compared_until=None, closed_at=None)
         arguments = ["--since", since] if since else []
         with pytest.raises(CommandError, match=message):

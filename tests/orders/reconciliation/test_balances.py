@@ -1,4 +1,4 @@
-"""What the provider says of a merchant's balance, read, kept, and taken along as a file."""
+"""Reading, storing and exporting a merchant's balance transactions."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ SOON = timedelta(hours=1)
 
 
 def balance_of(stripe: SandboxControl, shop: Shop) -> dict[str, int]:
-    """Return what the provider says is on the balance, by currency."""
+    """Return the provider's balance by currency."""
     url, key = f"{stripe.base_url}/v1/balance", (shop.account, "")
     document = requests.get(url, auth=key, timeout=PATIENCE).json()
     return {part["currency"]: part["amount"] for part in document["available"]}
@@ -95,7 +95,7 @@ class TestMoneyMovements:
         assert row["payout"] == payout["id"]
         assert Decimal(row["net"]) * 100 == payout["amount"]
 
-    def test_are_kept_once_however_often_they_are_read(self, acme: Shop) -> None:
+    def test_are_stored_once_however_often_they_are_read(self, acme: Shop) -> None:
         acme.bought()
         for _ in range(3):
             read(acme)
@@ -114,11 +114,9 @@ class TestMoneyMovements:
         assert [row["merchant_id"] for row in exported(acme)] == [acme.id]
 
 
-class TestAReading:
+class TestBalanceSync:
     @pytest.mark.fast
-    def test_that_fails_says_why_and_goes_on_later(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_records_a_failure_and_resumes_later(self, acme: Shop, stripe: SandboxControl) -> None:
         acme.bought()
         stripe.fault(
             "error_before", account=acme.account, path="/v1/balance_transactions", status=403,
@@ -137,7 +135,7 @@ class TestAReading:
         assert before < after
         assert len(exported(acme)) == 1
 
-    def test_begins_before_the_merchant_came(self, acme: Shop) -> None:
+    def test_starts_before_the_merchant_was_created(self, acme: Shop) -> None:
         read(acme)
 
         merchant = Merchant.objects.get(id=acme.id)
@@ -146,7 +144,7 @@ class TestAReading:
 
 class TestAnIncompleteFile:
     @pytest.mark.parametrize("is_complete", [True, False])
-    def test_says_so_in_its_last_line(self, acme: Shop, *, is_complete: bool) -> None:
+    def test_has_a_warning_in_its_last_line(self, acme: Shop, *, is_complete: bool) -> None:
         now = timezone.now()
         rows = movements([acme.id], begin=now - SOON, end=now + SOON)
         until = None if is_complete else now
@@ -155,7 +153,7 @@ class TestAnIncompleteFile:
 
         assert last[0].startswith("Not complete") != is_complete
 
-    def test_is_that_of_all_merchants_while_one_was_never_read(self, acme: Shop) -> None:
+    def test_results_if_any_merchants_balance_was_never_read(self, acme: Shop) -> None:
         day = f"{timezone.now() - timedelta(days=2):%Y-%m-%d}"
         form = {"file": "money-movements", "merchant": "", "since": day, "until": day}
         a_merchant()  # without a provider's key, and so without a balance

@@ -1,4 +1,4 @@
-"""The comparison with the provider that a worker makes every day, for every merchant."""
+"""The scheduled reconciliation of every merchant with its provider."""
 
 from __future__ import annotations
 
@@ -17,18 +17,18 @@ from tests.shop import Shop
 pytestmark = pytest.mark.slow
 
 
-class TestTheRegularComparison:
+class TestScheduledReconciliation:
     @pytest.fixture(autouse=True)
     def time_for_every_merchant(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        """Let one run of the task do what several would, however busy the machine is."""
+        """Give one run of the task enough time for every merchant, even on a busy machine."""
         monkeypatch.setattr(tasks, "A_WHILE", timedelta(hours=1))
 
-    def test_takes_over_what_the_day_before_left_unknown_for_every_merchant(
+    def test_syncs_the_previous_days_missed_changes_for_every_merchant(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = self.refunded_elsewhere(acme, stripe)
-        reconcile_providers()  # knows the merchant now
-        self.go_on_to_tomorrow_morning(stripe)
+        reconcile_providers()  # registers the merchant
+        self.advance_to_tomorrow_morning(stripe)
 
         with time_machine.travel(self.tomorrow_morning()):
             reconcile_providers()
@@ -36,14 +36,14 @@ class TestTheRegularComparison:
         assert acme.order(order_id)["amount_refunded_externally"] == 1000
 
     @pytest.mark.fast
-    def test_goes_on_once_a_clock_that_was_ahead_is_right_again(
+    def test_resumes_after_a_fast_clock_is_corrected(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = self.refunded_elsewhere(acme, stripe)
-        reconcile_providers()  # knows the merchant now
+        reconcile_providers()  # registers the merchant
         with time_machine.travel(datetime.now(UTC) + timedelta(days=300)):
             reconcile_providers()
-        self.go_on_to_tomorrow_morning(stripe)
+        self.advance_to_tomorrow_morning(stripe)
 
         with time_machine.travel(self.tomorrow_morning()):
             reconcile_providers()
@@ -51,32 +51,30 @@ class TestTheRegularComparison:
         assert acme.order(order_id)["amount_refunded_externally"] == 1000
 
     @pytest.mark.parametrize("path", ["/v1/payment_intents", "/v1/payment_intents/*"])
-    def test_goes_on_where_it_stopped(self, acme: Shop, stripe: SandboxControl, path: str) -> None:
-        """Where the list could not be read, or one payment of it."""
+    def test_resumes_where_it_stopped(self, acme: Shop, stripe: SandboxControl, path: str) -> None:
+        """The earlier run could not read the list, or one payment in it."""
         order_id = self.refunded_elsewhere(acme, stripe)
         reconcile_providers()
-        comparison = ProviderComparison.objects.get(merchant=acme.id)
-        begin = comparison.compared_until
-        self.go_on_to_tomorrow_morning(stripe)
+        reconciliation = ProviderComparison.objects.get(merchant=acme.id)
+        begin = reconciliation.compared_until
+        self.advance_to_tomorrow_morning(stripe)
 
         with time_machine.travel(self.tomorrow_morning()) as clock:
             stripe.fault("error_before", status=500, account=acme.account, path=path)
             reconcile_providers()
-            comparison.refresh_from_db()
-            stopped_at = comparison.compared_until
+            reconciliation.refresh_from_db()
+            stopped_at = reconciliation.compared_until
             stripe.clear_faults()
             clock.shift(2 * RETRY_DELAY)
             reconcile_providers()
 
-        comparison.refresh_from_db()
+        reconciliation.refresh_from_db()
         midnight = self.tomorrow_morning().replace(hour=0)
-        assert (stopped_at, comparison.compared_until) == (begin, midnight)
+        assert (stopped_at, reconciliation.compared_until) == (begin, midnight)
         assert acme.order(order_id)["amount_refunded_externally"] == 1000
 
-    def test_comes_before_the_provider_forgets_a_key(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
-        """A day after it was sent, at the earliest."""
+    def test_runs_before_a_provider_key_expires(self, acme: Shop, stripe: SandboxControl) -> None:
+        """The provider keeps a key for at least a day."""
         first = self.tomorrow_morning().replace(hour=0)
         later = first + timedelta(hours=16)
         stripe.shift_clock(int((later - datetime.now(UTC)).total_seconds()))
@@ -85,27 +83,27 @@ class TestTheRegularComparison:
             with time_machine.travel(moment):
                 reconcile_providers()
 
-        comparison = ProviderComparison.objects.get(merchant=acme.id)
-        assert comparison.compared_until == first + timedelta(hours=12)
+        reconciliation = ProviderComparison.objects.get(merchant=acme.id)
+        assert reconciliation.compared_until == first + timedelta(hours=12)
 
     def test_waits_until_half_a_day_is_over_by_the_providers_clock(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         reconcile_providers()
-        comparison = ProviderComparison.objects.get(merchant=acme.id)
-        begin = comparison.compared_until
+        reconciliation = ProviderComparison.objects.get(merchant=acme.id)
+        begin = reconciliation.compared_until
 
         with time_machine.travel(self.tomorrow_morning()):
             reconcile_providers()
 
-        comparison.refresh_from_db()
-        assert comparison.compared_until == begin
+        reconciliation.refresh_from_db()
+        assert reconciliation.compared_until == begin
 
     @pytest.mark.parametrize(
         ("step", "took", "following"),
         [(24, 11, 12), (1, 600, 1), (6, 5, 6), (6, 1, 12), (24, 1, 24)],
     )
-    def test_takes_smaller_parts_where_they_take_long(
+    def test_uses_smaller_batches_if_they_are_slow(
         self, step: int, took: int, following: int
     ) -> None:
         next_hours = next_step(timedelta(hours=step), took=timedelta(seconds=took))
@@ -118,8 +116,8 @@ class TestTheRegularComparison:
         stripe.dashboard_refund(payment, 1000, account=shop.account)
         return order_id
 
-    def go_on_to_tomorrow_morning(self, stripe: SandboxControl) -> None:
-        """Let it be tomorrow morning at the provider, whatever time it is now."""
+    def advance_to_tomorrow_morning(self, stripe: SandboxControl) -> None:
+        """Advance the provider's clock to tomorrow morning."""
         stripe.shift_clock((self.tomorrow_morning() - datetime.now(UTC)).total_seconds())
 
     def tomorrow_morning(self) -> datetime:

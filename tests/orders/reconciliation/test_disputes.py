@@ -1,4 +1,4 @@
-"""Disputed money: held until the dispute is won, and gone when it is lost."""
+"""A disputed amount is held until the dispute is won, and deducted if it is lost."""
 
 from __future__ import annotations
 
@@ -44,21 +44,21 @@ class TestADispute:
         assert acme.ask(order_id, "refund").status == 200
 
     @pytest.mark.fast
-    def test_that_grows_out_of_an_inquiry_stands_out_beside_a_refund(
+    def test_escalated_from_an_inquiry_is_flagged_if_it_overlaps_a_refund(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = acme.bought()
         assert acme.ask(order_id, "refund", {"amount": 1000}).status == 200
         dispute = stripe.dispute(payment_of(acme, order_id), reason="inquiry", account=acme.account)
         acme.hear_all(stripe)
-        asked = ExternalMovement.objects.get(order_id=order_id).overlaps
+        inquiry_overlaps = ExternalMovement.objects.get(order_id=order_id).overlaps
         stripe.move_dispute(dispute["id"], "needs_response")
         acme.hear_all(stripe)
 
-        assert not asked
+        assert not inquiry_overlaps
         assert ExternalMovement.objects.get(order_id=order_id).overlaps
 
-    def test_of_a_part_holds_the_rest_too_since_the_provider_refunds_none_of_it(
+    def test_of_a_part_holds_everything_because_the_provider_allows_no_refund(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = acme.bought()
@@ -73,7 +73,7 @@ class TestADispute:
         acme.hear_all(stripe)
         assert acme.ask(order_id, "refund", {"amount": 500}).status == 200
 
-    def test_that_is_lost_and_then_won_gives_the_money_back_once(
+    def test_that_is_lost_and_then_won_restores_the_amount_once(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = acme.bought()
@@ -86,12 +86,14 @@ class TestADispute:
         assert money(acme, order_id) == (0, 0, 0, 3500)
         assert acme.ask(order_id, "refund").status == 200
         assert acme.ask(order_id, "refund").status == 409
-        assert [one["to_status"] for one in lines(acme, order_id, "external_dispute")] == [
+        assert [entry["to_status"] for entry in lines(acme, order_id, "external_dispute")] == [
             "lost",
             "won",
         ]
 
-    def test_after_a_refund_of_ours_stands_out(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_after_a_refund_through_sarvex_is_flagged(
+        self, acme: Shop, stripe: SandboxControl
+    ) -> None:
         order_id = acme.bought()
         assert acme.ask(order_id, "refund", {"amount": 1000}).status == 200
         stripe.dispute(payment_of(acme, order_id), amount=3000, account=acme.account)

@@ -12,18 +12,18 @@ from orders.reconciliation.resolve_operation import _is_unconfirmed_release
 
 
 @pytest.mark.parametrize(
-    ("age", "outcome", "refusal"),
+    ("age", "outcome", "error"),
     [
         (0, {}, "may still arrive"),
         (3600, {"waiting_for": PROVIDER}, "has accepted this request"),
         (3600, {"reference": "re_1"}, "is not final"),
     ],
 )
-def test_a_refund_that_can_still_succeed_cannot_be_marked_failed(age, outcome, refusal):
+def test_a_refund_that_can_still_succeed_cannot_be_marked_failed(age, outcome, error):
     submitted_at = timezone.now() - timedelta(seconds=age)
     refund = Operation(type="refund", handler="stripe", submitted_at=submitted_at)
 
-    assert refusal in why_not(refund, FAILED, Outcome(result=Result.UNKNOWN, **outcome)).detail
+    assert error in why_not(refund, FAILED, Outcome(result=Result.UNKNOWN, **outcome)).detail
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""Provider events that cannot take effect at once: stored, and due until they have."""
+"""Provider events that cannot be applied immediately are stored and retried."""
 
 from __future__ import annotations
 
@@ -17,41 +17,41 @@ from tests.shop import Shop, new_key
 pytestmark = pytest.mark.slow
 
 
-def waiting(shop: Shop) -> int:
-    """Return how many of the merchant's events have yet to take effect."""
+def pending_events(shop: Shop) -> int:
+    """Count the merchant's unprocessed events."""
     return ProviderEvent.objects.filter(merchant=shop.id, processed_at=None).count()
 
 
 class TestAnEventAboutAPaymentThatIsBeingLookedUp:
-    def test_is_taken_and_takes_effect_after_the_look_up(
+    def test_is_accepted_and_applied_after_the_look_up(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         key = new_key()
         assert acme.complete(acme.checkout(), key, "pm_sandbox_drop_after").status == 202
         charge = next(
-            one["data"]["object"]["id"]
-            for one in stripe.events(acme.account)
-            if one["type"] == "payment_intent.succeeded"
+            event["data"]["object"]["id"]
+            for event in stripe.events(acme.account)
+            if event["type"] == "payment_intent.succeeded"
         )
         stripe.dashboard_refund(charge, 1000, account=acme.account)
         operation = Operation.objects.get(merchant=acme.id)
         operation.looking_until = database_now() + timedelta(minutes=1)
-        operation.save(update_fields=["looking_until"])  # somebody looks, who will not come back
+        operation.save(update_fields=["looking_until"])  # a look-up whose process has died
 
-        taken = [*acme.hear_all(stripe), *acme.hear_all(stripe)]
-        waited = waiting(acme)
+        responses = [*acme.hear_all(stripe), *acme.hear_all(stripe)]
+        waited = pending_events(acme)
         acme.let_time_pass(300)
         call_command("reconcile_operations")
 
-        assert {one.status for one in taken} == {200}
-        assert (waited > 0, waiting(acme)) == (True, 0)
+        assert {response.status for response in responses} == {200}
+        assert (waited > 0, pending_events(acme)) == (True, 0)
         [order] = acme.orders(idempotency_key=key)
         assert order["amount_refunded"] == 1000
         assert stripe.summary(acme.account).charges == 1
 
 
 class TestAnEventThatFails:
-    def test_stays_due_and_holds_up_no_other(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_stays_due_and_blocks_no_other_event(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought()
         payment = acme.order(order_id)["payment"]["reference"]
         long_ago = database_now() - timedelta(days=1)
@@ -71,23 +71,23 @@ class TestAnEventThatFails:
         assert poisoned.processed_at is None
         assert poisoned.due_at is not None
         assert database_now() < poisoned.due_at < database_now() + timedelta(hours=2)
-        assert waiting(acme) == 1
+        assert pending_events(acme) == 1
 
 
-class TestAnEventThatNeverCame:
-    def test_about_a_charge_that_was_found_late_leaves_no_goods_to_be_sent(
+class TestMissingEvent:
+    def test_does_not_leave_a_refunded_late_charge_ready_to_ship(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        """Somebody had sent the money back at the provider before there was an order here."""
+        """The payment was refunded at the provider before its order existed."""
         checkout, key = acme.checkout(), new_key()
         assert acme.complete(checkout, key, "pm_sandbox_drop_after").status == 202
-        [payment] = {one["data"]["object"]["id"] for one in stripe.events(acme.account)
-                     if one["type"] == "payment_intent.succeeded"}  # fmt: skip
+        [payment] = {event["data"]["object"]["id"] for event in stripe.events(acme.account)
+                     if event["type"] == "payment_intent.succeeded"}  # fmt: skip
         stripe.dashboard_refund(payment, account=acme.account)
         acme.let_time_pass(300)
 
-        found = acme.complete(checkout, key, "pm_sandbox_drop_after")
+        retry = acme.complete(checkout, key, "pm_sandbox_drop_after")
         deliver(acme, key)
 
-        assert found.status == 200
-        assert acme.order(found.json()["order_id"])["status"] == "refunded"
+        assert retry.status == 200
+        assert acme.order(retry.json()["order_id"])["status"] == "refunded"

@@ -1,4 +1,4 @@
-"""Facts about money are recorded whatever they are, and no event of them gets an error."""
+"""Sarvex records whatever a provider reports about a payment, and never rejects the event."""
 
 from __future__ import annotations
 
@@ -15,39 +15,43 @@ from tests.shop import Reply, Shop, new_key, open_shop
 
 pytestmark = pytest.mark.slow
 
-CAPTURED_MORE, DIFFERS, ODD = "captured_more_than_agreed", "provider_differs", "overlapping_refund"
+CAPTURED_MORE, DIFFERS, OVERLAP = (
+    "captured_more_than_agreed",
+    "provider_differs",
+    "overlapping_refund",
+)
 LONG = "x" * 300
 MILLIONS = 10**30
 
 
-def taken(amount: int, **members: Any) -> dict[str, Any]:
-    """Return a payment intent's members when so much was captured."""
-    return {"intent": {"status": "succeeded", "amount_received": amount, **members}}
+def captured_intent(amount: int, **fields: Any) -> dict[str, Any]:
+    """Return the fields of a payment intent with this amount captured."""
+    return {"intent": {"status": "succeeded", "amount_received": amount, **fields}}
 
 
-def refund(amount: int = 1000, **members: Any) -> dict[str, Any]:
-    """Return a refund that somebody made at the provider."""
+def refund(amount: int = 1000, **fields: Any) -> dict[str, Any]:
+    """Return a refund that was made outside Sarvex."""
     return {"id": "re_1", "object": "refund", "amount": amount, "currency": "usd",
-            "status": "succeeded", **members}  # fmt: skip
+            "status": "succeeded", **fields}  # fmt: skip
 
 
-def dispute(amount: int = 1000, **members: Any) -> dict[str, Any]:
+def dispute(amount: int = 1000, **fields: Any) -> dict[str, Any]:
     """Return a dispute that has been lost."""
     return {"id": "dp_1", "object": "dispute", "amount": amount, "currency": "usd",
-            "status": "lost", **members}  # fmt: skip
+            "status": "lost", **fields}  # fmt: skip
 
 
-def refunds(*told: dict[str, Any]) -> dict[str, Any]:
+def refunds(*items: dict[str, Any]) -> dict[str, Any]:
     """Return the provider's list of refunds."""
-    return {"refunds": list(told)}
+    return {"refunds": list(items)}
 
 
-def disputes(*told: dict[str, Any]) -> dict[str, Any]:
+def disputes(*items: dict[str, Any]) -> dict[str, Any]:
     """Return the provider's list of disputes."""
-    return {"disputes": list(told)}
+    return {"disputes": list(items)}
 
 
-def tell(
+def report(
     shop: Shop,
     stripe: SandboxControl,
     order_id: str,
@@ -56,16 +60,14 @@ def tell(
     refunds: list[dict[str, Any]] | None = None,
     disputes: list[dict[str, Any]] | None = None,
 ) -> Reply:
-    """Let the provider tell this of an order's payment from now on, and send an event about it."""
+    """Make the provider report this state for an order's payment, and deliver an event."""
     payment = payment_of(shop, order_id)
-    answers = {
-        "/v1/payment_intents/*": {**at_the_provider(stripe, shop, payment), **(intent or {})}
-    }
+    bodies = {"/v1/payment_intents/*": {**at_the_provider(stripe, shop, payment), **(intent or {})}}
     for kind, listed in (("refunds", refunds), ("disputes", disputes)):
-        answers[f"/v1/{kind}"] = {
+        bodies[f"/v1/{kind}"] = {
             "object": "list", "data": listed or [], "has_more": False, "url": f"/v1/{kind}",
         }  # fmt: skip
-    for path, answer in answers.items():
+    for path, body in bodies.items():
         stripe.fault(
             "error_after",
             times=None,
@@ -73,13 +75,12 @@ def tell(
             method="GET",
             path=path,
             status=200,
-            body=json.dumps(answer),
+            body=json.dumps(body),
         )
-    return hear_of(shop, payment)
+    return deliver_refund_event(shop, payment)
 
 
-def hear_of(shop: Shop, payment: str) -> Reply:
-    """Be told that something was refunded of a payment."""
+def deliver_refund_event(shop: Shop, payment: str) -> Reply:
     charge = {"id": "ch_1", "object": "charge", "payment_intent": payment}
     event = {"id": f"evt_{new_key()}", "type": "charge.refunded", "data": {"object": charge}}
     return shop.hear(event)
@@ -87,31 +88,42 @@ def hear_of(shop: Shop, payment: str) -> Reply:
 
 def anomalies(shop: Shop) -> list[str]:
     """Return the kinds of a merchant's anomalies."""
-    return [one["kind"] for one in shop.get("{m}/anomalies").json()["data"]]
+    return [anomaly["kind"] for anomaly in shop.get("{m}/anomalies").json()["data"]]
 
 
-# Of 35.00 USD that are reserved: what is captured, and what stands out.
-OF_RESERVED: list[tuple[str, dict[str, Any], int, list[str]]] = [
-    ("all of it captured", taken(3500), 3500, []),
-    ("more captured", taken(3850), 3850, [CAPTURED_MORE]),
-    ("less captured", taken(3000), 3000, []),
-    ("nothing captured", taken(0), 0, [DIFFERS]),
-    ("less than nothing captured", taken(-100), 0, [DIFFERS]),
-    ("beyond all reason captured", taken(MILLIONS), 10**15, [CAPTURED_MORE]),
-    ("captured in another currency", taken(3500, currency="eur"), 0, [DIFFERS]),
-    ("captured in no currency", taken(3500, currency="doubloons"), 0, [DIFFERS]),
+# For 35.00 USD authorised: the expected captured amount and anomalies.
+AUTHORISED_CASES: list[tuple[str, dict[str, Any], int, list[str]]] = [
+    ("all of it captured", captured_intent(3500), 3500, []),
+    ("more captured", captured_intent(3850), 3850, [CAPTURED_MORE]),
+    ("less captured", captured_intent(3000), 3000, []),
+    ("nothing captured", captured_intent(0), 0, [DIFFERS]),
+    ("negative amount captured", captured_intent(-100), 0, [DIFFERS]),
+    ("huge amount captured", captured_intent(MILLIONS), 10**15, [CAPTURED_MORE]),
+    ("captured in another currency", captured_intent(3500, currency="eur"), 0, [DIFFERS]),
+    ("captured in no currency", captured_intent(3500, currency="doubloons"), 0, [DIFFERS]),
 ]
-# Of 35.00 USD that are captured: captured, refunded, disputed and refundable, and what stands out.
-OF_CAPTURED: list[tuple[str, dict[str, Any], tuple[int, int, int, int], list[str]]] = [
-    ("more captured since", taken(3600), (3600, 0, 0, 3600), [CAPTURED_MORE]),
-    ("less captured", taken(3000), (3000, 0, 0, 3000), []),
-    ("nothing captured", taken(0), (3500, 0, 0, 3500), [DIFFERS]),
-    ("a refund of more than that", refunds(refund(9900)), (3500, 9900, 0, 0), [ODD]),
-    ("a refund of nothing", refunds(refund(0)), (3500, 0, 0, 3500), [ODD]),
-    ("a refund of less", refunds(refund(-100)), (3500, 0, 0, 3500), [ODD]),
-    ("a refund beyond all reason", refunds(refund(MILLIONS)), (3500, 10**15, 0, 0), [ODD]),
-    ("a refund in another currency", refunds(refund(currency="eur")), (3500, 0, 0, 3500), [ODD]),
-    ("a refund in no currency", refunds(refund(currency="usdollars")), (3500, 0, 0, 3500), [ODD]),
+# For 35.00 USD captured: the expected captured, refunded, disputed and refundable amounts, and
+# anomalies.
+CAPTURED_CASES: list[tuple[str, dict[str, Any], tuple[int, int, int, int], list[str]]] = [
+    ("more captured since", captured_intent(3600), (3600, 0, 0, 3600), [CAPTURED_MORE]),
+    ("less captured", captured_intent(3000), (3000, 0, 0, 3000), []),
+    ("nothing captured", captured_intent(0), (3500, 0, 0, 3500), [DIFFERS]),
+    ("a refund above the total", refunds(refund(9900)), (3500, 9900, 0, 0), [OVERLAP]),
+    ("a refund of nothing", refunds(refund(0)), (3500, 0, 0, 3500), [OVERLAP]),
+    ("a negative refund", refunds(refund(-100)), (3500, 0, 0, 3500), [OVERLAP]),
+    ("a huge refund", refunds(refund(MILLIONS)), (3500, 10**15, 0, 0), [OVERLAP]),
+    (
+        "a refund in another currency",
+        refunds(refund(currency="eur")),
+        (3500, 0, 0, 3500),
+        [OVERLAP],
+    ),
+    (
+        "a refund in no currency",
+        refunds(refund(currency="usdollars")),
+        (3500, 0, 0, 3500),
+        [OVERLAP],
+    ),
     ("a refund with a long id", refunds(refund(id=LONG)), (3500, 1000, 0, 2500), []),
     (
         "refunds whose long ids begin alike",
@@ -124,12 +136,12 @@ OF_CAPTURED: list[tuple[str, dict[str, Any], tuple[int, int, int, int], list[str
         "a refund with a NUL and half a character",
         refunds(refund(id="re_\0", reason="\0\ud83d", metadata={"sarvex_operation": "\0\ud83d"})),
         (3500, 1000, 0, 2500),
-        [ODD],  # it bears a name, as only ours do
+        [OVERLAP],  # has Sarvex's metadata
     ),
-    ("a refund told twice", refunds(refund(), refund()), (3500, 1000, 0, 2500), []),
-    ("a refund told twice, otherwise", refunds(refund(), refund(900)), (3500, 900, 0, 2600), []),
-    ("a dispute of more than that", disputes(dispute(9900)), (3500, 0, 9900, 0), [ODD]),
-    ("a dispute of nothing", disputes(dispute(0)), (3500, 0, 0, 3500), [ODD]),
+    ("a refund listed twice", refunds(refund(), refund()), (3500, 1000, 0, 2500), []),
+    ("a refund with two amounts", refunds(refund(), refund(900)), (3500, 900, 0, 2600), []),
+    ("a dispute above the total", disputes(dispute(9900)), (3500, 0, 9900, 0), [OVERLAP]),
+    ("a dispute of nothing", disputes(dispute(0)), (3500, 0, 0, 3500), [OVERLAP]),
     (
         "a refund and a dispute of one id",
         {"refunds": [refund(id="x_1")], "disputes": [dispute(id="x_1")]},
@@ -139,66 +151,66 @@ OF_CAPTURED: list[tuple[str, dict[str, Any], tuple[int, int, int, int], list[str
 ]
 
 
-class TestAFact:
+class TestProviderReport:
     @pytest.mark.parametrize(
-        ("fact", "captured", "stands_out"),
-        [pytest.param(*row, id=how) for how, *row in OF_RESERVED],
+        ("fact", "captured", "expected_anomalies"),
+        [pytest.param(*row, id=label) for label, *row in AUTHORISED_CASES],
     )
-    def test_about_reserved_money_is_recorded(
+    def test_about_an_authorised_payment_is_recorded(
         self,
         acme: Shop,
         stripe: SandboxControl,
         fact: dict[str, Any],
         captured: int,
-        stands_out: list[str],
+        expected_anomalies: list[str],
     ) -> None:
         order_id = acme.bought(capture="manual")
 
-        told = [tell(acme, stripe, order_id, **fact)]
-        told.append(hear_of(acme, payment_of(acme, order_id)))
+        responses = [report(acme, stripe, order_id, **fact)]
+        responses.append(deliver_refund_event(acme, payment_of(acme, order_id)))
 
         order = acme.order(order_id)
-        assert [one.status for one in told] == [200, 200], told[0].content
+        assert [response.status for response in responses] == [200, 200], responses[0].content
         assert (order["amount_captured"], order["amount_refundable"]) == (captured, captured)
         assert order["status"] == ("confirmed" if captured else "created")
-        assert anomalies(acme) == stands_out
+        assert anomalies(acme) == expected_anomalies
 
     @pytest.mark.parametrize(
-        ("fact", "figures", "stands_out"),
-        [pytest.param(*row, id=how) for how, *row in OF_CAPTURED],
+        ("fact", "figures", "expected_anomalies"),
+        [pytest.param(*row, id=label) for label, *row in CAPTURED_CASES],
     )
-    def test_about_captured_money_is_recorded(
+    def test_about_a_captured_payment_is_recorded(
         self,
         acme: Shop,
         stripe: SandboxControl,
         fact: dict[str, Any],
         figures: tuple[int, int, int, int],
-        stands_out: list[str],
+        expected_anomalies: list[str],
     ) -> None:
         order_id = acme.bought()
 
-        told = [tell(acme, stripe, order_id, **fact)]
-        told.append(hear_of(acme, payment_of(acme, order_id)))
+        responses = [report(acme, stripe, order_id, **fact)]
+        responses.append(deliver_refund_event(acme, payment_of(acme, order_id)))
 
         order = acme.order(order_id)
         refunded, _, disputed, refundable = money(acme, order_id)
-        assert [one.status for one in told] == [200, 200], told[0].content
+        assert [response.status for response in responses] == [200, 200], responses[0].content
         assert (order["amount_captured"], refunded, disputed, refundable) == figures
-        assert anomalies(acme) == stands_out
+        assert anomalies(acme) == expected_anomalies
 
-    def test_with_the_reference_of_one_of_another_order_is_recorded_for_both(
+    def test_with_a_reference_shared_by_two_orders_is_recorded_for_both(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         orders = [acme.bought(), acme.bought()]
 
         for order_id in orders:
-            assert tell(acme, stripe, order_id, refunds=[refund()]).status == 200
+            assert report(acme, stripe, order_id, refunds=[refund()]).status == 200
             stripe.clear_faults()
 
-        assert [money(acme, one)[0] for one in orders] == [1000, 1000]
+        assert [money(acme, order_id)[0] for order_id in orders] == [1000, 1000]
         assert ExternalMovement.objects.filter(reference="re_1", order_id__in=orders).count() == 2
 
-    def test_that_one_payment_was_made_by_two_charges_leaves_the_second_unknown(
+    def test_of_one_payment_for_two_charges_leaves_the_second_unknown(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         payment = at_the_provider(stripe, acme, payment_of(acme, acme.bought()))
@@ -212,7 +224,7 @@ class TestAFact:
         operation = Operation.objects.get(idempotency_key=key)
         assert (operation.status, operation.reference) == ("indeterminate", "")
 
-    def test_told_without_an_events_id_is_heard_beside_others(
+    def test_without_an_event_id_is_not_treated_as_a_duplicate(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         orders = [acme.bought(), acme.bought()]
@@ -222,9 +234,9 @@ class TestAFact:
             charge = {"id": "ch_1", "object": "charge", "payment_intent": payment}
             assert acme.hear({"type": "charge.refunded", "data": {"object": charge}}).status == 200
 
-        assert [money(acme, one)[0] for one in orders] == [1000, 1000]
+        assert [money(acme, order_id)[0] for order_id in orders] == [1000, 1000]
 
-    def test_that_another_amount_was_charged_stands_out_with_both_figures(
+    def test_of_a_different_charged_amount_is_an_anomaly_with_both_amounts(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         assert acme.complete(acme.checkout(), new_key(), "pm_sandbox_wrong_amount").status == 202
@@ -237,8 +249,8 @@ class TestAFact:
         assert "35.00 USD" in anomaly["detail"]
 
 
-class TestMoreThanWasReserved:
-    def test_is_captured_shown_and_can_all_be_sent_back(self, stripe: SandboxControl) -> None:
+class TestOvercapture:
+    def test_is_recorded_shown_and_fully_refundable(self, stripe: SandboxControl) -> None:
         shop = open_shop("overcapture")
         order_id = shop.bought(capture="manual")
         capture_more(shop, stripe, order_id)
@@ -246,21 +258,21 @@ class TestMoreThanWasReserved:
 
         [anomaly] = shop.get("{m}/anomalies").json()["data"]
         order = shop.order(order_id)
-        [line] = shop.mutations(order_id=order_id, mutation_type="external_capture")
+        [entry] = shop.mutations(order_id=order_id, mutation_type="external_capture")
         refunded = shop.ask(order_id, "refund")
 
-        assert {one.status for one in responses} == {200}
+        assert {response.status for response in responses} == {200}
         assert (order["status"], order["payment"]["status"]) == ("confirmed", "captured")
         assert (order["amount_total"], order["amount_captured"]) == (3500, 4025)
         assert (anomaly["kind"], anomaly["order_ids"]) == (CAPTURED_MORE, [order_id])
         assert "captured 40.25 USD for an order of 35.00 USD" in anomaly["detail"]
-        assert line["handler_response"]["amount_captured"] == 4025
+        assert entry["handler_response"]["amount_captured"] == 4025
         assert (refunded.status, refunded.json()["amount"]) == (200, 4025)
         assert refunded.json()["order"]["status"] == "refunded"
         assert stripe.summary(shop.account).amount_refunded == 4025
         assert anomalies(shop) == []
 
-    def test_is_no_matter_any_more_once_the_excess_is_back(self, stripe: SandboxControl) -> None:
+    def test_is_no_anomaly_once_the_excess_is_refunded(self, stripe: SandboxControl) -> None:
         shop = open_shop("overcapture")
         order_id = shop.bought(capture="manual")
         capture_more(shop, stripe, order_id)
@@ -272,18 +284,18 @@ class TestMoreThanWasReserved:
 
         assert anomalies(shop) == []
 
-    def test_is_known_of_a_charge_whose_answer_was_lost(self, stripe: SandboxControl) -> None:
+    def test_is_detected_for_a_charge_whose_response_was_lost(self, stripe: SandboxControl) -> None:
         shop = open_shop("overcapture")
         checkout, key = shop.checkout(capture="manual"), new_key()
         stripe.fault("drop_after", account=shop.account, method="POST")
         assert shop.complete(checkout, key).status == 202
-        [made] = [
-            one["data"]["object"]["id"]
-            for one in stripe.events(shop.account)
-            if one["type"] == "payment_intent.created"
+        [payment_id] = [
+            event["data"]["object"]["id"]
+            for event in stripe.events(shop.account)
+            if event["type"] == "payment_intent.created"
         ]
         stripe_client(shop, stripe).v1.payment_intents.capture(
-            made, params={"amount_to_capture": 4025}
+            payment_id, params={"amount_to_capture": 4025}
         )
 
         shop.hear_all(stripe, "payment_intent.succeeded")
@@ -293,7 +305,7 @@ class TestMoreThanWasReserved:
 
 
 def capture_more(shop: Shop, stripe: SandboxControl, order_id: str) -> None:
-    """Capture 15 % more than was reserved at the provider's own desk."""
+    """Capture 15% more than was authorised, outside Sarvex."""
     stripe_client(shop, stripe).v1.payment_intents.capture(
         payment_of(shop, order_id), params={"amount_to_capture": 4025}
     )

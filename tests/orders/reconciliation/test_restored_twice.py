@@ -1,4 +1,4 @@
-"""A database that is restored to a moment at which an earlier restore was still being compared."""
+"""A restore to a point at which an earlier restore was still being reconciled."""
 
 from __future__ import annotations
 
@@ -18,15 +18,15 @@ pytestmark = pytest.mark.usefixtures("alone")
 COLUMNS = ("restored_since", "compared_until", "closed_at")
 
 
-class TestAMerchantThatWasClosedAtThatMoment:
-    def test_has_all_compared_that_it_sold_since(self, acme: Shop, stripe: SandboxControl) -> None:
+class TestMerchantClosedAtTheRestorePoint:
+    def test_has_all_later_sales_reconciled(self, acme: Shop, stripe: SandboxControl) -> None:
         close_all()
-        comparing = compare_merchant(Merchant.objects.get(id=acme.id), actor="system:test")
-        while next(comparing).until < timezone.now():
+        reconciling = compare_merchant(Merchant.objects.get(id=acme.id), actor="system:test")
+        while next(reconciling).until < timezone.now():
             pass
         merchant = Merchant.objects.filter(id=acme.id)
         backup = merchant.values(*COLUMNS).get()
-        list(comparing)
+        list(reconciling)
         checkout, key, order = bought(acme)
 
         lose_purchase(checkout)

@@ -1,4 +1,4 @@
-"""What a provider has told in an event is known, also before the event has taken effect."""
+"""A stored provider event counts as evidence, even before it is applied."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ from tests.shop import Shop, new_key
 pytestmark = pytest.mark.slow
 
 
-class TestAnEventAboutAChargeThatTheProviderShowsNoTraceOf:
+class TestEventForAChargeThatLookUpsDoNotFind:
     @pytest.mark.parametrize("kind", ["payment_intent.succeeded", "charge.succeeded"])
-    def test_keeps_the_charge_from_being_given_up(
+    def test_prevents_abandoning_the_charge(
         self, acme: Shop, stripe: SandboxControl, kind: str
     ) -> None:
-        """It came while somebody was looking the charge up, and so has to wait."""
+        """The event arrived during a look-up of the charge, so it is not applied yet."""
         checkout, key = lost(acme, stripe)
         charge = Operation.objects.filter(idempotency_key=key)
         charge.update(looking_until=database_now() + timedelta(minutes=1))
@@ -39,20 +39,24 @@ class TestAnEventAboutAChargeThatTheProviderShowsNoTraceOf:
         assert acme.complete(checkout, key).status == 200
         assert stripe.summary(acme.account).charges == 1
 
-    def test_says_nothing_to_another_merchant(
+    def test_is_no_evidence_for_another_merchant(
         self, acme: Shop, rival: Shop, stripe: SandboxControl
     ) -> None:
-        """Each merchant can sign what it likes with its own secret."""
+        """A merchant can sign any event with its own secret."""
         checkout, key = lost(acme, stripe, made=False)
         charge = Operation.objects.get(idempotency_key=key)
-        about = {"object": "charge", "id": "ch_1", "metadata": {"sarvex_operation": charge.id}}
-        rival.hear({"id": "evt_1", "type": "charge.succeeded", "data": {"object": about}})
+        event_object = {
+            "object": "charge",
+            "id": "ch_1",
+            "metadata": {"sarvex_operation": charge.id},
+        }
+        rival.hear({"id": "evt_1", "type": "charge.succeeded", "data": {"object": event_object}})
 
         assert acme.complete(checkout, key).status == 200
 
 
-class TestAnEventAboutAPurchaseThatTheDatabaseHasLost:
-    def test_holds_its_checkout_until_its_own_key_comes(
+class TestEventForALostPurchase:
+    def test_holds_the_checkout_until_the_original_key_is_retried(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -65,28 +69,28 @@ class TestAnEventAboutAPurchaseThatTheDatabaseHasLost:
         assert acme.complete(checkout, key).json()["order_id"] == order_id
         assert stripe.summary(acme.account).charges == 1
 
-    def test_is_nothing_to_others_with_the_same_account(
+    def test_is_ignored_by_other_merchants_with_the_same_account(
         self, acme: Shop, rival: Shop, stripe: SandboxControl
     ) -> None:
         rival.charge_through(acme.account)
         acme.bought()
-        asked = len(stripe.requests(account=acme.account))
+        requests_before = len(stripe.requests(account=acme.account))
 
         for event in stripe.events(acme.account):
             assert rival.hear(event).status == 200
 
-        assert len(stripe.requests(account=acme.account)) == asked
+        assert len(stripe.requests(account=acme.account)) == requests_before
         assert rival.get("{m}/anomalies").json()["data"] == []
 
 
-class TestAnEventThatComesAfterTheDatabasesClockWasSetBack:
-    def test_is_taken_over(self, acme: Shop, stripe: SandboxControl) -> None:
+class TestEventAfterTheDatabaseClockWasSetBack:
+    def test_is_applied(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought()
         payment = acme.order(order_id)["payment"]["reference"]
-        with settable_clock() as set_wrong:
+        with settable_clock() as shift_clock:
             stripe.dashboard_refund(payment, 500, account=acme.account)
             acme.hear_all(stripe, "refund.created")
-            set_wrong(timedelta(minutes=-6))
+            shift_clock(timedelta(minutes=-6))
             stripe.dashboard_refund(payment, 1000, account=acme.account)
             acme.hear_all(stripe, "refund.created")
             order = acme.order(order_id)
@@ -94,8 +98,8 @@ class TestAnEventThatComesAfterTheDatabasesClockWasSetBack:
         assert order["amount_refunded_externally"] == 1500
 
 
-class TestAnEventAboutAPaymentThatOthersMadeUnderTheNameOfARefusedOne:
-    def test_is_heard_however_often_that_happens(self, acme: Shop, stripe: SandboxControl) -> None:
+class TestEventForAnExternalPaymentThatNamesARejectedCharge:
+    def test_is_processed_every_time(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout = acme.checkout()
         refused = acme.complete(checkout, new_key(), "pm_card_chargeDeclined").json()["operation"]
         assert acme.complete(checkout, new_key()).status == 200

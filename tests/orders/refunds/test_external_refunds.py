@@ -1,4 +1,4 @@
-"""Refunds made at the provider's own desk: counted against the balance, never sent again."""
+"""Dashboard refunds count against the order's balance and are never sent again."""
 
 from __future__ import annotations
 
@@ -16,16 +16,16 @@ from tests.threads import Threads
 pytestmark = pytest.mark.slow
 
 
-def make_at_the_desk_instead(
+def replace_in_dashboard(
     shop: Shop, stripe: SandboxControl, order_id: str, refund: dict[str, int], key: str
 ) -> None:
-    """Lose a refund of ours on its way, and have somebody make it at the provider's desk."""
+    """Lose a refund request in transit, and make the same refund in the provider's dashboard."""
     stripe.fault("drop_before", account=shop.account, path="/v1/refunds", method="POST")
     assert shop.ask(order_id, "refund", refund, key=key).status == 202
     stripe.dashboard_refund(payment_of(shop, order_id), refund["amount"], account=shop.account)
 
 
-class TestARefundAtTheProvidersDesk:
+class TestDashboardRefund:
     @pytest.mark.fast
     def test_counts_against_the_balance(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought()
@@ -33,10 +33,10 @@ class TestARefundAtTheProvidersDesk:
 
         responses = acme.hear_all(stripe, "refund.created", "charge.refunded")
 
-        assert {one.status for one in responses} == {200}
+        assert {response.status for response in responses} == {200}
         assert money(acme, order_id) == (1000, 1000, 0, 2500)
         assert acme.order(order_id)["payment"]["status"] == "partially_refunded"
-        assert [one["to_status"] for one in lines(acme, order_id, "external_refund")] == [
+        assert [entry["to_status"] for entry in lines(acme, order_id, "external_refund")] == [
             "succeeded"
         ]
         assert acme.ask(order_id, "refund", {"amount": 2501}).status == 409
@@ -53,7 +53,7 @@ class TestARefundAtTheProvidersDesk:
 
         assert money(acme, order_id) == (1500, 1500, 0, 2000)
 
-    def test_of_everything_ends_the_order(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_in_full_closes_the_order(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought()
         stripe.dashboard_refund(payment_of(acme, order_id), account=acme.account)
         acme.hear_all(stripe, "charge.refunded")
@@ -62,7 +62,7 @@ class TestARefundAtTheProvidersDesk:
         assert acme.ask(order_id, "refund").status == 409
         assert stripe.summary(acme.account).refunds == 1
 
-    def test_takes_effect_once_however_often_and_in_whatever_order_it_is_told(
+    def test_is_applied_once_despite_duplicate_and_reordered_events(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = acme.bought()
@@ -70,20 +70,20 @@ class TestARefundAtTheProvidersDesk:
         stripe.dashboard_refund(payment_of(acme, order_id), 700, account=acme.account)
         events = stripe.events(acme.account)
 
-        def hear(event: dict[str, Any]) -> Reply:
+        def deliver_event(event: dict[str, Any]) -> Reply:
             return acme.hear(event)
 
         with Threads(4) as pool:
-            told = list(pool.map(hear, [*reversed(events), *events, *events]))
+            responses = list(pool.map(deliver_event, [*reversed(events), *events, *events]))
 
-        assert {one.status for one in told} == {200}
+        assert {response.status for response in responses} == {200}
         acme.take_up_events()
         assert money(acme, order_id) == (1200, 1200, 0, 2300)
         assert len(lines(acme, order_id, "external_refund")) == 2
         assert ExternalMovement.objects.filter(order_id=order_id).count() == 2
 
     @pytest.mark.fast
-    def test_beside_one_of_ours_that_is_unknown_stands_out(
+    def test_is_flagged_if_it_overlaps_an_unknown_refund(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = acme.bought()
@@ -97,28 +97,28 @@ class TestARefundAtTheProvidersDesk:
         assert money(acme, order_id) == (3500, 3500, 0, 0)
 
     @pytest.mark.fast
-    def test_in_the_place_of_one_of_ours_is_not_followed_by_it(
+    def test_that_replaces_a_lost_refund_prevents_its_resend(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        """Somebody of support saw that the refund had not arrived, and made it there."""
+        """Support saw that the refund had not arrived, and made it in the dashboard."""
         order_id, key, refund = acme.bought(), new_key(), {"amount": 1000}
-        make_at_the_desk_instead(acme, stripe, order_id, refund, key)
+        replace_in_dashboard(acme, stripe, order_id, refund, key)
         acme.hear_all(stripe, "refund.created")
         acme.let_time_pass(63)
 
         again = acme.ask(order_id, "refund", refund, key=key)
-        made = stripe.summary(acme.account).refunds
+        refund_count = stripe.summary(acme.account).refunds
 
-        assert (again.status, again.json()["code"], made) == (409, "invalid_transition", 1)
+        assert (again.status, again.json()["code"], refund_count) == (409, "invalid_transition", 1)
         assert "as re_" in again.json()["violations"][0]
         assert acme.ask(order_id, "refund", refund).status == 200
 
     @pytest.mark.fast
-    def test_in_the_place_of_one_of_ours_is_seen_before_its_event_comes(
+    def test_that_replaces_a_lost_refund_is_detected_before_its_event(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id, key, refund = acme.bought(), new_key(), {"amount": 1000}
-        make_at_the_desk_instead(acme, stripe, order_id, refund, key)
+        replace_in_dashboard(acme, stripe, order_id, refund, key)
         acme.let_time_pass(63)
 
         again = acme.ask(order_id, "refund", refund, key=key)
@@ -126,28 +126,24 @@ class TestARefundAtTheProvidersDesk:
         assert (again.status, again.json().get("code")) == (409, "invalid_transition")
         assert stripe.summary(acme.account).refunds == 1
 
-    def test_of_a_payment_that_we_have_not_heard_of_finds_its_order(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_of_an_unknown_charge_finds_its_order(self, acme: Shop, stripe: SandboxControl) -> None:
         key = new_key()
         response = acme.complete(acme.checkout(), key, "pm_sandbox_drop_after")
         assert response.status == 202
         intent = next(
-            one["data"]["object"]["id"]
-            for one in stripe.events(acme.account)
-            if one["type"] == "payment_intent.succeeded"
+            event["data"]["object"]["id"]
+            for event in stripe.events(acme.account)
+            if event["type"] == "payment_intent.succeeded"
         )
         stripe.dashboard_refund(intent, 1000, account=acme.account)
 
-        heard = acme.hear_all(stripe, "refund.created")
+        deliveries = acme.hear_all(stripe, "refund.created")
 
-        assert [one.status for one in heard] == [200]
+        assert [response.status for response in deliveries] == [200]
         order = acme.orders(idempotency_key=key)[0]
         assert money(acme, order["order_id"]) == (1000, 1000, 0, 2500)
 
-    def test_of_somebody_elses_payment_is_nothing_to_us(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_of_an_unrelated_payment_is_ignored(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought()
         event = {
             "id": f"evt_{new_key()}",
@@ -157,7 +153,7 @@ class TestARefundAtTheProvidersDesk:
         assert acme.hear(event).json()["effect"] == "not a Sarvex payment"
         assert money(acme, order_id) == (0, 0, 0, 3500)
 
-    def test_of_another_merchants_payment_in_the_same_account_is_nothing_to_us(
+    def test_of_another_merchants_payment_in_the_same_account_is_ignored(
         self, acme: Shop, rival: Shop, stripe: SandboxControl
     ) -> None:
         rival.charge_through(acme.account)
@@ -173,7 +169,7 @@ class TestARefundAtTheProvidersDesk:
         assert effects <= {"not a Sarvex payment", "ignored: it moves no money"}
         assert money(rival, order_id) == (500, 0, 0, 3000)
 
-    def test_of_a_payment_that_names_a_refund_of_ours_changes_nothing(
+    def test_of_a_payment_whose_metadata_names_a_refund_changes_nothing(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = acme.bought()
@@ -189,26 +185,26 @@ class TestARefundAtTheProvidersDesk:
         assert acme.hear(charged).status == 200
         assert money(acme, order_id) == (1000, 0, 0, 2500)
 
-    def test_of_everything_that_has_not_ended_ends_the_order_only_with_it(
+    def test_in_full_closes_the_order_only_once_it_succeeds(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = acme.bought("pm_card_pendingRefund")
-        made = stripe.dashboard_refund(payment_of(acme, order_id), account=acme.account)
+        refund = stripe.dashboard_refund(payment_of(acme, order_id), account=acme.account)
         acme.hear_all(stripe, "refund.created")
-        under_way = acme.order(order_id)
-        stripe.end_refund(made["id"], "failed")
+        while_pending = acme.order(order_id)
+        stripe.end_refund(refund["id"], "failed")
         acme.hear_all(stripe)
-        back = acme.order(order_id)
+        after_failure = acme.order(order_id)
         again = stripe.dashboard_refund(payment_of(acme, order_id), account=acme.account)
         stripe.end_refund(again["id"], "succeeded")
         acme.hear_all(stripe)
 
-        assert (under_way["status"], under_way["amount_refundable"]) == ("confirmed", 0)
-        assert (back["status"], back["amount_refundable"]) == ("confirmed", 3500)
+        assert (while_pending["status"], while_pending["amount_refundable"]) == ("confirmed", 0)
+        assert (after_failure["status"], after_failure["amount_refundable"]) == ("confirmed", 3500)
         assert acme.order(order_id)["status"] == "refunded"
 
     @pytest.mark.fast
-    def test_in_another_currency_stands_out_and_is_not_counted(
+    def test_in_another_currency_is_flagged_and_not_counted(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = acme.bought()
@@ -231,7 +227,7 @@ class TestARefundAtTheProvidersDesk:
         assert ExternalMovement.objects.get(order_id=order_id).overlaps
 
     @pytest.mark.fast
-    def test_that_carries_the_name_of_one_of_ours_is_another_one(
+    def test_with_the_metadata_of_a_sarvex_refund_is_counted_separately(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = acme.bought()
@@ -251,7 +247,7 @@ class TestARefundAtTheProvidersDesk:
         assert ExternalMovement.objects.get(order_id=order_id).overlaps
         assert acme.operations(order_id=order_id)[0]["status"] == "succeeded"
 
-    def test_leaves_nobody_who_names_what_is_refunded_in_the_dark(
+    def test_an_expected_refunded_amount_is_rejected_while_a_refund_is_unknown(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = acme.bought()

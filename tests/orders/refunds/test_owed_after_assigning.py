@@ -1,4 +1,4 @@
-"""What is owed after a failed refund, once later money is known to be for other things."""
+"""The amount owed after a failed refund, once later refunds are assigned to other items."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Refunds: in parts, of all that is left, and never of more than was captured."""
+"""Partial and full refunds, which never exceed the captured amount."""
 
 from __future__ import annotations
 
@@ -18,26 +18,28 @@ from tests.threads import Threads
 
 
 class TestARefund:
-    def test_of_parts_comes_to_no_more_than_was_captured(
+    def test_partial_refunds_cannot_exceed_the_captured_amount(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = acme.bought()
 
-        responses = [acme.ask(order_id, "refund", {"amount": one}) for one in (3499, 2, 3500, 1, 1)]
+        responses = [
+            acme.ask(order_id, "refund", {"amount": amount}) for amount in (3499, 2, 3500, 1, 1)
+        ]
 
-        assert [one.status for one in responses] == [200, 409, 409, 200, 409]
-        assert {one.json().get("code") for one in responses if one.status == 409} == {
-            "refund_exceeds_captured"
-        }
+        assert [response.status for response in responses] == [200, 409, 409, 200, 409]
+        assert {
+            response.json().get("code") for response in responses if response.status == 409
+        } == {"refund_exceeds_captured"}
         assert responses[1].json()["amount_refundable"] == 1
-        [why] = responses[1].json()["violations"]
-        assert why.startswith(
+        [violation] = responses[1].json()["violations"]
+        assert violation.startswith(
             "0.02 USD exceeds the refundable amount of 0.01 USD: 35.00 USD captured"
         )
         assert state(acme, order_id) == ("refunded", "refunded")
         assert stripe.summary(acme.account).amount_refunded == 3500
 
-    def test_of_all_that_is_left_repeats_the_amount_that_it_first_was(
+    def test_of_the_remainder_keeps_its_original_amount_on_retry(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         order_id, key = acme.bought(), new_key()
@@ -51,19 +53,19 @@ class TestARefund:
         assert response.json()["code"] == "refund_exceeds_captured"
         assert stripe.summary(acme.account).amount_refunded == 1000
 
-    def test_is_refused_when_another_amount_is_refunded_than_was_seen(
+    def test_is_refused_if_the_refunded_amount_is_not_as_expected(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = acme.bought()
-        seen = {"amount": 1000, "expected_amount_refunded": 0}
+        body = {"amount": 1000, "expected_amount_refunded": 0}
 
-        responses = [acme.ask(order_id, "refund", seen) for _ in range(2)]
+        responses = [acme.ask(order_id, "refund", body) for _ in range(2)]
 
-        assert [one.status for one in responses] == [200, 409]
+        assert [response.status for response in responses] == [200, 409]
         assert responses[1].json()["code"] == "amount_changed"
         assert responses[1].json()["amount_refunded"] == 1000
-        [why] = responses[1].json()["violations"]
-        assert why == "10.00 USD has been refunded, not 0.00 USD."
+        [violation] = responses[1].json()["violations"]
+        assert violation == "10.00 USD has been refunded, not 0.00 USD."
         assert stripe.summary(acme.account).amount_refunded == 1000
 
     @pytest.mark.parametrize(
@@ -73,7 +75,7 @@ class TestARefund:
             ("too large, said the buyer", None),
         ],
     )
-    def test_keeps_its_reason_and_tells_the_provider_what_that_has_a_code_for(
+    def test_stores_its_reason_and_sends_only_known_codes_to_the_provider(
         self, acme: Shop, stripe: SandboxControl, reason: str, at_stripe: str | None
     ) -> None:
         order_id = acme.bought()
@@ -83,7 +85,7 @@ class TestARefund:
         assert sent(stripe, acme, "refund")[0]["params"].get("reason") == at_stripe
 
     @pytest.mark.parametrize(
-        ("body", "member"),
+        ("body", "field"),
         [
             ({"amout": 100}, "amout"),
             ({"amount": 0}, "amount"),
@@ -96,20 +98,20 @@ class TestARefund:
             ({"expected_amount_refunded": -1}, "expected_amount_refunded"),
         ],
     )
-    def test_of_a_mistaken_body_names_the_member_and_sends_nothing(
-        self, acme: Shop, stripe: SandboxControl, body: dict[str, Any], member: str
+    def test_with_an_invalid_body_names_the_field_and_sends_nothing(
+        self, acme: Shop, stripe: SandboxControl, body: dict[str, Any], field: str
     ) -> None:
         order_id = acme.bought()
         response = acme.ask(order_id, "refund", body)
 
         assert (response.status, response.json()["code"]) == (400, "invalid_request")
-        assert member in response.json()["errors"]
+        assert field in response.json()["errors"]
         assert not sent(stripe, acme, "refund")
 
     @pytest.mark.parametrize(
         ("currency", "unit", "part"), [("jpy", 9899, 5800), ("kwd", 12340, 1230), ("inr", 9899, 1)]
     )
-    def test_sends_minor_units_as_they_are(
+    def test_sends_minor_units_unchanged(
         self, stripe: SandboxControl, currency: str, unit: int, part: int
     ) -> None:
         shop = open_shop("acme")
@@ -119,7 +121,7 @@ class TestARefund:
         shop.ask(order_id, "refund", {"amount": part, "currency": currency})
         shop.ask(order_id, "refund")
 
-        amounts = [int(one["params"]["amount"]) for one in sent(stripe, shop, "refund")]
+        amounts = [int(request["params"]["amount"]) for request in sent(stripe, shop, "refund")]
         assert amounts == [part, unit - part]
         assert stripe.summary(shop.account).amount_refunded == unit
 
@@ -134,7 +136,7 @@ class TestARefund:
         assert (response.status, list(response.json()["errors"])) == (400, ["amount"])
         assert acme.order(order_id)["amount_refund_pending"] == 0
 
-    def test_that_the_provider_declines_leaves_the_balance_as_it_was(
+    def test_that_is_declined_leaves_the_balance_unchanged(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id, key = acme.bought(), new_key()
@@ -157,7 +159,7 @@ class TestARefund:
         assert acme.ask(order_id, "refund", key=key).content == response.content
         assert acme.ask(order_id, "refund").status == 200
 
-    def test_is_settled_by_the_providers_event_where_nobody_asks(
+    def test_is_settled_by_the_providers_event_without_a_retry(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id, key = acme.bought(), new_key()
@@ -176,35 +178,35 @@ class TestARefund:
     def test_is_accepted_while_another_operation_of_its_checkout_is_being_settled(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        """Whoever settles holds the checkout and then wants the order, which we hold meanwhile."""
+        """Settling locks the checkout and then the order, which the refund has locked meanwhile."""
         order_id = acme.bought()
         charge = Operation.objects.get(order_id=order_id)
 
-        def ask() -> Reply:
+        def request_refund() -> Reply:
             later = {"Prefer": "respond-async"}
             return acme.ask(order_id, "refund", {"amount": 1000}, headers=later)
 
         with Threads(1) as pool, transaction.atomic():
             locks.operation(charge.id)
-            response = pool.submit(ask).result(PATIENCE)
+            response = pool.submit(request_refund).result(PATIENCE)
 
         assert (response.status, response.json()["status"]) == (202, "accepted")
 
-    def test_told_by_the_provider_before_its_own_answer_is_one_refund(
+    def test_is_counted_once_if_its_event_precedes_its_response(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        def ask() -> Reply:
+        def request_refund() -> Reply:
             return acme.ask(order_id, "refund", {"amount": 1000})
 
         order_id, gate = acme.bought(), new_key("gate")
         stripe.gate(gate, when="after", account=acme.account, path="/v1/refunds", times=1)
         with Threads(1) as pool:
-            asked = pool.submit(ask)
+            future = pool.submit(request_refund)
             assert stripe.waiting_at(gate, at_least=1) == 1
-            heard = acme.hear_all(stripe, "refund.created")
+            deliveries = acme.hear_all(stripe, "refund.created")
             stripe.open_gate(gate)
-            response = asked.result(PATIENCE)
+            response = future.result(PATIENCE)
 
-        assert ([one.status for one in heard], response.status) == ([200], 200)
+        assert ([response.status for response in deliveries], response.status) == ([200], 200)
         assert acme.order(order_id)["amount_refunded"] == 1000
         assert Operation.objects.filter(order_id=order_id, type="refund").count() == 1

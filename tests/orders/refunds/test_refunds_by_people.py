@@ -1,4 +1,4 @@
-"""Approvals, support's limit and the amount owed, at their functions. An order is 35.00 USD."""
+"""Unit tests of approvals, support's limit and the amount owed. An order is 35.00 USD."""
 
 from dataclasses import replace
 

@@ -1,4 +1,4 @@
-"""Refunds that the bank sends back: their amount can be refunded again, once."""
+"""After a refund fails at the bank, its amount can be refunded again, once."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ pytestmark = pytest.mark.slow
 
 
 class TestARefundThatFailsLater:
-    def test_gives_its_amount_back_once_when_it_was_pending(
+    def test_releases_its_amount_once_if_it_was_pending(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = acme.bought("pm_card_pendingRefund")
@@ -34,9 +34,7 @@ class TestARefundThatFailsLater:
         assert again.json()["decline_code"] == "lost_or_stolen_card"
         assert acme.ask(order_id, "refund").status == 202
 
-    def test_ends_as_it_should_when_it_was_pending(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_a_pending_refund_can_still_succeed(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought("pm_card_pendingRefund")
         response = acme.ask(order_id, "refund", key="pending-1")
         stripe.end_refund(response.json()["reference"], "succeeded")
@@ -46,7 +44,7 @@ class TestARefundThatFailsLater:
         response = acme.ask(order_id, "refund", key="pending-1")
         assert (response.status, response.replayed) == (200, True)
 
-    def test_gives_its_amount_back_once_when_it_had_been_told_as_done(
+    def test_releases_its_amount_once_if_it_had_succeeded(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = acme.bought()
@@ -61,14 +59,14 @@ class TestARefundThatFailsLater:
         assert (order["amount_refunded"], order["payment"]["status"]) == (0, "captured")
         assert order["status"] == "refunded"  # statuses move forward only
         assert acme.operations(order_id=order_id)[0]["reversed_at"]
-        assert [one["local_status"] for one in lines(acme, order_id, "refund")] == [
+        assert [entry["local_status"] for entry in lines(acme, order_id, "refund")] == [
             "succeeded",
             "reversed",
         ]
         assert acme.ask(order_id, "refund").status == 200
         assert acme.ask(order_id, "refund").status == 409
 
-    def test_makes_room_for_what_somebody_else_has_sent_since(
+    def test_makes_room_for_a_later_external_refund(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = acme.bought()
@@ -78,5 +76,5 @@ class TestARefundThatFailsLater:
 
         responses = acme.hear_all(stripe, "refund.created")
 
-        assert {one.status for one in responses} == {200}
+        assert {response.status for response in responses} == {200}
         assert money(acme, order_id) == (3000, 3000, 0, 500)

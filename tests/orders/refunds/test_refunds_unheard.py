@@ -1,4 +1,4 @@
-"""Refunds made at the provider's own desk of which no event has told: found before ours follow."""
+"""Dashboard refunds that no event has reported are detected before Sarvex sends its own."""
 
 from __future__ import annotations
 
@@ -18,11 +18,9 @@ from tests.shop import Shop, new_key
 pytestmark = pytest.mark.slow
 
 
-class TestARefundAtTheDeskInThePlaceOfOurs:
-    def test_is_not_followed_by_ours_that_could_not_be_sent_before(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
-        """No event has told of what was done meanwhile, and a client asks again at once."""
+class TestUnreportedDashboardRefund:
+    def test_stops_the_retry_of_an_unsent_refund(self, acme: Shop, stripe: SandboxControl) -> None:
+        """The client retries before any event has reported the dashboard refund."""
         order_id, key = acme.bought(), new_key()
         stripe.fault("rate_limited", account=acme.account, path="/v1/refunds", method="POST")
         assert acme.ask(order_id, "refund", {"amount": 1000}, key=key).status == 503
@@ -34,33 +32,33 @@ class TestARefundAtTheDeskInThePlaceOfOurs:
         assert (again.status, again.json()["code"]) == (409, "invalid_transition")
         assert acme.order(order_id)["amount_refunded"] == 1000
 
-    def test_counts_for_whoever_says_what_had_gone_back_until_then(
+    def test_counts_against_the_expected_refunded_amount(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = acme.bought()
         acme.refund_at_the_desk(stripe, order_id, 1000)
 
-        answer = acme.ask(order_id, "refund", {"amount": 1000, "expected_amount_refunded": 0})
+        response = acme.ask(order_id, "refund", {"amount": 1000, "expected_amount_refunded": 0})
 
-        assert (answer.status, answer.json()["code"]) == (409, "amount_changed")
+        assert (response.status, response.json()["code"]) == (409, "amount_changed")
         assert stripe.summary(acme.account).refunds == 1
 
     @pytest.mark.fast
-    def test_is_asked_about_once_before_a_refund_that_a_silent_provider_holds_up(
+    def test_is_checked_for_only_once_if_the_provider_does_not_respond(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        """A new process has yet to ask for the time, and begins again when it has."""
+        """A new process first reads the provider's time, and then restarts the request."""
         order_id = acme.bought()
         payment = f"/v1/payment_intents/{acme.order(order_id)['payment']['reference']}"
         stripe.fault("drop_before", account=acme.account, method="GET", times=None)
         monkeypatch.setattr(clock_at(stripe.base_url), "_last_answer", None)
 
-        answer = acme.ask(order_id, "refund", {"amount": 1000, "expected_amount_refunded": 0})
+        response = acme.ask(order_id, "refund", {"amount": 1000, "expected_amount_refunded": 0})
 
-        assert answer.status == 200
+        assert response.status == 200
         assert len(stripe.requests(account=acme.account, method="GET", path=payment)) == 1
 
-    def test_is_not_followed_by_ours_although_the_clock_of_its_host_was_fast(
+    def test_stops_a_resend_despite_a_fast_host_clock(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id, key = acme.bought(), new_key()
@@ -76,9 +74,7 @@ class TestARefundAtTheDeskInThePlaceOfOurs:
         assert (again.status, again.json()["code"]) == (409, "invalid_transition")
         assert stripe.summary(acme.account).refunds == 1
 
-    def test_is_not_followed_by_ours_that_waited_for_a_worker(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_stops_a_queued_refund(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id, key = acme.bought(), new_key()
         body, later = {"amount": 1000}, {"Prefer": "respond-async"}
         accepted = acme.ask(order_id, "refund", body, key=key, headers=later).json()
@@ -92,7 +88,7 @@ class TestARefundAtTheDeskInThePlaceOfOurs:
         assert (again.status, again.json()["code"]) == (409, "invalid_transition")
         assert acme.order(order_id)["amount_refund_pending"] == 0
 
-    def test_is_no_anomaly_once_ours_is_known_not_to_have_been_made(
+    def test_is_no_anomaly_once_the_sarvex_refund_is_proven_unsent(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id, key = acme.bought(), new_key()
@@ -100,7 +96,7 @@ class TestARefundAtTheDeskInThePlaceOfOurs:
         assert acme.ask(order_id, "refund", {"amount": 1000}, key=key).status == 202
         acme.refund_at_the_desk(stripe, order_id, 1000)
         acme.hear_all(stripe, "refund.created")
-        doubtful = [one["kind"] for one in listed(acme)]
+        doubtful = [anomaly["kind"] for anomaly in listed(acme)]
         acme.let_time_pass(63)
 
         assert acme.ask(order_id, "refund", {"amount": 1000}, key=key).status == 409
@@ -112,36 +108,40 @@ class TestARefundAtTheDeskInThePlaceOfOurs:
 
 class TestARefundThatTheProviderRefuses:
     @pytest.mark.parametrize("amount", [None, 3500])
-    def test_since_all_was_refunded_at_its_desk_ends_the_order(
+    def test_closes_the_order_if_it_was_fully_refunded_in_the_dashboard(
         self, acme: Shop, stripe: SandboxControl, amount: int | None
     ) -> None:
-        """Before that it stood among those to ship, and nobody would have looked until night."""
+        """Otherwise the order would stay ready to ship until the nightly reconciliation."""
         order_id = acme.bought()
         acme.refund_at_the_desk(stripe, order_id)
 
-        answer = acme.ask(order_id, "refund", {"amount": amount} if amount else {}, key="refuse-me")
+        response = acme.ask(
+            order_id, "refund", {"amount": amount} if amount else {}, key="refuse-me"
+        )
         deliver(acme, "refuse-me")
 
-        assert answer.status == 402
+        assert response.status == 402
         order = acme.order(order_id)
         assert (order["status"], order["amount_refunded"]) == ("refunded", 3500)
 
 
 class TestARefundUnderAKeyThatTheProviderRefuses:
     @pytest.mark.parametrize("body", [{}, {"expected_amount_refunded": 0}])
-    def test_is_told_as_that_however_often_it_is_asked_for(
+    def test_returns_the_same_error_on_every_retry(
         self, acme: Shop, stripe: SandboxControl, body: dict[str, int]
     ) -> None:
         order_id, key = acme.bought(), new_key()
         acme.charge_through("sk_test_invalid")
-        answers = []
+        responses = []
         for _ in range(3):
-            answers.append(acme.ask(order_id, "refund", body, key=key))
+            responses.append(acme.ask(order_id, "refund", body, key=key))
             acme.let_time_pass(100)
         acme.charge_through(acme.account)
 
-        assert [one.status for one in answers] == [502] * 3
-        assert {one.json()["code"] for one in answers} == {"payment_handler_misconfigured"}
-        assert {one.headers["Retry-After"] for one in answers} == {"60"}
+        assert [response.status for response in responses] == [502] * 3
+        assert {response.json()["code"] for response in responses} == {
+            "payment_handler_misconfigured"
+        }
+        assert {response.headers["Retry-After"] for response in responses} == {"60"}
         assert acme.ask(order_id, "refund", body, key=key).status == 200
         assert stripe.summary(acme.account).refunds == 1

@@ -1,4 +1,4 @@
-"""Merchants' shops on real sockets: they answer as they are told, hang, drip, or are not there."""
+"""Webhook receivers on real sockets, which can respond, hang or send a response slowly."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from cryptography.x509.oid import NameOID
 
 @dataclass
 class Received:
-    """One webhook as it came in."""
+    """A received webhook request."""
 
     path: str
     headers: dict[str, str]
@@ -29,14 +29,14 @@ class Received:
 
 @dataclass
 class Receiver:
-    """What a shop has received, and how it answers."""
+    """A receiver's configured behaviour and the webhooks that it has received."""
 
     url: str = ""
     status: int = 204
     headers: dict[str, str] = field(default_factory=dict)
     body: bytes = b""
     drips: bool = False  # the body comes byte by byte, and never ends
-    hangs: bool = False  # nothing is answered until `let_go` is set
+    hangs: bool = False  # sends no response until `let_go` is set
     rejects: set[str] = field(default_factory=set)  # event IDs that always get a 500
     interim: bytes = b""  # sent before the response
     let_go: Event = field(default_factory=Event)
@@ -45,20 +45,20 @@ class Receiver:
 
 class _Server(ThreadingHTTPServer):
     daemon_threads = True
-    request_queue_size = 256  # with the usual 5, the sixth at once waits for a second
+    request_queue_size = 256  # the default of 5 delays a sixth connection by a second
 
 
 @contextmanager
-def receiver(certificate: Path | None = None, **answers: object) -> Iterator[Receiver]:
+def receiver(certificate: Path | None = None, **behaviour: object) -> Iterator[Receiver]:
     """Serve until the block ends; with a certificate, over TLS."""
-    shop = Receiver(**answers)  # type: ignore[arg-type]
+    shop = Receiver(**behaviour)  # type: ignore[arg-type]
 
     class Handler(BaseHTTPRequestHandler):
         def do_POST(self) -> None:
-            _answer(self, shop)
+            _respond(self, shop)
 
         def log_message(self, *_: object) -> None:
-            """Say nothing."""
+            """Suppress request logging."""
 
     with _Server(("127.0.0.1", 0), Handler) as server:
         shop.url = f"http://127.0.0.1:{server.server_port}/webhooks?shop=1"
@@ -74,13 +74,13 @@ def receiver(certificate: Path | None = None, **answers: object) -> Iterator[Rec
             server.shutdown()
 
 
-def _answer(request: BaseHTTPRequestHandler, shop: Receiver) -> None:
+def _respond(request: BaseHTTPRequestHandler, shop: Receiver) -> None:
     body = request.rfile.read(int(request.headers["Content-Length"]))
     headers = {name.lower(): value for name, value in request.headers.items()}
     shop.received.append(Received(request.path, headers, body))
     if shop.hangs:
         shop.let_go.wait(60)
-    with suppress(OSError):  # whoever asked may have given up
+    with suppress(OSError):  # the sender may have disconnected
         request.wfile.write(shop.interim)
         request.send_response(500 if headers.get("webhook-id") in shop.rejects else shop.status)
         for name, value in shop.headers.items():
@@ -93,7 +93,7 @@ def _answer(request: BaseHTTPRequestHandler, shop: Receiver) -> None:
 
 
 def certificate_for(name: str, folder: Path) -> Path:
-    """Write a certificate for a host that vouches for itself, with its key."""
+    """Write a self-signed certificate and its key for a host."""
     key = ec.generate_private_key(ec.SECP256R1())
     issuer = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
     now = datetime.now(UTC)

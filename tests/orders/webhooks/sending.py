@@ -24,7 +24,7 @@ from tests.patience import PATIENCE
 
 
 def send_due() -> int:
-    """Number and send everything that is due now; return how much was sent."""
+    """Number and send all due events, and return the number of deliveries."""
     return Sender().run(Event(), once=True)
 
 
@@ -43,7 +43,7 @@ def sender_process() -> subprocess.Popen[bytes]:
 
 @contextmanager
 def sending() -> Iterator[None]:
-    """Number and send events until the block ends, and return when the sender has."""
+    """Number and send events until the block ends, then wait for the sender to stop."""
     stop = Event()
     sender = Thread(target=lambda: Sender().run(stop), daemon=True)
     sender.start()
@@ -55,15 +55,15 @@ def sending() -> Iterator[None]:
 
 
 def wait_for(shop: Receiver, count: int) -> None:
-    """Return when a shop was sent so many webhooks."""
-    until = time.monotonic() + PATIENCE
+    """Wait until the receiver has `count` webhooks."""
+    deadline = time.monotonic() + PATIENCE
     while len(shop.received) < count:
-        assert time.monotonic() < until, "nothing is sent"
+        assert time.monotonic() < deadline, "nothing is sent"
         time.sleep(0.01)
 
 
 def let_time_pass(endpoint: WebhookEndpoint, seconds: float) -> None:
-    """Age an endpoint's failures, and what waits for it."""
+    """Age an endpoint's failures and pending deliveries."""
     by = f"{seconds} seconds"
     sql(
         "UPDATE orders_webhookendpoint SET failing_since = failing_since - %s::interval,"

@@ -1,7 +1,8 @@
-"""A merchant's shop in a process of its own, which verifies webhooks and writes down what it got.
+"""A webhook receiver in its own process, which verifies and logs each webhook.
 
-`python -m tests.orders.webhooks.shop_process PORT FILE BEHAVIOUR SECRET`: it `takes` events,
-`fails` with 500, or `hangs` once it has written an event down. It may be killed at any moment.
+Run `python -m tests.orders.webhooks.shop_process PORT FILE BEHAVIOUR SECRET`. After logging an
+event, `takes` accepts it, `fails` returns 500 and `hangs` never responds. The process can be killed
+at any time.
 """
 
 from __future__ import annotations
@@ -32,7 +33,7 @@ TAKES, FAILS, HANGS = "takes", "fails", "hangs"
 
 @dataclass
 class ShopProcess:
-    """Where the shop listens, and the file with a line for each webhook that it was sent."""
+    """The receiver's port and its log file, which has one line per webhook."""
 
     file: Path
     port: int = field(default_factory=free_port)
@@ -44,9 +45,9 @@ class ShopProcess:
     @contextmanager
     def open(self, behaviour: str, secret: str) -> Iterator[None]:
         """Run the shop until the block ends, and kill it."""
-        words = ["-m", __name__, str(self.port), str(self.file), behaviour, secret]
+        arguments = ["-m", __name__, str(self.port), str(self.file), behaviour, secret]
         process = subprocess.Popen(
-            [sys.executable, *words],
+            [sys.executable, *arguments],
             cwd=CHECKOUT,
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
@@ -68,19 +69,19 @@ class ShopProcess:
         return log[: log.rfind(b"\n") + 1]
 
     def received(self) -> list[dict[str, Any]]:
-        """Return the webhooks that were verified: `id`, `body`, `event` and the answer's `status`.
+        """Return each verified webhook's `id`, `body`, `event` and response `status`.
 
-        One that was signed just before a rotation may come when the shop knows the new secret only.
-        It is refused, and sent again.
+        A webhook signed just before a rotation can arrive when the shop has only the new secret.
+        The shop rejects it, and Sarvex sends it again.
         """
         webhooks = [json.loads(line) for line in self._complete_lines().splitlines()]
         return [webhook for webhook in webhooks if webhook["status"] != 400]
 
     def wait_for(self, more: int) -> None:
-        """Return when the shop was sent so many more webhooks."""
-        goal, until = len(self.received()) + more, time.monotonic() + PATIENCE
+        """Wait for `more` additional webhooks."""
+        goal, deadline = len(self.received()) + more, time.monotonic() + PATIENCE
         while len(self.received()) < goal:
-            assert time.monotonic() < until, "nothing is sent"
+            assert time.monotonic() < deadline, "nothing is sent"
             time.sleep(0.02)
 
 
@@ -113,7 +114,7 @@ def _serve(port: int, file: Path, behaviour: str, secret: str) -> None:
             self.end_headers()
 
         def log_message(self, *_: object) -> None:
-            """Say nothing."""
+            """Suppress request logging."""
 
     with _Server(("127.0.0.1", port), Handler) as server:
         print("open", flush=True)

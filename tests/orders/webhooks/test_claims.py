@@ -1,4 +1,4 @@
-"""Whose webhooks are sent next, and what a lease is worth."""
+"""Claiming webhook deliveries: fairness and leases."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 @pytest.fixture(autouse=True)
 def own_endpoints() -> Iterator[None]:
-    """Leave nothing to be sent to the next test."""
+    """Leave no pending deliveries for the next test."""
     yield
     WebhookEndpoint.objects.update(deleted_at=Now())
 
@@ -52,7 +52,7 @@ class TestAMerchantWithManyEndpoints:
 
 
 class TestADelivery:
-    def test_is_not_given_up_because_its_senders_died(self) -> None:
+    def test_is_not_abandoned_because_its_senders_died(self) -> None:
         with receiver(status=500) as shop:
             endpoint = an_endpoint(url=shop.url)
             tell(endpoint.merchant)
@@ -66,11 +66,11 @@ class TestADelivery:
         delivery = only_delivery(endpoint)
         assert (delivery.status, delivery.attempts) == ("pending", 1)
 
-    def test_that_cannot_be_written_down_has_no_other_sent_again(self) -> None:
+    def test_that_cannot_be_recorded_causes_no_resend_of_others(self) -> None:
         change = "ALTER TABLE orders_webhookattempt"
         with receiver() as shop:
-            broken, sound = an_endpoint(url=shop.url), an_endpoint(url=shop.url)
-            for endpoint in (broken, sound):
+            broken, healthy = an_endpoint(url=shop.url), an_endpoint(url=shop.url)
+            for endpoint in (broken, healthy):
                 tell(endpoint.merchant)
             publish_events()
             refused = only_delivery(broken).id
@@ -78,13 +78,13 @@ class TestADelivery:
             assert send_due() == 2
             sql(f"{change} DROP CONSTRAINT broken")
 
-            assert only_delivery(sound).status == "delivered"
+            assert only_delivery(healthy).status == "delivered"
             let_time_pass(broken, 61)
             assert send_due() == 1
 
 
 class TestAnEndpoint:
-    def test_that_was_enabled_is_not_disabled_by_an_earlier_answer(self) -> None:
+    def test_that_was_enabled_is_not_disabled_by_an_earlier_response(self) -> None:
         with receiver(status=410) as shop:
             endpoint = an_endpoint(url=shop.url)
             tell(endpoint.merchant, 2)
@@ -114,7 +114,7 @@ class TestAnEndpoint:
 
             assert send_due() == 20
 
-    def test_that_has_refused_many_events_costs_the_others_no_time(self) -> None:
+    def test_with_many_rejected_events_does_not_delay_others(self) -> None:
         endpoint = an_endpoint()
         tell(endpoint.merchant, 2001)
         while publish_events():
@@ -133,7 +133,7 @@ class TestAnEndpoint:
         assert count < 20
 
     def test_is_enabled_and_deleted_however_much_it_has_missed(self) -> None:
-        """What was never tried is not written: a million rows would take longer than a request."""
+        """Unattempted deliveries are not updated: a million rows would time out the request."""
         endpoint = an_endpoint(disabled_at=timezone.now(), disabled_reason="gone")
         tell(endpoint.merchant, 3)
         publish_events()
@@ -153,7 +153,7 @@ class TestAnEndpoint:
 
 
 def versions(endpoint_id: str) -> list[tuple[str, ...]]:
-    """Return where the rows of an endpoint's deliveries stand: a written one has moved."""
-    place = RawSQL("ctid::text", (), TextField())
-    deliveries = WebhookDelivery.objects.filter(endpoint=endpoint_id).annotate(place=place)
+    """Return the `ctid` of each of an endpoint's deliveries. It changes on every update."""
+    ctid = RawSQL("ctid::text", (), TextField())
+    deliveries = WebhookDelivery.objects.filter(endpoint=endpoint_id).annotate(place=ctid)
     return list(deliveries.order_by("id").values_list("place"))

@@ -1,4 +1,4 @@
-"""docs/merchants/webhooks.md: its code does what it says."""
+"""Run the sample code in docs/merchants/webhooks.md."""
 
 from __future__ import annotations
 
@@ -21,13 +21,15 @@ PYTHON = re.compile(r"^```python\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 
 
 @pytest.fixture
-def taken() -> dict[str, Any]:
-    """What a shop has stored."""
+def stored_events() -> dict[str, Any]:
+    """The events that the shop has stored."""
     return {}
 
 
 class TestTheGuide:
-    def test_catches_up_by_one_loop(self, acme: Shop, web: str, taken: dict[str, Any]) -> None:
+    def test_polling_loop_catches_up(
+        self, acme: Shop, web: str, stored_events: dict[str, Any]
+    ) -> None:
         tell(Merchant.objects.get(id=acme.id), 250)
         while publish_events():
             pass
@@ -36,13 +38,13 @@ class TestTheGuide:
             "MERCHANT": acme.id,
             "MERCHANT_KEY": acme.keys["merchant"],
             "SECRET": new_webhook_secret(),
-            "store_once": taken.setdefault,
+            "store_once": stored_events.setdefault,
         }
         for code in PYTHON.findall(GUIDE):
             exec(code, names)  # noqa: S102 (our own documentation)
 
         newest = names["catch_up"](0)
 
-        assert [event["sequence"] for event in taken.values()] == list(range(1, 251))
+        assert [event["sequence"] for event in stored_events.values()] == list(range(1, 251))
         assert newest == 250
         assert names["receive"](b"{}", {}) == 400

@@ -1,4 +1,4 @@
-"""Whatever is killed, a shop gets every event of its purchases as it is stored, and without a gap.
+"""A shop receives every event, unchanged and without gaps, while processes are killed.
 
 `SARVEX_PROOF=full` makes 2,000 purchases.
 """
@@ -28,7 +28,7 @@ pytestmark = pytest.mark.slow
 
 ROUNDS = proof.times(quick=1, full=20)
 BEHAVIOURS = (TAKES, FAILS, TAKES, HANGS)
-PURCHASES = proof.times(quick=10, full=25)  # while the shop behaves in one way
+PURCHASES = proof.times(quick=10, full=25)  # per receiver behaviour
 BUYERS = 5
 
 
@@ -39,7 +39,7 @@ class Senders:
         self._processes = deque([sender_process(), sender_process()])
 
     def kill_the_older(self) -> None:
-        """Kill one in the middle of its work, and start another in its place."""
+        """Kill the older sender while it works, and start a replacement."""
         _kill(self._processes.popleft())
         self._processes.append(sender_process())
 
@@ -50,7 +50,7 @@ class Senders:
 
 @contextmanager
 def senders() -> Iterator[Senders]:
-    """Have two processes send webhooks until the block ends."""
+    """Run two senders until the block ends."""
     running = Senders()
     try:
         yield running
@@ -64,7 +64,7 @@ def _kill(process: subprocess.Popen[bytes]) -> None:
 
 
 def buy(merchant: Shop) -> None:
-    """Buy from five places at once; the answer to one purchase is lost, and workers look it up."""
+    """Buy with five concurrent buyers. One response is lost, so a worker must look it up."""
     with Threads(BUYERS) as buyers:
         buying = [buyers.submit(merchant.bought) for _ in range(PURCHASES - 1)]
         lost = merchant.complete(merchant.checkout(), new_key(), "pm_sandbox_drop_after")
@@ -89,7 +89,7 @@ class TestAShop:
                 for behaviour in BEHAVIOURS * ROUNDS:
                     buying = customers.submit(buy, merchant)
                     with shop.open(behaviour, secret):
-                        # From now on both sign: the shop knows the new one when it opens again.
+                        # Both secrets now sign. The shop uses the new one after its restart.
                         path = f"{endpoints}/{endpoint.id}/rotate-secret"
                         secret = merchant.call("POST", path, role="merchant").json()["secret"]
                         let_time_pass(endpoint, 400)
@@ -105,15 +105,15 @@ class TestAShop:
                     let_time_pass(endpoint, 400)
             orders = {order["order_id"] for order in merchant.orders()}
             stored = dict(MerchantEvent.objects.values_list("event_id", "body"))
-            promised = OutboxEvent.objects.filter(FOR_MERCHANTS)
-            assert set(promised.values_list("event_id", flat=True)) == set(stored)
+            outbox_events = OutboxEvent.objects.filter(FOR_MERCHANTS)
+            assert set(outbox_events.values_list("event_id", flat=True)) == set(stored)
 
         assert len(orders) == PURCHASES * len(BEHAVIOURS) * ROUNDS
         received = shop.received()
         assert {webhook["status"] for webhook in received} == {204, 500}
-        taken = [webhook for webhook in received if webhook["status"] == 204]
-        assert {(webhook["id"], webhook["body"]) for webhook in taken} == set(stored.items())
-        events = {webhook["id"]: webhook["event"] for webhook in taken}.values()
+        accepted = [webhook for webhook in received if webhook["status"] == 204]
+        assert {(webhook["id"], webhook["body"]) for webhook in accepted} == set(stored.items())
+        events = {webhook["id"]: webhook["event"] for webhook in accepted}.values()
         numbers = sorted(event["data"]["sequence"] for event in events)
         assert numbers == list(range(1, len(stored) + 1))
         created_orders = {

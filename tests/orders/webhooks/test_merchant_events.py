@@ -1,4 +1,4 @@
-"""Merchants get an event for every ending, and order events show committed states only."""
+"""Merchants get an event for every final outcome, and order events show only committed states."""
 
 from __future__ import annotations
 
@@ -167,9 +167,9 @@ class TestASecondPayment:
         declined = acme.complete(checkout, "declined", "pm_card_chargeDeclined").json()
         stripe.fault("drop_after", account=acme.account, method="POST")
         acme.complete(checkout, "paid")
-        known = len(stripe.events(acme.account))
+        events_before = len(stripe.events(acme.account))
         make_intent(stripe, acme, declined["operation"]["id"])
-        for event in stripe.events(acme.account)[known:]:
+        for event in stripe.events(acme.account)[events_before:]:
             acme.hear(event)
         assert acme.complete(checkout, "paid").status == 200
         deliver(acme, "declined")

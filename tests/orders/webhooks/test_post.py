@@ -1,4 +1,4 @@
-"""One webhook over real sockets: it is given up in time, and goes to nobody else."""
+"""Posting a webhook over real sockets: timeouts, redirects, proxies and TLS."""
 
 from __future__ import annotations
 
@@ -24,13 +24,12 @@ SHORT = 0.4  # seconds
 
 
 @pytest.fixture
-def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Give up sooner than in production."""
+def short_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(posting, "TIMEOUT", SHORT)
 
 
 class TestAnEndpoint:
-    def test_gets_the_body_as_it_is(self) -> None:
+    def test_gets_the_body_unchanged(self) -> None:
         with receiver(status=200, body=b"thanks") as shop:
             outcome = post(shop.url, '{"name":"é"}'.encode(), {"webhook-id": "evt_1"})
 
@@ -66,7 +65,7 @@ class TestAnEndpoint:
 
         assert retry_after(headers, now=timezone.now()).total_seconds() == seconds
 
-    def test_that_hangs_is_given_up(self, impatient: None) -> None:
+    def test_that_hangs_times_out(self, short_timeout: None) -> None:
         with receiver(hangs=True) as shop:
             outcome = post(shop.url, b"{}", {})
 
@@ -75,8 +74,8 @@ class TestAnEndpoint:
         assert SHORT * 900 <= outcome.duration_ms < 10_000
 
     @pytest.mark.parametrize("headers", [{}, {"Content-Length": "900"}])
-    def test_that_drips_is_given_up_as_a_whole(
-        self, impatient: None, headers: dict[str, str]
+    def test_that_responds_slowly_hits_the_overall_timeout(
+        self, short_timeout: None, headers: dict[str, str]
     ) -> None:
         with receiver(status=200, drips=True, headers=headers) as shop:
             outcome = post(shop.url, b"{}", {})
@@ -84,7 +83,7 @@ class TestAnEndpoint:
         assert outcome.status is None
         assert outcome.duration_ms < 10_000
 
-    def test_that_answers_without_end_is_heard_for_a_moment(self) -> None:
+    def test_with_a_huge_body_is_read_only_in_part(self) -> None:
         with receiver(status=500, body=b"x" * 5_000_000) as shop:
             outcome = post(shop.url, b"{}", {})
 
@@ -99,16 +98,16 @@ class TestAnEndpoint:
         ],
         ids=["interim responses", "headers"],
     )
-    def test_that_sends_headers_without_end_is_given_up(self, response: bytes) -> None:
-        """They would keep a processor busy, or fill the memory that all endpoints share."""
+    def test_with_endless_headers_is_disconnected(self, response: bytes) -> None:
+        """Endless headers would use up the CPU or memory that all endpoints share."""
         with socket.create_server(("127.0.0.1", 0)) as listening:
 
-            def answer() -> None:
+            def respond() -> None:
                 with listening.accept()[0] as connected, suppress(OSError):
                     connected.recv(65_536)
                     connected.sendall(response)
 
-            shop = Thread(target=answer)
+            shop = Thread(target=respond)
             shop.start()
             outcome = post(f"http://127.0.0.1:{listening.getsockname()[1]}/", b"{}", {})
             shop.join()
@@ -116,7 +115,7 @@ class TestAnEndpoint:
         assert outcome.status is None
 
     @pytest.mark.parametrize("status", [301, 302, 307, 308])
-    def test_cannot_send_us_to_another(self, status: int) -> None:
+    def test_cannot_redirect(self, status: int) -> None:
         with receiver() as other, receiver(status=status, headers={"Location": other.url}) as shop:
             outcome = post(shop.url, b"{}", {})
 
@@ -124,7 +123,7 @@ class TestAnEndpoint:
         assert not outcome.is_delivered
         assert other.received == []
 
-    def test_that_is_not_there_is_told_from_one_that_is_slow(self) -> None:
+    def test_that_is_unreachable_is_distinguished_from_a_slow_one(self) -> None:
         with socket.create_server(("127.0.0.1", 0)) as free:
             port = free.getsockname()[1]
 
@@ -146,21 +145,21 @@ class TestAnEndpoint:
 class TestAnEndpointWithTls:
     @pytest.fixture
     def look_ups(self, monkeypatch: pytest.MonkeyPatch) -> Iterator[list[str]]:
-        """Have every name lead to this machine; the names that were looked up."""
+        """Resolve `.example` hosts to loopback, and return the list of resolved names."""
         names, look_up = [], socket.getaddrinfo
 
-        def here(host: str, *rest: Any, **options: Any) -> Any:
+        def resolve_to_loopback(host: str, *rest: Any, **options: Any) -> Any:
             if host.endswith(".example"):
                 names.append(host)
                 host = "127.0.0.1"
             return look_up(host, *rest, **options)
 
-        monkeypatch.setattr(socket, "getaddrinfo", here)
+        monkeypatch.setattr(socket, "getaddrinfo", resolve_to_loopback)
         guarded_http._tls.cache_clear()
         yield names
         guarded_http._tls.cache_clear()
 
-    def test_is_looked_up_once_and_known_by_its_name(
+    def test_is_resolved_once_and_verified_by_host_name(
         self, look_ups: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         certificate = certificate_for("shop.example", tmp_path)
@@ -176,7 +175,9 @@ class TestAnEndpointWithTls:
         assert look_ups == ["shop.example", "rival.example"]
         assert len(shop.received) == 1
 
-    def test_is_not_trusted_by_its_own_word(self, look_ups: list[str], tmp_path: Path) -> None:
+    def test_with_a_self_signed_certificate_is_not_trusted(
+        self, look_ups: list[str], tmp_path: Path
+    ) -> None:
         with receiver(certificate_for("shop.example", tmp_path)) as shop:
             outcome = post(f"https://shop.example:{shop.url.split(':')[2]}", b"{}", {})
 

@@ -1,4 +1,4 @@
-"""What merchants were told is kept for thirty days, and not for longer."""
+"""Merchant events are kept for thirty days."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ pytestmark = pytest.mark.slow
 
 
 class TestPruning:
-    def test_takes_old_events_with_the_log_of_their_deliveries(self) -> None:
+    def test_deletes_old_events_and_their_delivery_logs(self) -> None:
         for days in (29, 31):
-            told_at = timezone.now() - timedelta(days=days)
-            an_attempt(delivery=a_delivery(event=a_merchant_event(created_at=told_at)))
+            created_at = timezone.now() - timedelta(days=days)
+            an_attempt(delivery=a_delivery(event=a_merchant_event(created_at=created_at)))
 
         assert prune_events() == 1
 
-        for kept in (MerchantEvent, WebhookDelivery, WebhookAttempt):
-            assert kept.objects.count() == 1
+        for model in (MerchantEvent, WebhookDelivery, WebhookAttempt):
+            assert model.objects.count() == 1
         assert prune_events() == 0

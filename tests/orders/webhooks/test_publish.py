@@ -1,4 +1,4 @@
-"""Merchants' events are numbered: in order, without a gap, and none of them twice."""
+"""Each merchant's events are numbered in order, without gaps or duplicates."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def about_an_order(merchant: Merchant, order_id: str, sequence: int) -> OutboxEv
 
 
 def published(merchant: Merchant) -> list[dict[str, Any]]:
-    """Publish everything, and return what the merchant is told, in order."""
+    """Publish all pending events, and return the merchant's events in order."""
     while publish_events():
         pass
     events = MerchantEvent.objects.filter(merchant=merchant).order_by("sequence")
@@ -49,26 +49,26 @@ def published(merchant: Merchant) -> list[dict[str, Any]]:
 
 
 def write_rounds(merchant: Merchant, turn: Barrier, *, is_overtaken: bool) -> None:
-    """Write orders of two events each, in transactions that another writer's overtake, or do so."""
+    """Write two events per order, and commit them out of order with another writer."""
     for order_id in [a_name("order") for _ in range(ROUNDS)]:
         for sequence in (1, 2):
             if not is_overtaken:
-                turn.wait(PATIENCE)  # the other one has written, and not committed
+                turn.wait(PATIENCE)  # the other writer has not committed yet
             event = about_an_order(merchant, order_id, sequence)
             with transaction.atomic():
                 write([event])
                 if is_overtaken:
                     turn.wait(PATIENCE)
-                    turn.wait(PATIENCE)  # the other one has committed
+                    turn.wait(PATIENCE)  # the other writer has committed
             if not is_overtaken:
-                if sequence == 1:  # it gets its number before the other one has committed
+                if sequence == 1:  # numbered before the other writer commits
                     while not MerchantEvent.objects.filter(event_id=event.event_id).exists():
                         publish_events()
                 turn.wait(PATIENCE)
 
 
-class TestSequencersAtOnce:
-    def test_leave_no_gap_and_number_nothing_twice_while_commits_overtake_one_another(
+class TestConcurrentSequencers:
+    def test_leave_no_gaps_or_duplicates_when_commits_are_out_of_order(
         self, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setattr(publish, "BATCH", 3)
@@ -95,25 +95,25 @@ class TestSequencersAtOnce:
         events = published(merchant)
 
         assert [event["sequence"] for event in events] == list(range(1, len(events) + 1))
-        promised = dict(
+        outbox_ids = dict(
             OutboxEvent.objects.filter(merchant=merchant.id).values_list("event_id", "id")
         )
         assert len(events) == PAIRS * 2 * ROUNDS * 2
-        assert {event["event_id"] for event in events} == set(promised)
-        ids = [promised[event["event_id"]] for event in events]
+        assert {event["event_id"] for event in events} == set(outbox_ids)
+        ids = [outbox_ids[event["event_id"]] for event in events]
         assert ids != sorted(ids), "no commit has overtaken another"
-        of_orders: dict[str, list[int]] = defaultdict(list)
+        by_order: dict[str, list[int]] = defaultdict(list)
         for event in events:
-            of_orders[event["order_id"]].append(event["order_sequence"])
-        assert all(sequences == [1, 2] for sequences in of_orders.values())
+            by_order[event["order_id"]].append(event["order_sequence"])
+        assert all(sequences == [1, 2] for sequences in by_order.values())
         for endpoint in endpoints:
             assert WebhookDelivery.objects.filter(endpoint=endpoint).count() == len(events)
 
 
-class TestAWorkerOfTheVersionBefore:
-    """It runs beside newer processes while Sarvex is brought up to date."""
+class TestWorkerOfThePreviousVersion:
+    """It runs alongside newer processes during an upgrade."""
 
-    def test_takes_no_event_away_from_its_merchant(self) -> None:
+    def test_does_not_consume_merchant_events(self) -> None:
         merchant = a_merchant()
         with transaction.atomic():
             write([about_an_order(merchant, a_name("order"), 1)])
@@ -150,7 +150,7 @@ class TestAnEvent:
             (2, "slow"),
         ]
 
-    def test_of_a_purchase_is_told_as_the_api_shows_it(self, acme: Shop) -> None:
+    def test_of_a_purchase_matches_the_api(self, acme: Shop) -> None:
         order_id = acme.bought()
         acme.ask(order_id, "ship")
 
@@ -170,9 +170,9 @@ class TestAnEvent:
         assert event["object"] == "operation"
         assert (event["order_sequence"], event["sequence"]) == (None, 1)
 
-    def test_goes_to_the_endpoints_that_want_it(self) -> None:
+    def test_goes_to_subscribed_endpoints(self) -> None:
         merchant = a_merchant()
-        wanted = [
+        subscribed = [
             an_endpoint(merchant=merchant),
             an_endpoint(merchant=merchant, event_types=["sync.order.updated"]),
         ]
@@ -184,4 +184,6 @@ class TestAnEvent:
         published(merchant)
 
         deliveries = WebhookDelivery.objects.filter(merchant=merchant)
-        assert {delivery.endpoint_id for delivery in deliveries} == {one.id for one in wanted}
+        assert {delivery.endpoint_id for delivery in deliveries} == {
+            endpoint.id for endpoint in subscribed
+        }

@@ -1,4 +1,4 @@
-"""redeliver: an operator has events delivered that were given up."""
+"""The `redeliver` command retries dead-lettered events and resends webhooks."""
 
 from __future__ import annotations
 
@@ -17,17 +17,17 @@ from tests.shop import Shop, new_key
 pytestmark = pytest.mark.slow
 
 
-def told(*words: str) -> str:
-    """Run the command, and return all that it says."""
+def run_command(*arguments: str) -> str:
+    """Run the command, and return its output or error."""
     output = StringIO()
     try:
-        call_command("redeliver", *words, stdout=output)
+        call_command("redeliver", *arguments, stdout=output)
     except CommandError as error:
         return f"{output.getvalue()}refused: {error}"
     return output.getvalue()
 
 
-def parked(shop: Shop, topic: str = "tests.nobody") -> OutboxEvent:
+def dead_lettered(shop: Shop, topic: str = "tests.nobody") -> OutboxEvent:
     return a_written_event(
         merchant=shop.id,
         topic=topic,
@@ -42,38 +42,38 @@ def is_due(event: OutboxEvent) -> bool:
     return event.parked_at is None and event.due_at <= timezone.now()
 
 
-class TestParkedEvents:
+class TestDeadLetteredEvents:
     def test_are_listed_with_their_last_error(self, acme: Shop) -> None:
         topic = new_key("topic")
-        event, _other = parked(acme, topic), parked(acme)
+        event, _other = dead_lettered(acme, topic), dead_lettered(acme)
 
-        output = told("--list", "--topic", topic)
+        output = run_command("--list", "--topic", topic)
 
         assert f"{event.event_id} {topic} of {acme.id}, parked" in output
         assert "after 9 tries: The wire was cut." in output
         assert output.endswith("\n1 parked\n")
         assert not is_due(event)
 
-    def test_are_due_again_one_by_one(self, acme: Shop) -> None:
-        event, other = parked(acme), parked(acme)
+    def test_can_be_retried_by_id(self, acme: Shop) -> None:
+        event, other = dead_lettered(acme), dead_lettered(acme)
 
-        assert told(event.event_id) == "1 due again\n"
+        assert run_command(event.event_id) == "1 due again\n"
 
         assert (is_due(event), is_due(other)) == (True, False)
-        [line] = acme.mutations(mutation_type="redeliver_event")
-        assert line["handler_response"] == {"event_id": event.event_id}
-        assert line["actor"] == "system:command"
+        [entry] = acme.mutations(mutation_type="redeliver_event")
+        assert entry["handler_response"] == {"event_id": event.event_id}
+        assert entry["actor"] == "system:command"
 
-    def test_are_due_again_by_topic_or_all(self, acme: Shop) -> None:
+    def test_can_be_retried_by_topic_or_all_together(self, acme: Shop) -> None:
         topic = new_key("topic")
-        events, other = [parked(acme, topic) for _ in range(3)], parked(acme)
+        events, other = [dead_lettered(acme, topic) for _ in range(3)], dead_lettered(acme)
 
-        assert told("--topic", topic) == "3 due again\n"
+        assert run_command("--topic", topic) == "3 due again\n"
         assert ([is_due(event) for event in events], is_due(other)) == ([True] * 3, False)
 
-        assert told("--all").endswith(" due again\n")
+        assert run_command("--all").endswith(" due again\n")
         assert is_due(other)
-        assert told("--all") == "0 due again\n"
+        assert run_command("--all") == "0 due again\n"
 
 
 class TestAnEndpoint:
@@ -81,24 +81,27 @@ class TestAnEndpoint:
         delivery = a_delivery(status="delivered", delivered_at=timezone.now(), attempts=1)
         hour_ago = (timezone.now() - timedelta(hours=1)).isoformat()
 
-        assert told(f"--endpoint={delivery.endpoint_id}", f"--since={hour_ago}") == "1 due again\n"
+        assert (
+            run_command(f"--endpoint={delivery.endpoint_id}", f"--since={hour_ago}")
+            == "1 due again\n"
+        )
 
         delivery.refresh_from_db()
         assert delivery.status == "pending"
 
 
-class TestWhatIsWrong:
-    def test_changes_nothing(self, acme: Shop) -> None:
-        event = parked(acme)
+class TestInvalidArguments:
+    def test_change_nothing(self, acme: Shop) -> None:
+        event = dead_lettered(acme)
 
-        refusal = told(event.event_id, "evt_none")
+        error = run_command(event.event_id, "evt_none")
 
-        assert refusal == "refused: Event evt_none does not exist. Nothing was changed."
+        assert error == "refused: Event evt_none does not exist. Nothing was changed."
         assert not is_due(event)
         assert acme.mutations() == []
 
     @pytest.mark.parametrize(
-        "words",
+        "arguments",
         [
             (),
             ("--all", "--topic=t"),
@@ -109,18 +112,20 @@ class TestWhatIsWrong:
             ("--since=2026-01-31T12:00:00Z",),
         ],
     )
-    def test_is_said_in_a_line(self, words: tuple[str, ...]) -> None:
+    def test_get_a_one_line_error(self, arguments: tuple[str, ...]) -> None:
         ways = "--topic TOPIC, --all, --list or --endpoint ID --since TIME"
 
-        assert told(*words) == f"refused: specify event ids, {ways}"
+        assert run_command(*arguments) == f"refused: specify event ids, {ways}"
 
-    def test_is_a_time_without_its_offset(self) -> None:
-        assert "invalid a_time value" in told("--endpoint=we_1", "--since=2026-01-31T12:00:00")
+    def test_time_without_an_offset(self) -> None:
+        assert "invalid a_time value" in run_command(
+            "--endpoint=we_1", "--since=2026-01-31T12:00:00"
+        )
 
-    def test_is_an_endpoint_that_is_not_there(self) -> None:
-        words = ("--endpoint=we_1", "--since=2026-01-31T12:00:00Z")
+    def test_unknown_endpoint(self) -> None:
+        arguments = ("--endpoint=we_1", "--since=2026-01-31T12:00:00Z")
 
-        assert told(*words) == "refused: webhook endpoint we_1 does not exist"
+        assert run_command(*arguments) == "refused: webhook endpoint we_1 does not exist"
 
-    def test_is_a_topic_of_which_nothing_is_parked(self) -> None:
-        assert told("--topic=none") == "refused: topic none has no dead-lettered events"
+    def test_topic_without_dead_lettered_events(self) -> None:
+        assert run_command("--topic=none") == "refused: topic none has no dead-lettered events"

@@ -1,4 +1,4 @@
-"""Webhooks on their way to merchants' endpoints, over HTTP."""
+"""Delivering webhooks to merchants' endpoints over HTTP."""
 
 from __future__ import annotations
 
@@ -46,13 +46,12 @@ def no_earlier_deliveries(alone):
 
 
 def tell(merchant: Merchant, count: int = 1) -> None:
-    """Have so many orders change."""
+    """Create `count` order events."""
     events = [about_an_order(merchant, a_name("order"), 1) for _ in range(count)]
     OutboxEvent.objects.bulk_create(events)
 
 
 def only_delivery(endpoint: WebhookEndpoint) -> WebhookDelivery:
-    """Return an endpoint's one delivery as it stands."""
     return WebhookDelivery.objects.get(endpoint=endpoint)
 
 
@@ -68,10 +67,12 @@ class TestAnEndpoint:
             send_due()
 
         bodies = MerchantEvent.objects.filter(merchant=merchant).values_list("event_id", "body")
-        received = {one.headers["webhook-id"]: one for one in shop.received}
-        assert {name: one.body.decode() for name, one in received.items()} == dict(bodies)
+        received = {webhook.headers["webhook-id"]: webhook for webhook in shop.received}
+        assert {name: webhook.body.decode() for name, webhook in received.items()} == dict(bodies)
         assert len(shop.received) == len(received)
-        events = [Webhook(secret).verify(one.body, one.headers) for one in shop.received]
+        events = [
+            Webhook(secret).verify(webhook.body, webhook.headers) for webhook in shop.received
+        ]
         numbers = sorted(event["data"]["sequence"] for event in events)
         assert numbers == list(range(1, len(received) + 1))
 
@@ -92,8 +93,8 @@ class TestAnEndpoint:
         assert rotated.previous_secret_until is not None
         assert rotated.secrets_at(rotated.previous_secret_until) == [new]
 
-    def test_is_signed_with_the_secret_that_the_shop_has_when_an_answer_was_lost(self) -> None:
-        """Who has not seen the new secret asks for another one; the shop still has the first."""
+    def test_keeps_the_shops_secret_if_a_rotation_response_was_lost(self) -> None:
+        """The client rotates again without having seen the new secret. The shop has the first."""
         with receiver() as shop:
             endpoint = an_endpoint(url=shop.url)
             merchant, now = endpoint.merchant, timezone.now()
@@ -113,7 +114,7 @@ class TestAnEndpoint:
         for secret in secrets:
             Webhook(secret).verify(received.body, received.headers)
 
-    def test_that_was_given_an_event_before_its_sender_died_gets_it_again(self) -> None:
+    def test_gets_an_event_again_if_its_sender_died(self) -> None:
         with receiver() as shop:
             endpoint = an_endpoint(url=shop.url)
             tell(endpoint.merchant)
@@ -130,7 +131,7 @@ class TestAnEndpoint:
 
 @pytest.fixture
 def schedule(monkeypatch):
-    """Return the retry schedule with a longer first pause, which real time cannot use up."""
+    """Return the retry schedule, with a first backoff that outlasts the test."""
     monkeypatch.setattr(
         retry_schedule, "AFTER_TRIES", [timedelta(minutes=4), *retry_schedule.AFTER_TRIES[1:]]
     )
@@ -157,12 +158,14 @@ class TestAnEndpointThatFails:
             endpoint.refresh_from_db()
             delivery = only_delivery(endpoint)
             assert (endpoint.disabled_reason, delivery.status) == ("failing", "parked")
-            assert len({one.headers["webhook-id"] for one in shop.received}) == 1
+            assert len({webhook.headers["webhook-id"] for webhook in shop.received}) == 1
             assert len(shop.received) == 10
             log = WebhookAttempt.objects.filter(delivery=delivery)
-            assert {(one.response_status, one.response_body) for one in log} == {(500, "sorry")}
-            trail = MutationAttempt.objects.filter(merchant_id=endpoint.merchant_id)
-            assert trail.filter(mutation_type="disable_webhook_endpoint").count() == 1
+            assert {(attempt.response_status, attempt.response_body) for attempt in log} == {
+                (500, "sorry")
+            }
+            entries = MutationAttempt.objects.filter(merchant_id=endpoint.merchant_id)
+            assert entries.filter(mutation_type="disable_webhook_endpoint").count() == 1
 
             tell(endpoint.merchant, 2)
             let_time_pass(endpoint, 10_000)
@@ -179,7 +182,7 @@ class TestAnEndpointThatFails:
         statuses = WebhookDelivery.objects.filter(endpoint=endpoint).values_list("status")
         assert set(statuses) == {("delivered",)}
 
-    def test_is_left_alone_for_a_while_and_catches_up_once_it_is_back(self) -> None:
+    def test_is_backed_off_and_catches_up_after_recovering(self) -> None:
         with receiver(status=503) as shop:
             endpoint = an_endpoint(url=shop.url)
             tell(endpoint.merchant)
@@ -261,7 +264,7 @@ class TestAnEndpointThatFails:
             let_time_pass(endpoint, 3601)
             assert send_due() == 2
 
-    def test_is_disabled_at_once_where_it_says_that_it_is_gone(self) -> None:
+    def test_is_disabled_immediately_if_it_responds_with_gone(self) -> None:
         with receiver(status=410) as shop:
             endpoint = an_endpoint(url=shop.url)
             tell(endpoint.merchant)
@@ -275,8 +278,8 @@ class TestAnEndpointThatFails:
 
 
 class TestDeadEndpoints:
-    def test_delay_nobody_else(self) -> None:
-        """One hangs with more than enough to do; fifty others get theirs meanwhile."""
+    def test_do_not_delay_other_endpoints(self) -> None:
+        """One endpoint hangs with a large backlog, while fifty others receive their events."""
         with receiver(hangs=True) as dead, receiver() as live:
             slow = an_endpoint(url=dead.url)
             tell(slow.merchant, 100)
@@ -343,8 +346,8 @@ def test_events_without_an_endpoint_keep_the_sender_busy_only_as_a_backlog(event
     assert (waits == [IDLE]) == is_idle
 
 
-class TestASenderThatIsToEnd:
-    def test_does_not_wait_for_a_slow_answer_and_leaves_it_to_others(self) -> None:
+class TestSenderShutdown:
+    def test_leaves_a_slow_delivery_to_other_senders(self) -> None:
         with receiver(hangs=True) as slow:
             endpoint = an_endpoint(url=slow.url)
             tell(endpoint.merchant)
@@ -358,7 +361,7 @@ class TestASenderThatIsToEnd:
 
 
 class TestAMerchantWhoseEventsCannotBeNumbered:
-    def test_holds_up_no_other(self) -> None:
+    def test_does_not_block_other_merchants(self) -> None:
         broken = a_merchant()
         change = "ALTER TABLE orders_merchantevent"
         with receiver() as shop:

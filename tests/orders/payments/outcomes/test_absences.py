@@ -1,4 +1,4 @@
-"""What the provider shows no trace of may have been made all the same: it is not sent again."""
+"""An operation that a look-up does not find is resent only if its absence is proven."""
 
 from __future__ import annotations
 
@@ -25,13 +25,13 @@ NOTHING = json.dumps({"object": "list", "data": [], "has_more": False})
 CUT = json.dumps({"object": "list", "data": [], "has_more": True})
 
 
-def another_account(shop: Shop) -> str:
-    """Return a Stripe key that opens another account than the merchant's."""
+def other_account_key(shop: Shop) -> str:
+    """Return the secret key of a different Stripe account."""
     return f"{shop.account}another"
 
 
 def lost(shop: Shop, stripe: SandboxControl, *, made: bool = True) -> tuple[str, str]:
-    """Return a checkout and the key of its charge, whose answer was lost a minute ago."""
+    """Return a checkout and the key of its charge, whose response was lost a minute ago."""
     checkout, key = shop.checkout(), new_key()
     stripe.fault("drop_after" if made else "drop_before", account=shop.account, method="POST")
     assert shop.complete(checkout, key).status == 202
@@ -43,23 +43,23 @@ class TestAtAnotherAccount:
     def test_a_charge_is_not_sent_again(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key = lost(acme, stripe)
 
-        acme.charge_through(another_account(acme))
+        acme.charge_through(other_account_key(acme))
         elsewhere = acme.complete(checkout, key)
         acme.charge_through(acme.account)
-        known = acme.complete(checkout, key)
+        resolved = acme.complete(checkout, key)
 
         assert why(elsewhere) == "account_unknown"
-        assert known.status == 200
+        assert resolved.status == 200
         assert stripe.summary(acme.account).charges == 1
-        assert stripe.summary(another_account(acme)).charges == 0
+        assert stripe.summary(other_account_key(acme)).charges == 0
 
-    def test_the_caller_is_told_so_where_both_accounts_are_known(
+    def test_the_mismatch_is_reported_if_both_accounts_are_known(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         account_of(handler_for("stripe", Merchant.objects.get(id=acme.id)))
         checkout, key = lost(acme, stripe)
 
-        acme.charge_through(another_account(acme))
+        acme.charge_through(other_account_key(acme))
 
         assert why(acme.complete(checkout, key)) == "other_account"
 
@@ -70,23 +70,23 @@ class TestAtAnotherAccount:
         acme.ask(order, "refund", {"amount": 1000}, key=key)
         acme.let_time_pass(63)
 
-        acme.charge_through(another_account(acme))
+        acme.charge_through(other_account_key(acme))
         elsewhere = acme.ask(order, "refund", {"amount": 1000}, key=key)
         acme.charge_through(acme.account)
-        known = acme.ask(order, "refund", {"amount": 1000}, key=key)
+        resolved = acme.ask(order, "refund", {"amount": 1000}, key=key)
 
-        assert (elsewhere.status, known.status) == (202, 200)
+        assert (elsewhere.status, resolved.status) == (202, 200)
         assert stripe.summary(acme.account).refunds == 1
 
     @pytest.mark.slow
     @pytest.mark.parametrize("verb", ["capture", "void", "refund"])
-    def test_nothing_that_follows_a_payment_is_declined(
+    def test_operations_on_an_existing_payment_are_not_declined(
         self, acme: Shop, stripe: SandboxControl, verb: str
     ) -> None:
-        """It is the merchant's key that is wrong, and the same request may be sent again."""
+        """The merchant's secret key is wrong, so the same request can be retried."""
         order, key = acme.bought(capture="automatic" if verb == "refund" else "manual"), new_key()
 
-        acme.charge_through(another_account(acme))
+        acme.charge_through(other_account_key(acme))
         elsewhere = acme.ask(order, verb, {}, key=key)
         acme.charge_through(acme.account)
 
@@ -107,7 +107,7 @@ class TestAtTheSameAccount:
         assert stripe.summary(acme.account).charges == 1
 
     @pytest.mark.slow
-    def test_a_charge_waits_while_the_key_may_not_read_which_account_it_is(
+    def test_a_charge_waits_while_the_key_cannot_read_its_account(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = lost(acme, stripe, made=False)
@@ -123,13 +123,13 @@ class TestAtTheSameAccount:
         unknown = acme.complete(checkout, key)
         sold = acme.complete(acme.checkout(), new_key())
         stripe.clear_faults()
-        known = acme.complete(checkout, key)
+        resolved = acme.complete(checkout, key)
 
         assert why(unknown) == "account_unknown"
-        assert (sold.status, known.status) == (200, 200)
+        assert (sold.status, resolved.status) == (200, 200)
         assert stripe.summary(acme.account).charges == 2
 
-    def test_a_charge_of_before_the_accounts_were_kept_is_not_sent_again(
+    def test_a_charge_without_a_recorded_account_is_not_sent_again(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = lost(acme, stripe, made=False)
@@ -138,7 +138,7 @@ class TestAtTheSameAccount:
         assert why(acme.complete(checkout, key)) == "time_unknown"
 
 
-class TestInAListThatIsNotWhole:
+class TestWithAnIncompleteList:
     @pytest.mark.slow
     def test_a_charge_is_not_sent_again(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key = lost(acme, stripe)
@@ -149,7 +149,7 @@ class TestInAListThatIsNotWhole:
         assert (unknown.status, acme.complete(checkout, key).status) == (202, 200)
         assert stripe.summary(acme.account).charges == 1
 
-    def test_a_charge_is_not_sent_again_that_the_provider_has_spoken_of(
+    def test_a_charge_named_in_an_event_is_not_sent_again(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = lost(acme, stripe)
@@ -169,13 +169,13 @@ class TestInAListThatIsNotWhole:
         assert stripe.summary(acme.account).charges == 1
 
 
-class TestWhileTheDatabasesClockIsSet:
+class TestDatabaseClockChange:
     @pytest.mark.slow
-    def test_back_a_charge_is_found_all_the_same(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_set_back_still_finds_the_charge(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout = acme.checkout()
-        with settable_clock() as set_wrong:
+        with settable_clock() as shift_clock:
             lost = acme.complete(checkout, new_key(), "pm_sandbox_drop_after").json()
-            set_wrong(timedelta(minutes=-6))
+            shift_clock(timedelta(minutes=-6))
             stripe.shift_clock(8 * 60)
             acme.let_time_pass(8 * 60)
             found = look_up.look_up(lost["id"], actor="system:test", now=database_now())
@@ -185,15 +185,15 @@ class TestWhileTheDatabasesClockIsSet:
         assert stripe.summary(acme.account).charges == 1
 
     @pytest.mark.slow
-    def test_forward_a_charge_that_is_on_its_way_is_not_sent_again(
+    def test_set_forward_does_not_resend_a_charge_in_flight(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key, gate = acme.checkout(), new_key(), new_key("gate")
         stripe.gate(gate, account=acme.account, method="POST", times=1)
-        with settable_clock() as set_wrong, Threads(1) as pool:
+        with settable_clock() as shift_clock, Threads(1) as pool:
             sent = pool.submit(acme.complete, checkout, key)
             assert stripe.waiting_at(gate, at_least=1) == 1
-            set_wrong(timedelta(minutes=6))
+            shift_clock(timedelta(minutes=6))
             unknown = acme.complete(checkout, key)
             other = acme.complete(checkout, new_key())
             stripe.open_gate(gate)
@@ -204,7 +204,7 @@ class TestWhileTheDatabasesClockIsSet:
         assert response.status == 200
         assert stripe.summary(acme.account).charges == 1
 
-    def test_back_a_charge_whose_key_the_provider_has_forgotten_is_looked_up_first(
+    def test_set_back_looks_up_a_charge_whose_provider_key_has_expired(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = lost(acme, stripe, made=False)
@@ -213,15 +213,15 @@ class TestWhileTheDatabasesClockIsSet:
         first = Operation.objects.get(idempotency_key=key, retry_count=0)
         make_intent(stripe, acme, first.id)
         stripe.shift_clock(2 * 86_400)
-        # Any answer tells what time it is there by now; our own clocks say that no time has passed.
+        # Any response carries the provider's time. By the local clocks, no time has passed.
         acme.complete(acme.checkout(), new_key())
 
         assert acme.complete(checkout, key).status == 200
         assert stripe.summary(acme.account).charges == 2
 
 
-class TestAProcessThatHasNotHeardFromTheProvider:
-    def test_asks_what_time_it_is_before_it_sends_anything(
+class TestProcessWithoutTheProvidersTime:
+    def test_reads_the_time_before_sending(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setattr(clock_at(stripe.base_url), "_last_answer", None)
@@ -231,23 +231,25 @@ class TestAProcessThatHasNotHeardFromTheProvider:
         sent_at = Operation.objects.get(merchant_id=acme.id).provider_sent_at
         assert sent_at is not None
         assert abs(sent_at - database_now()) < timedelta(minutes=1)
-        assert stripe.summary(acme.account).requests == 1  # its own question names no account
+        assert stripe.summary(acme.account).requests == 1  # the time request names no account
 
 
 class TestInABusyShop:
     def sell(self, shop: Shop, stripe: SandboxControl) -> None:
-        """Have more payments made than a page of the provider's list has."""
+        """Create more payments than fit on one page of the provider's list."""
         for _ in range(101):
             make_intent(stripe, shop, "op_of_somebody_else", confirm=False)
 
     def pages(self, shop: Shop, stripe: SandboxControl) -> int:
-        """Return how many pages of its payments were read."""
-        asked = stripe.requests(account=shop.account, method="GET", path="/v1/payment_intents")
-        return len(asked)
+        """Count the pages of payments that were read from the provider."""
+        list_requests = stripe.requests(
+            account=shop.account, method="GET", path="/v1/payment_intents"
+        )
+        return len(list_requests)
 
     @pytest.mark.slow
     @pytest.mark.parametrize("fault", ["rate_limited", "drop_before"])
-    def test_a_charge_of_yesterday_is_sent_again_without_reading_what_was_sold_since(
+    def test_resends_yesterdays_charge_without_listing_later_payments(
         self, acme: Shop, stripe: SandboxControl, fault: str
     ) -> None:
         checkout, key = acme.checkout(), new_key()

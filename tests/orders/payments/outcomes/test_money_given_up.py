@@ -1,4 +1,4 @@
-"""Money that moves after everybody has concluded that it no longer can."""
+"""Charges, voids and refunds that succeed after Sarvex recorded them as failed."""
 
 from __future__ import annotations
 
@@ -29,9 +29,7 @@ pytestmark = pytest.mark.slow
 REFUND = {"amount": 2000, "expected_amount_refunded": 0}
 
 
-class TestMoneyThatWasGivenUp:
-    """Of a charge, and of a refund."""
-
+class TestLateSuccess:
     @pytest.mark.fast
     def test_holds_its_checkout_against_other_keys(
         self, acme: Shop, stripe: SandboxControl
@@ -49,23 +47,26 @@ class TestMoneyThatWasGivenUp:
         assert stripe.summary(acme.account).charges == 1
 
     @pytest.mark.fast
-    def test_is_taken_up_by_its_own_key_however_late(
+    def test_is_recovered_by_its_own_key_however_late(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key, reference = strayed(acme, stripe)
         let_days_pass(acme, stripe, 3)
 
-        taken_up = acme.complete(checkout, key)
+        recovered = acme.complete(checkout, key)
         again = acme.complete(checkout, key)
 
-        assert taken_up.status == 200
-        assert taken_up.json()["payment"]["reference"] == reference
-        assert again.content == taken_up.content
-        assert [one["retry_count"] for one in acme.operations(idempotency_key=key)] == [1, 0]
+        assert recovered.status == 200
+        assert recovered.json()["payment"]["reference"] == reference
+        assert again.content == recovered.content
+        assert [operation["retry_count"] for operation in acme.operations(idempotency_key=key)] == [
+            1,
+            0,
+        ]
         assert stripe.summary(acme.account).charges == 1
         assert acme.get("{m}/anomalies").json()["data"] == []
 
-    def test_is_taken_up_by_a_worker_too(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_is_also_recovered_by_a_worker(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key, _ = strayed(acme, stripe)
         let_days_pass(acme, stripe, 3)
 
@@ -76,9 +77,7 @@ class TestMoneyThatWasGivenUp:
         assert acme.complete(checkout, key).status == 200
         assert stripe.summary(acme.account).charges == 1
 
-    def test_gets_its_order_when_nobody_asks_again(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_gets_its_order_without_a_retry(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key, reference = strayed(acme, stripe)
         let_days_pass(acme, stripe, 3)
 
@@ -87,22 +86,21 @@ class TestMoneyThatWasGivenUp:
         [order] = acme.orders(checkout_session_id=checkout)
         assert order["payment"]["reference"] == reference
         assert [
-            one["outcome"] for one in acme.get(f"{{m}}/idempotency-keys/{key}").json()["arrivals"]
+            request["outcome"]
+            for request in acme.get(f"{{m}}/idempotency-keys/{key}").json()["arrivals"]
         ] == ["fresh"]
         assert acme.complete(checkout, key).json() == order
         assert stripe.summary(acme.account).charges == 1
         assert acme.get("{m}/anomalies").json()["data"] == []
 
-    def test_is_taken_up_behind_a_second_try_that_was_not_sent(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_is_recovered_after_an_unsent_retry(self, acme: Shop, stripe: SandboxControl) -> None:
         key = new_key()
         with Threads(1) as pool:
-            checkout, sent, go = held(pool, acme, stripe, key, "before")
+            checkout, sent, release = held(pool, acme, stripe, key, "before")
             give_up(acme, key)
             stripe.fault("rate_limited", account=acme.account, method="POST")
             assert acme.complete(checkout, key).status == 503
-            go()
+            release()
             assert sent.result(PATIENCE).status == 202
 
         response = acme.complete(checkout, key)
@@ -111,71 +109,69 @@ class TestMoneyThatWasGivenUp:
         assert stripe.summary(acme.account).charges == 1
 
     @pytest.mark.fast
-    def test_is_taken_up_by_a_second_try_that_waits_for_a_worker(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_is_recovered_by_a_queued_retry(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key, first, again = accepted_again(acme, stripe)
-        made = make_intent(stripe, acme, first["id"])
+        payment_id = make_intent(stripe, acme, first["id"])
 
-        [heard] = acme.hear_all(stripe, "payment_intent.succeeded")
-        taken_back = take_back(acme, again)
+        [delivery] = acme.hear_all(stripe, "payment_intent.succeeded")
+        cancellation = take_back(acme, again)
         submit.submit_accepted(again["id"])
 
-        assert (heard.status, taken_back.status) == (200, 409)
-        assert acme.complete(checkout, key).json()["payment"]["reference"] == made
+        assert (delivery.status, cancellation.status) == (200, 409)
+        assert acme.complete(checkout, key).json()["payment"]["reference"] == payment_id
         assert stripe.summary(acme.account).charges == 1
 
     @pytest.mark.fast
-    def test_is_not_told_as_nothing_by_a_second_try_that_the_provider_refused(
+    def test_is_not_hidden_by_a_retry_that_the_provider_rejected(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        """The first one's outcome comes while the second one is on its way."""
+        """The first attempt's outcome arrives while the retry is in flight."""
         checkout, key, first, again = accepted_again(acme, stripe)
         submit._begin(Operation.objects.get(id=again["id"]))
-        made = make_intent(stripe, acme, first["id"])
-        came = Outcome(
-            result=Result.SUCCEEDED, reference=made, amount=3500, captured_amount=3500,
+        payment_id = make_intent(stripe, acme, first["id"])
+        late_outcome = Outcome(
+            result=Result.SUCCEEDED, reference=payment_id, amount=3500, captured_amount=3500,
             currency="usd",
         )  # fmt: skip
-        settle(first["id"], came, actor="system:test", now=database_now())
+        settle(first["id"], late_outcome, actor="system:test", now=database_now())
 
         limited = Outcome(result=Result.NOT_SENT, code="rate_limited")
-        answer = settle(again["id"], limited, actor="system:test", now=database_now())
+        result = settle(again["id"], limited, actor="system:test", now=database_now())
 
-        assert answer.status == 202
+        assert result.status == 202
         assert acme.complete(checkout, new_key()).json()["code"] == "checkout_in_progress"
-        assert acme.complete(checkout, key).json()["payment"]["reference"] == made
+        assert acme.complete(checkout, key).json()["payment"]["reference"] == payment_id
         assert stripe.summary(acme.account).charges == 1
 
-    def test_is_taken_up_after_its_second_try_was_taken_back(
+    def test_is_recovered_after_its_retry_was_cancelled(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key, first, again = accepted_again(acme, stripe)
         assert take_back(acme, again).status == 200
-        made = make_intent(stripe, acme, first["id"])
+        payment_id = make_intent(stripe, acme, first["id"])
 
         acme.hear_all(stripe, "payment_intent.succeeded")
         deliver(acme, key)
 
         [order] = acme.orders(checkout_session_id=checkout)
-        assert order["payment"]["reference"] == made
+        assert order["payment"]["reference"] == payment_id
         assert stripe.summary(acme.account).charges == 1
 
-    def test_stays_for_a_person_where_its_checkout_is_taken(
+    def test_is_left_to_staff_if_the_checkout_has_another_payment(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         key = new_key()
         with Threads(1) as pool:
-            checkout, sent, go = held(pool, acme, stripe, key, "before")
+            checkout, sent, release = held(pool, acme, stripe, key, "before")
             give_up(acme, key)
             other = acme.complete(checkout, new_key())
-            go()
+            release()
             sent.result(PATIENCE)
 
         deliver(acme, key)
 
         assert other.status == 200
-        assert [one["order_id"] for one in acme.orders(checkout_session_id=checkout)] == [
+        assert [order["order_id"] for order in acme.orders(checkout_session_id=checkout)] == [
             other.json()["order_id"]
         ]
         [anomaly] = acme.get("{m}/anomalies").json()["data"]
@@ -185,7 +181,7 @@ class TestMoneyThatWasGivenUp:
         assert acme.complete(checkout, key).json()["code"] == "checkout_already_completed"
 
     @pytest.mark.fast
-    def test_holds_its_checkout_once_the_payment_that_had_taken_its_place_is_released(
+    def test_holds_its_checkout_once_the_replacement_payment_is_released(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(capture="manual"), new_key()
@@ -202,20 +198,20 @@ class TestMoneyThatWasGivenUp:
         assert (third.status, third.json().get("code")) == (409, "checkout_in_progress")
 
     @pytest.mark.parametrize(
-        "told",
+        "event_order",
         [
             pytest.param(("succeeded", "canceled"), marks=pytest.mark.fast),
             ("canceled", "succeeded"),
         ],
     )
-    def test_keeps_its_checkout_closed_where_it_came_under_the_name_of_a_released_payment(
-        self, acme: Shop, stripe: SandboxControl, told: tuple[str, str]
+    def test_keeps_its_checkout_closed_if_it_names_a_released_payments_operation(
+        self, acme: Shop, stripe: SandboxControl, event_order: tuple[str, str]
     ) -> None:
         checkout, key = acme.checkout(capture="manual"), new_key()
         first = acme.complete(checkout, key).json()
         make_intent(stripe, acme, acme.operations(idempotency_key=key)[0]["id"])
         stripe.expire(first["payment"]["reference"])
-        for event in told:
+        for event in event_order:
             acme.hear_all(stripe, f"payment_intent.{event}")
 
         other = acme.complete(checkout, new_key())
@@ -223,7 +219,7 @@ class TestMoneyThatWasGivenUp:
         assert acme.order(first["order_id"])["payment"]["status"] == "voided"
         assert (other.status, other.json().get("code")) == (409, "checkout_already_completed")
 
-    def test_is_not_sent_again_while_the_provider_cannot_say(
+    def test_is_not_sent_again_while_the_provider_cannot_be_read(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key, _ = strayed(acme, stripe)
@@ -239,16 +235,16 @@ class TestMoneyThatWasGivenUp:
         assert acme.complete(checkout, key).status == 200
         assert stripe.summary(acme.account).charges == 1
 
-    def test_stays_held_when_another_key_that_was_under_way_is_declined(
+    def test_stays_held_when_a_concurrent_charge_is_declined(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         key, other = new_key(), new_key()
         with Threads(1) as pool:
-            checkout, sent, go = held(pool, acme, stripe, key, "before")
+            checkout, sent, release = held(pool, acme, stripe, key, "before")
             give_up(acme, key)
             stripe.fault("drop_before", account=acme.account, method="POST")
             assert acme.complete(checkout, other, "pm_card_visa_chargeDeclined").status == 202
-            go()
+            release()
             sent.result(PATIENCE)
         acme.let_time_pass(63)
         unsent = acme.complete(checkout, other, "pm_card_visa_chargeDeclined")
@@ -260,7 +256,7 @@ class TestMoneyThatWasGivenUp:
         assert stripe.summary(acme.account).charges == 1
 
     @pytest.mark.fast
-    def test_of_a_void_does_not_put_up_for_sale_what_the_merchant_took_back(
+    def test_of_a_void_does_not_reopen_the_checkout(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id, key = acme.bought(capture="manual"), new_key()
@@ -288,17 +284,17 @@ class TestMoneyThatWasGivenUp:
         elsewhere = acme.order(order_id)
         assert acme.ask(order_id, "refund", {"amount": 500}).status == 200
 
-        taken_up = acme.ask(order_id, "refund", REFUND, key=key)
+        recovered = acme.ask(order_id, "refund", REFUND, key=key)
 
         assert elsewhere["amount_refunded_externally"] == 2000
-        assert taken_up.status == 200
-        order = taken_up.json()["order"]
+        assert recovered.status == 200
+        order = recovered.json()["order"]
         assert (order["amount_refunded"], order["amount_refund_pending"]) == (2500, 0)
         assert (order["amount_refunded_externally"], order["amount_refundable"]) == (0, 1000)
         assert stripe.summary(acme.account).refunds == 2
         assert acme.get("{m}/anomalies").json()["data"] == []
 
-    def test_of_a_refund_is_taken_up_although_the_rest_is_disputed_since(
+    def test_of_a_refund_is_recovered_although_the_rest_is_now_disputed(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id, key = acme.bought(), new_key()
@@ -307,26 +303,24 @@ class TestMoneyThatWasGivenUp:
         stripe.dispute(payment, amount=500, account=acme.account)
         acme.hear_all(stripe)
 
-        taken_up = acme.ask(order_id, "refund", REFUND, key=key)
+        recovered = acme.ask(order_id, "refund", REFUND, key=key)
 
-        assert taken_up.status == 200
+        assert recovered.status == 200
         assert acme.order(order_id)["amount_refunded"] == 2000
         assert stripe.summary(acme.account).refunds == 1
 
     @pytest.mark.fast
-    def test_of_a_refund_that_has_not_ended_holds_its_amount(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_of_a_pending_refund_holds_its_amount(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id, key = acme.bought("pm_card_pendingRefund"), new_key()
         self.refund_too_late(acme, stripe, order_id, key)
         acme.hear_all(stripe, "refund.created")
         let_days_pass(acme, stripe, 3)
 
         other = acme.ask(order_id, "refund", {"amount": 2000})
-        taken_up = acme.ask(order_id, "refund", REFUND, key=key)
+        recovered = acme.ask(order_id, "refund", REFUND, key=key)
 
         assert other.json()["code"] == "refund_exceeds_captured"
-        assert taken_up.status == 202
+        assert recovered.status == 202
         assert acme.order(order_id)["amount_refund_pending"] == 2000
         assert stripe.summary(acme.account).refunds == 1
 
@@ -339,24 +333,22 @@ class TestMoneyThatWasGivenUp:
             stripe.open_gate(f"gate-{key}")
             assert sent.result(PATIENCE).status == 202
 
-    def test_is_found_before_a_key_is_used_that_the_provider_may_have_forgotten(
+    def test_is_found_before_reusing_a_provider_key_that_may_have_expired(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
         stripe.fault("drop_before", account=acme.account, method="POST")
         first = acme.complete(checkout, key).json()
         give_up(acme, key)
-        made = make_intent(stripe, acme, first["id"])
+        payment_id = make_intent(stripe, acme, first["id"])
         let_days_pass(acme, stripe, 3)
 
         response = acme.complete(checkout, key)
 
-        assert response.json()["payment"]["reference"] == made
+        assert response.json()["payment"]["reference"] == payment_id
         assert stripe.summary(acme.account).charges == 1
 
-    def test_is_not_taken_back_once_it_is_being_taken_up(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_cannot_be_cancelled_during_recovery(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key, reference = strayed(acme, stripe)
         accepted = acme.complete(checkout, key, headers={"Prefer": "respond-async"}).json()
 
@@ -369,7 +361,7 @@ class TestMoneyThatWasGivenUp:
         assert acme.complete(checkout, key).json()["payment"]["reference"] == reference
         assert stripe.summary(acme.account).charges == 1
 
-    def test_under_the_name_of_a_charge_that_was_made_is_a_second_one(
+    def test_that_names_a_succeeded_charge_is_a_duplicate(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = acme.bought()
@@ -378,14 +370,14 @@ class TestMoneyThatWasGivenUp:
 
         responses = acme.hear_all(stripe, "payment_intent.succeeded")
 
-        assert {one.status for one in responses} == {200}
+        assert {response.status for response in responses} == {200}
         [anomaly] = acme.get("{m}/anomalies").json()["data"]
         assert anomaly["kind"] == "two_charges_for_one_checkout"
         assert second in anomaly["detail"]
         assert acme.operations(order_id=order_id)[0]["status"] == "succeeded"
         assert acme.order(order_id)["payment"]["reference"] == charge["reference"]
 
-    def test_and_went_back_ends_as_an_order_whose_money_is_back(
+    def test_that_was_refunded_becomes_a_refunded_order(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -393,14 +385,14 @@ class TestMoneyThatWasGivenUp:
         acme.complete(checkout, key)
         give_up(acme, key)
         operation = acme.operations(idempotency_key=key)[0]
-        made = make_intent(stripe, acme, operation["id"])
-        stripe.dashboard_refund(made, account=acme.account)
+        payment_id = make_intent(stripe, acme, operation["id"])
+        stripe.dashboard_refund(payment_id, account=acme.account)
 
-        [told] = acme.hear_all(stripe, "refund.created")
+        [delivery] = acme.hear_all(stripe, "refund.created")
         held_by = acme.complete(checkout, new_key()).json()
         deliver(acme, key)
 
-        assert told.status == 200
+        assert delivery.status == 200
         assert held_by["code"] == "checkout_in_progress"
         [order] = acme.orders(checkout_session_id=checkout)
         assert (order["status"], order["amount_refunded_externally"]) == ("refunded", 3500)

@@ -1,4 +1,4 @@
-"""Ways in which money in doubt could have been charged twice, lost, or told wrongly."""
+"""A payment with an unknown outcome is never charged twice, lost or misreported."""
 
 from __future__ import annotations
 
@@ -39,64 +39,64 @@ def held(
 
 
 class TestAChargeInFlight:
-    def test_is_not_declined_by_whoever_sees_its_intent_before_it_is_confirmed(
+    def test_is_not_declined_by_a_look_up_that_sees_an_unconfirmed_intent(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         key = new_key()
         with Threads(1) as pool:
-            checkout, sent, go = held(pool, acme, stripe, key, "before")
+            checkout, sent, release = held(pool, acme, stripe, key, "before")
             operation = acme.operations(idempotency_key=key)[0]
             make_intent(stripe, acme, operation["id"], confirm=False)
             look_up.look_up(operation["id"], actor="system:test", now=database_now())
             other = acme.complete(checkout, new_key())
-            go()
+            release()
             response = sent.result(PATIENCE)
 
         assert other.json()["code"] == "checkout_in_progress"
         assert response.status == 200
         assert stripe.summary(acme.account).charges == 1
 
-    def test_is_settled_by_whoever_sees_its_success_first(
+    def test_is_settled_by_the_first_process_that_sees_its_success(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         key = new_key()
         with Threads(1) as pool:
-            checkout, sent, go = held(pool, acme, stripe, key, "after")
+            checkout, sent, release = held(pool, acme, stripe, key, "after")
             operation = acme.operations(idempotency_key=key)[0]
-            seen = look_up.look_up(operation["id"], actor="system:test", now=database_now())
-            go()
+            result = look_up.look_up(operation["id"], actor="system:test", now=database_now())
+            release()
             response = sent.result(PATIENCE)
 
-        assert (seen.status, response.status) == (200, 200)
-        assert response.content == seen.body
+        assert (result.status, response.status) == (200, 200)
+        assert response.content == result.body
         assert not response.replayed
         assert len(acme.orders(checkout_session_id=checkout)) == 1
 
-    def test_that_was_given_up_and_comes_after_all_is_never_told_as_nothing(
+    def test_that_succeeds_after_being_abandoned_is_never_reported_as_uncharged(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         key = new_key()
         with Threads(1) as pool:
-            checkout, sent, go = held(pool, acme, stripe, key, "before")
+            checkout, sent, release = held(pool, acme, stripe, key, "before")
             operation = acme.operations(idempotency_key=key)[0]
             acme.let_time_pass(63)
             look_up.look_up(operation["id"], actor="system:test", now=database_now())
-            given_up = acme.operations(idempotency_key=key)[0]
-            go()
+            abandoned = acme.operations(idempotency_key=key)[0]
+            release()
             response = sent.result(PATIENCE)
-        known = acme.complete(checkout, key)
+        resolved = acme.complete(checkout, key)
 
-        assert given_up["error"]["code"] == "not_sent"
+        assert abandoned["error"]["code"] == "not_sent"
         assert response.status == 202
         assert acme.operations(idempotency_key=key)[1]["error"]["code"] == "contradicted"
-        assert "contradicted" in {one["local_status"] for one in acme.mutations()}
-        assert known.status == 200
+        assert "contradicted" in {entry["local_status"] for entry in acme.mutations()}
+        assert resolved.status == 200
         assert stripe.summary(acme.account).charges == 1
 
 
 class TestALookUp:
     @pytest.mark.fast
-    def test_finds_a_retry_under_the_time_of_its_first_try(
+    def test_finds_a_retry_by_the_time_of_its_first_attempt(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -109,15 +109,15 @@ class TestALookUp:
         acme.let_time_pass(900)
         stripe.fault("drop_before", account=acme.account, method="POST")
         unknown = acme.complete(checkout, key)
-        known = acme.complete(checkout, key)
+        resolved = acme.complete(checkout, key)
 
-        assert (unknown.status, known.status) == (202, 200)
+        assert (unknown.status, resolved.status) == (202, 200)
         assert stripe.summary(acme.account).charges == 1
 
-    def test_searches_the_same_time_however_long_it_takes(
+    def test_searches_the_same_period_however_long_it_takes(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        """A process that is frozen for an hour between two questions still finds the charge."""
+        """A process that freezes for an hour between two provider calls still finds the charge."""
         checkout, key = acme.checkout(), new_key()
         operation = acme.complete(checkout, key, "pm_sandbox_drop_after").json()["id"]
         acme.let_time_pass(63)
@@ -130,11 +130,11 @@ class TestALookUp:
             return Stopwatch(then.monotonic - 3600, then.wall - 3600)
 
         monkeypatch.setattr(Stopwatch, "now", an_hour_passes)
-        told = look_up.look_up(operation, actor="system:test", now=database_now())
+        result = look_up.look_up(operation, actor="system:test", now=database_now())
 
-        assert told.status == 200
+        assert result.status == 200
 
-    def test_of_an_intent_that_was_never_confirmed_comes_to_an_end(
+    def test_resolves_an_intent_that_was_never_confirmed(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -155,7 +155,7 @@ class TestALookUp:
         assert acme.complete(checkout, new_key()).status == 200
         assert stripe.summary(acme.account).charges == 1
 
-    def test_whose_answer_cannot_be_read_leaves_the_outcome_unknown(
+    def test_leaves_the_outcome_unknown_if_the_response_is_unreadable(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -163,16 +163,16 @@ class TestALookUp:
         stripe.fault("error_before", account=acme.account, method="GET", status=200, body="[]")
 
         response = acme.complete(checkout, key, "pm_sandbox_drop_after")
-        known = acme.complete(checkout, key, "pm_sandbox_drop_after")
+        resolved = acme.complete(checkout, key, "pm_sandbox_drop_after")
 
         assert response.status == 202
-        assert known.status == 200
+        assert resolved.status == 200
 
 
-class TestAKeyUnderWhichTheProviderBroke:
+class TestKeyWithAStoredProviderError:
     @pytest.mark.fast
     @pytest.mark.parametrize("was_charged", [False, True])
-    def test_comes_to_an_end_although_the_provider_repeats_its_error(
+    def test_is_resolved_although_the_provider_replays_its_error(
         self, acme: Shop, stripe: SandboxControl, was_charged: bool
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -191,27 +191,27 @@ class TestAKeyUnderWhichTheProviderBroke:
         assert other.status == (409 if was_charged else 200)
         assert stripe.summary(acme.account).charges == 1
 
-    @pytest.mark.parametrize("question", [1, 2])
-    def test_is_told_as_unknown_while_the_database_is_away(
+    @pytest.mark.parametrize("failing_read", [1, 2])
+    def test_is_reported_as_unknown_while_the_database_is_down(
         self,
         acme: Shop,
         stripe: SandboxControl,
         monkeypatch: pytest.MonkeyPatch,
-        question: int,
+        failing_read: int,
     ) -> None:
-        """Before it is sent again, and after the provider has repeated its error."""
+        """The database fails before the resend, or after the provider has replayed its error."""
         checkout, key = acme.checkout(), new_key()
         stripe.fault("error_before", account=acme.account, method="POST", kept=True)
         first = acme.complete(checkout, key).json()
         acme.let_time_pass(86_403)
         stripe.shift_clock(61)
         look_up.look_up(first["id"], actor="system:test", now=database_now())
-        questions = count(1)
+        read_numbers = count(1)
 
         read = look_up.look_up_request_for
 
         def read_or_fail(*args: Any, **options: Any) -> LookUpRequest:
-            if next(questions) == question:
+            if next(read_numbers) == failing_read:
                 raise OperationalError("the server closed the connection")
             return read(*args, **options)
 
@@ -221,7 +221,7 @@ class TestAKeyUnderWhichTheProviderBroke:
         assert response.status == 202
 
 
-class TestARequestThatCannotBeginInTime:
+class TestRequestPastItsSubmissionDeadline:
     def test_is_not_sent(self, acme: Shop, stripe: SandboxControl) -> None:
         order = ChargeRequest(
             handler_key=new_key(),
@@ -239,14 +239,14 @@ class TestARequestThatCannotBeginInTime:
         assert stripe.requests(account=acme.account) == []
 
 
-class TestWhatAProviderSays:
-    def test_is_cut_to_what_can_be_stored(self) -> None:
+class TestProviderText:
+    def test_is_truncated_to_fit_storage(self) -> None:
         outcome = Outcome(result=Result.DECLINED, code="x" * 99, message="\0" + "m" * 999)
 
         assert (len(outcome.code), len(outcome.message)) == (64, 500)
         assert "\0" not in outcome.message
 
-    def test_cannot_stop_a_decline_from_being_told(
+    def test_cannot_prevent_a_decline_from_being_reported(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         stripe.fault(
@@ -262,7 +262,7 @@ class TestWhatAProviderSays:
         assert (response.status, response.json()["code"]) == (402, "payment_declined")
 
 
-class TestALongOrderIdOfTheMerchant:
+class TestLongMerchantOrderId:
     def test_does_not_stop_the_order(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout = acme.checkout(metadata={"merchant_order_id": "A" * 500})
 
@@ -272,27 +272,25 @@ class TestALongOrderIdOfTheMerchant:
 
 
 class TestAProviderKey:
-    def test_is_never_the_same_for_two_lives_or_two_keys(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
-        def named(key: str, generation: int, step: str = "") -> str:
+    def test_differs_for_each_key_and_generation(self, acme: Shop, stripe: SandboxControl) -> None:
+        def provider_key(key: str, generation: int, step: str = "") -> str:
             return handler_key(merchant="m", key=key, generation=generation, step=step, longest=255)
 
         names = [
-            named(key, generation, step)
+            provider_key(key, generation, step)
             for key in ("k", "k:1", "k:1:1", "k:capture", "k:0", "k:1:capture")
             for generation in (0, 1, 2)
             for step in ("", "capture", "void")
         ]
 
         assert len(set(names)) == len(names)
-        assert named("k", 0) == "m:k"
-        assert named("k", 1) == "m:k:1"
-        assert named("checkout:cs_1", 0) == "m:checkout:cs_1"
+        assert provider_key("k", 0) == "m:k"
+        assert provider_key("k", 1) == "m:k:1"
+        assert provider_key("checkout:cs_1", 0) == "m:checkout:cs_1"
 
 
 class TestAnotherAgentsOperation:
-    def test_is_told_of_without_its_key(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_is_reported_without_its_key(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key = acme.checkout(), new_key("secret")
         acme.complete(checkout, key, "pm_sandbox_drop_after")
 

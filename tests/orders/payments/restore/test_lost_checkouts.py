@@ -1,4 +1,4 @@
-"""The database has lost a checkout with all that came of it, and the provider has its money."""
+"""A restore has lost a checkout and all its records, but the provider has its payment."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ from tests.shop import Shop, new_key, open_shop
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
-NOBODYS = f"cs_{'0' * 32}"
+UNKNOWN_CHECKOUT = f"cs_{'0' * 32}"
 
 
 class TestALostCheckout:
-    def test_is_not_said_never_to_have_been_while_that_is_not_known(
+    def test_is_not_reported_as_missing_before_reconciliation(
         self, acme: Shop, rival: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key, order = bought(acme)
@@ -39,27 +39,27 @@ class TestALostCheckout:
             assert (response.status, response.json()["code"]) == (503, "service_unavailable")
         assert acme.get(f"/merchants/{rival.id}/orders").status == 404
 
-    def test_is_not_said_to_be_open_or_without_an_order_while_that_is_not_known(
+    def test_is_not_reported_as_open_or_without_an_order_before_reconciliation(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key, _ = bought(acme)
         lose_purchase(checkout)
         close_all()
-        places = (
+        paths = (
             f"/checkout/{checkout}",
             f"{{m}}/orders?checkout_session_id={checkout}",
             f"{{m}}/operations?idempotency_key={key}",
             f"{{m}}/mutations?idempotency_key={key}",
         )
 
-        while_closed = [acme.get(place) for place in places]
+        while_closed = [acme.get(path) for path in paths]
         after_restore()
 
-        assert [one.status for one in while_closed] == [503] * len(places)
-        assert acme.get(places[0]).json()["status"] == "completing"
-        assert acme.get(places[1]).json()["data"] == []
+        assert [response.status for response in while_closed] == [503] * len(paths)
+        assert acme.get(paths[0]).json()["status"] == "completing"
+        assert acme.get(paths[1]).json()["data"] == []
 
-    def test_is_not_said_to_have_cost_nothing_while_that_is_not_known(
+    def test_is_not_reported_as_uncharged_before_reconciliation(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key, _ = bought(acme)
@@ -68,13 +68,13 @@ class TestALostCheckout:
 
         for name in (checkout, key):
             verdict = what_happened(name, merchant_id=acme.id)
-            words = " ".join([verdict.headline, *verdict.sentences])
-            assert "reconciliation with the provider is still running" in words, name
-            assert "can be sent again" not in words
+            text = " ".join([verdict.headline, *verdict.sentences])
+            assert "reconciliation with the provider is still running" in text, name
+            assert "can be sent again" not in text
         after_restore()
         assert what_happened(key, merchant_id=acme.id).headline.startswith("Charged once")
 
-    def test_whose_payment_was_found_is_told_to_be_paid_for(
+    def test_is_reported_as_paid_once_its_payment_is_found(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key, order = bought(acme)
@@ -85,34 +85,37 @@ class TestALostCheckout:
         for response in (
             acme.complete(checkout, key),
             acme.complete(checkout, new_key()),
-            acme.complete(acme.checkout(), key),  # the same purchase, begun anew
+            acme.complete(acme.checkout(), key),  # the same purchase, restarted
             acme.get(f"/checkout/{checkout}", role="agent"),
             acme.get(f"{{m}}/orders/{order['order_id']}"),
         ):
             assert (response.status, response.json()["code"]) == (409, "checkout_in_progress")
             assert order["payment"]["reference"] in response.json()["detail"]
         assert "not be charged again" in acme.get(f"{{m}}/idempotency-keys/{key}").json()["detail"]
-        for unknown in (acme.complete(NOBODYS, new_key()), acme.get(f"/checkout/{NOBODYS}")):
+        for unknown in (
+            acme.complete(UNKNOWN_CHECKOUT, new_key()),
+            acme.get(f"/checkout/{UNKNOWN_CHECKOUT}"),
+        ):
             assert unknown.status == 404
 
-    def test_is_found_by_its_key_before_anybody_knows_of_the_loss(
+    def test_is_found_by_its_key_before_the_restore_is_declared(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key, order = bought(acme)
         lose_checkout(checkout)
-        anew = acme.checkout()
+        new_checkout = acme.checkout()
 
-        first = acme.complete(anew, key)
+        first = acme.complete(new_checkout, key)
         acme.let_time_pass(61)
-        second = acme.complete(anew, key)
+        second = acme.complete(new_checkout, key)
 
         assert (first.status, second.status) == (202, 409)
         assert "has no payment" not in second.json()["detail"]
-        details = [one["detail"] for one in acme.get("{m}/anomalies").json()["data"]]
-        assert any(order["payment"]["reference"] in one for one in details)
+        details = [anomaly["detail"] for anomaly in acme.get("{m}/anomalies").json()["data"]]
+        assert any(order["payment"]["reference"] in detail for detail in details)
         assert stripe.summary(acme.account).charges == 1
 
-    def test_keeps_its_order_of_the_shop_from_being_paid_for_in_another(
+    def test_blocks_another_payment_for_its_merchant_order(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         shop_order = {"metadata": {"merchant_order_id": "Ä-2"}}
@@ -128,7 +131,7 @@ class TestALostCheckout:
         assert acme.complete(acme.checkout(), new_key()).status == 200
         assert stripe.summary(acme.account).charges == 2
 
-    def test_counts_for_its_order_of_the_shop_when_that_was_paid_for_again(
+    def test_counts_as_a_payment_of_a_merchant_order_that_was_paid_again(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         shop_order = {"metadata": {"merchant_order_id": "A-2"}}
@@ -142,7 +145,7 @@ class TestALostCheckout:
         assert verdict.verdict == "more_than_once"
         assert order["payment"]["reference"] in verdict.sentence
 
-    def test_is_told_of_by_whatever_it_was_called(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_is_found_by_any_of_its_identifiers(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key, order = bought(acme)
         payment = order["payment"]["reference"]
         lose_checkout(checkout)
@@ -158,24 +161,24 @@ class TestALostCheckout:
         assert payment in verdict.headline
 
 
-class TestAPurchaseThatWasMadeWithoutAKey:
-    def test_can_be_made_anew_once_a_person_has_given_the_lost_one_up(
+class TestPurchaseWithoutAKey:
+    def test_can_be_repeated_once_staff_release_the_lost_charge(
         self, stripe: SandboxControl
     ) -> None:
-        easy = open_shop("easy", idempotency="optional")
-        checkout = easy.checkout()
-        lost = easy.complete(checkout, None).json()
+        keyless_shop = open_shop("easy", idempotency="optional")
+        checkout = keyless_shop.checkout()
+        lost = keyless_shop.complete(checkout, None).json()
         lose_purchase(checkout)
-        reconciled(easy)
-        assert easy.complete(checkout, new_key()).json()["code"] == "checkout_in_progress"
-        stripe.dashboard_refund(lost["payment"]["reference"], account=easy.account)
+        reconciled(keyless_shop)
+        assert keyless_shop.complete(checkout, new_key()).json()["code"] == "checkout_in_progress"
+        stripe.dashboard_refund(lost["payment"]["reference"], account=keyless_shop.account)
         orphan = OrphanCharge.objects.get(checkout_session_id=checkout)
         page = f"/admin/orders/orphancharge/{orphan.id}/release/"
         staff_of("finance").do(page, reason="Sent back at the provider.")
 
-        declined = easy.complete(checkout, None, "pm_card_chargeDeclined")
-        bought = easy.complete(checkout, None)
+        declined = keyless_shop.complete(checkout, None, "pm_card_chargeDeclined")
+        bought = keyless_shop.complete(checkout, None)
 
         assert (declined.status, bought.status) == (402, 200)
         assert bought.json()["idempotency_key"] == f"sarvex:checkout:{checkout}:3"
-        assert easy.complete(checkout, None).content == bought.content
+        assert keyless_shop.complete(checkout, None).content == bought.content

@@ -1,4 +1,4 @@
-"""What is told and done under a key whose request the database has lost."""
+"""Idempotency keys whose requests were lost in a restore."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
 def lost(shop: Shop, key: str | None, **changes: Any) -> tuple[str, str, str]:
-    """Return the checkout and payment of a lost purchase, and the page of what was found."""
+    """Return a lost purchase's checkout, its payment and the URL of its orphan charge's page."""
     checkout = shop.checkout(**changes)
     payment = shop.complete(checkout, key).json()["payment"]["reference"]
     lose_purchase(checkout)
@@ -34,31 +34,30 @@ def lost(shop: Shop, key: str | None, **changes: Any) -> tuple[str, str, str]:
 
 
 def verdict_of(checkout_id: str) -> Verdict:
-    """Return the verdict about a checkout."""
     return checkout_verdict(CheckoutSession.objects.get(id=checkout_id))
 
 
-def told_of_key(shop: Shop, key: str) -> str:
-    """Return all that a caller and a person are told of a key that has no record."""
+def messages_for_key(shop: Shop, key: str) -> str:
+    """Return the text that API callers and staff see for a key that has no record."""
     verdict = what_happened(key, merchant_id=shop.id)
     by_api = shop.get(f"{{m}}/idempotency-keys/{key}")
     assert by_api.status == 404
     return " ".join([by_api.json()["detail"], verdict.headline, *verdict.sentences])
 
 
-class TestAKeyWhoseOrderAPersonHasMade:
-    def test_is_not_said_to_have_begun_nothing(self, acme: Shop, stripe: SandboxControl) -> None:
+class TestKeyWhoseOrderStaffCreated:
+    def test_is_not_reported_as_unprocessed(self, acme: Shop, stripe: SandboxControl) -> None:
         key = new_key()
         checkout, _, page = lost(acme, key)
         staff_of("finance").do(f"{page}order/")
         [order] = acme.orders(checkout_session_id=checkout)
 
-        told = told_of_key(acme, key)
+        text = messages_for_key(acme, key)
 
-        assert "has been processed" not in told
-        assert f"for order {order['order_id']}" in told
+        assert "has been processed" not in text
+        assert f"for order {order['order_id']}" in text
 
-    def test_does_not_let_its_agent_think_that_the_order_is_gone(
+    def test_does_not_report_the_order_as_missing_to_its_agent(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         key = new_key()
@@ -66,12 +65,12 @@ class TestAKeyWhoseOrderAPersonHasMade:
         staff_of("finance").do(f"{page}order/")
         [order] = acme.orders(checkout_session_id=checkout)
 
-        seen = acme.get(f"{{m}}/orders/{order['order_id']}", role="agent")
+        response = acme.get(f"{{m}}/orders/{order['order_id']}", role="agent")
 
-        assert (seen.status, seen.json()["code"]) == (409, "checkout_already_completed")
-        assert seen.json()["order_id"] == order["order_id"]
+        assert (response.status, response.json()["code"]) == (409, "checkout_already_completed")
+        assert response.json()["order_id"] == order["order_id"]
 
-    def test_buys_nothing_more_when_the_provider_has_released_the_money(
+    def test_does_not_charge_again_after_the_authorisation_expires(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         key = new_key()
@@ -84,10 +83,10 @@ class TestAKeyWhoseOrderAPersonHasMade:
         again = acme.complete(checkout, key)
 
         assert (again.status, again.json().get("code")) == (409, "idempotency_key_reused")
-        assert "has been processed" not in told_of_key(acme, key)
+        assert "has been processed" not in messages_for_key(acme, key)
         assert acme.complete(checkout, new_key()).status == 200
 
-    def test_buys_nothing_more_when_the_money_was_released_before_that(
+    def test_does_not_charge_again_if_the_authorisation_expired_earlier(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         key = new_key()
@@ -101,34 +100,34 @@ class TestAKeyWhoseOrderAPersonHasMade:
         assert (again.status, again.json().get("code")) == (409, "idempotency_key_reused")
         assert acme.complete(checkout, new_key()).status == 200
 
-    def test_is_passed_over_where_the_caller_has_none(self, stripe: SandboxControl) -> None:
-        easy = open_shop("easy", idempotency="optional")
-        checkout, payment, page = lost(easy, None, capture="manual")
+    def test_is_skipped_for_a_request_without_a_key(self, stripe: SandboxControl) -> None:
+        keyless_shop = open_shop("easy", idempotency="optional")
+        checkout, payment, page = lost(keyless_shop, None, capture="manual")
         staff_of("finance").do(f"{page}order/")
         stripe.expire(payment)
-        easy.hear_all(stripe, "payment_intent.canceled")
+        keyless_shop.hear_all(stripe, "payment_intent.canceled")
 
-        again = easy.complete(checkout, None)
+        again = keyless_shop.complete(checkout, None)
 
         assert again.status == 200
         assert again.json()["idempotency_key"] == f"sarvex:checkout:{checkout}:2"
 
 
 class TestAKeyOfALostRefund:
-    def test_is_not_said_to_have_begun_nothing(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_is_not_reported_as_unprocessed(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id, key = acme.bought(), new_key()
         assert acme.ask(order_id, "refund", {"amount": 1000}, key=key).status == 200
         lose_refunds(acme, order_id)
         reconciled(acme)
 
-        told = told_of_key(acme, key)
+        text = messages_for_key(acme, key)
 
-        assert "has been processed" not in told
-        assert "10.00 USD was refunded" in told
+        assert "has been processed" not in text
+        assert "10.00 USD was refunded" in text
 
 
 class TestACheckoutWithALostCharge:
-    def test_that_has_its_order_names_it_to_other_keys(
+    def test_names_its_existing_order_to_other_keys(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, _, _ = bought(acme)
@@ -143,7 +142,7 @@ class TestACheckoutWithALostCharge:
             order["order_id"],
         )
 
-    def test_that_may_be_for_it_is_not_said_to_have_cost_nothing(
+    def test_is_not_reported_as_uncharged_if_the_charge_may_be_its_own(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         """Charges of earlier versions do not name their checkout."""
@@ -163,7 +162,7 @@ class TestACheckoutWithALostCharge:
         assert verdict.verdict == "not_known"
         assert payment in verdict.sentence
 
-    def test_that_a_person_has_given_up_is_not_said_never_to_have_been(
+    def test_is_not_reported_as_missing_after_staff_release_the_charge(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, payment, page = lost(acme, new_key())
@@ -180,21 +179,21 @@ class TestACheckoutWithALostCharge:
             assert "staff released it" in verdict.sentence
 
 
-class TestAKeyOfOursWhoseLostChargeAPersonHasGivenUp:
-    def test_is_passed_over_also_where_it_was_begun_anew(self, stripe: SandboxControl) -> None:
-        easy = open_shop("easy", idempotency="optional")
-        checkout = easy.checkout()
-        payment = easy.complete(checkout, None).json()["payment"]["reference"]
+class TestGeneratedKeyOfAReleasedCharge:
+    def test_is_skipped_even_if_it_was_used_again(self, stripe: SandboxControl) -> None:
+        keyless_shop = open_shop("easy", idempotency="optional")
+        checkout = keyless_shop.checkout()
+        payment = keyless_shop.complete(checkout, None).json()["payment"]["reference"]
         lose_purchase(checkout)
-        stripe.fault("rate_limited", account=easy.account, method="POST")
-        assert easy.complete(checkout, None).status == 503
-        reconciled(easy)
-        stripe.dashboard_refund(payment, account=easy.account)
+        stripe.fault("rate_limited", account=keyless_shop.account, method="POST")
+        assert keyless_shop.complete(checkout, None).status == 503
+        reconciled(keyless_shop)
+        stripe.dashboard_refund(payment, account=keyless_shop.account)
         orphan = OrphanCharge.objects.get(checkout_session_id=checkout)
         page = f"/admin/orders/orphancharge/{orphan.id}/release/"
         staff_of("finance").do(page, reason="Sent back at the provider.")
 
-        again = easy.complete(checkout, None)
+        again = keyless_shop.complete(checkout, None)
 
         assert (again.status, again.json().get("idempotency_key")) == (
             200,
@@ -206,12 +205,12 @@ class TestALostKeyOfAProtocol:
     @pytest.mark.parametrize("action", ["order", "release"])
     def test_is_not_called_unprocessed_after_staff_have_acted(self, acme, stripe, action):
         platform, checkout, key = Ucp.of(acme), acme.checkout(), new_key()
-        assert "has been processed" in told_of_key(acme, key)
+        assert "has been processed" in messages_for_key(acme, key)
         assert platform.complete(checkout, key=key).json()["status"] == "completed"
         lose_purchase(checkout)
         reconciled(acme)
         orphan = OrphanCharge.objects.get(checkout_session_id=checkout)
-        assert "has been processed" not in told_of_key(acme, key)
+        assert "has been processed" not in messages_for_key(acme, key)
         if action == "release":
             stripe.dashboard_refund(orphan.reference, account=acme.account)
         staff_of("finance").do(
@@ -219,10 +218,10 @@ class TestALostKeyOfAProtocol:
         )
         assert not OrphanCharge.objects.get(id=orphan.id).is_held
 
-        told = told_of_key(acme, key)
+        text = messages_for_key(acme, key)
 
-        assert "has been processed" not in told
-        assert told.count(f"on or before {orphan.made_at:%Y-%m-%d}") == 2
+        assert "has been processed" not in text
+        assert text.count(f"on or before {orphan.made_at:%Y-%m-%d}") == 2
 
         platform.complete(checkout, key=key)
         retried = acme.get(f"{{m}}/idempotency-keys/{key}").json()
@@ -235,7 +234,7 @@ class TestALostKeyOfAProtocol:
         reconciled(acme)
 
         assert platform.complete(checkout, key=key).json()["status"] == "completed"
-        assert "lost" not in told_of_key(acme, new_key())
+        assert "lost" not in messages_for_key(acme, new_key())
 
 
 class TestAnMcpRetry:

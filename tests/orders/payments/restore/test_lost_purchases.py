@@ -1,4 +1,4 @@
-"""Purchases that the database has lost, and the provider has not."""
+"""Purchases that were lost in a restore but exist at the provider."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
 def take_key(stripe: SandboxControl, shop: Shop, key: str) -> None:
-    """Use the provider's key of a request for something else, as another installation would."""
+    """Use a request's provider key for a different request, as another installation could."""
     response = requests.post(
         f"{stripe.base_url}/v1/payment_intents",
         data={"amount": 900, "currency": "usd"},
@@ -35,16 +35,14 @@ def take_key(stripe: SandboxControl, shop: Shop, key: str) -> None:
     response.raise_for_status()
 
 
-def reads_of(stripe: SandboxControl, shop: Shop) -> int:
-    """Count what the provider was asked."""
+def request_count(stripe: SandboxControl, shop: Shop) -> int:
+    """Count the requests that the provider has received."""
     return len(stripe.requests(account=shop.account))
 
 
 class TestALostPurchase:
     @pytest.mark.fast
-    def test_gets_its_order_back_when_it_is_asked_again(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_recovers_its_order_on_retry(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key, order = bought(acme)
         lose_purchase(checkout)
 
@@ -55,7 +53,7 @@ class TestALostPurchase:
         assert stripe.summary(acme.account).charges == 1
         assert reconciled(acme)[1] is False
 
-    def test_is_declined_again_if_it_was(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_that_was_declined_is_declined_again(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key = acme.checkout(), new_key()
         assert acme.complete(checkout, key, "pm_card_visa_chargeDeclined").status == 402
         lose_purchase(checkout)
@@ -63,19 +61,19 @@ class TestALostPurchase:
         assert acme.complete(checkout, key, "pm_card_visa_chargeDeclined").status == 402
         assert acme.complete(checkout, new_key()).status == 200
 
-    def test_that_was_found_holds_its_checkout_until_its_own_key_comes(
+    def test_holds_its_checkout_from_discovery_until_its_retry(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key, order = bought(acme)
         lose_purchase(checkout)
-        report, needs_person = reconciled(acme)
+        report, needs_review = reconciled(acme)
         let_days_pass(acme, stripe, 3)
 
         other = acme.complete(checkout, new_key())
         [anomaly] = acme.get("{m}/anomalies").json()["data"]
         own = acme.complete(checkout, key)
 
-        assert needs_person
+        assert needs_review
         assert f"LOOK orphan_charge {order['payment']['reference']}" in report
         assert (other.status, other.json()["code"]) == (409, "checkout_in_progress")
         assert (anomaly["kind"], anomaly["checkout_session_ids"]) == ("orphan_charge", [checkout])
@@ -83,7 +81,7 @@ class TestALostPurchase:
         assert stripe.summary(acme.account).charges == 1
         assert acme.get("{m}/anomalies").json()["data"] == []
 
-    def test_from_before_checkouts_were_named_holds_all_that_it_may_be_for(
+    def test_without_a_checkout_id_holds_every_matching_checkout(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, other_amount, key = acme.checkout(), acme.checkout(shipping_amount=1), new_key()
@@ -105,9 +103,7 @@ class TestALostPurchase:
         assert purchase_of(acme.complete(checkout, key)) == (first["order_id"], payment)
         assert stripe.summary(acme.account).charges == 2
 
-    def test_whose_key_now_asks_for_another_checkout_is_refused(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_rejects_its_key_for_another_checkout(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key, _ = bought(acme)
         lose_purchase(checkout)
         reconciled(acme)
@@ -117,39 +113,37 @@ class TestALostPurchase:
         assert (response.status, response.json()["code"]) == (409, "idempotency_key_reused")
         assert stripe.summary(acme.account).charges == 1
 
-    def test_that_waits_to_be_sent_again_is_taken_up(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
-        """The database knows that it was accepted, and not that it was sent."""
+    def test_that_is_still_queued_is_recovered(self, acme: Shop, stripe: SandboxControl) -> None:
+        """The restored database has the accepted operation, but no record of its submission."""
         checkout, key = acme.checkout(), new_key()
         accepted = acme.complete(checkout, key, headers={"Prefer": "respond-async"}).json()
         payment = charge_at(stripe, acme, sarvex_operation=accepted["id"], sarvex_merchant=acme.id)
-        report, needs_person = reconciled(acme)
+        report, needs_review = reconciled(acme)
 
         submit.submit_accepted(accepted["id"])
 
-        assert not needs_person, report
+        assert not needs_review, report
         assert purchase_of(acme.complete(checkout, key))[1] == payment
         assert stripe.summary(acme.account).charges == 1
 
 
-class TestALostPurchaseThatNobodyAsksForAgain:
+class TestLostPurchaseWithoutARetry:
     def orphan(self, shop: Shop) -> tuple[str, str, dict[str, Any], str]:
-        """Return a lost purchase that was found, and the address of its page."""
+        """Return a lost purchase that reconciliation has found, and the URL of its page."""
         checkout, key, order = bought(shop)
         lose_purchase(checkout)
         reconciled(shop)
         orphan = OrphanCharge.objects.get(checkout_session_id=checkout)
         return checkout, key, order, f"/admin/orders/orphancharge/{orphan.id}/"
 
-    def test_is_found_by_whatever_it_was_called(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_is_found_by_any_of_its_identifiers(self, acme: Shop, stripe: SandboxControl) -> None:
         _, key, order, _ = self.orphan(acme)
 
         for name in (key, order["order_id"], order["payment"]["reference"]):
             verdict = what_happened(name, merchant_id=acme.id)
             assert verdict.headline.startswith("Charged once: 35.00"), name
 
-    def test_gets_its_order_from_a_person(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_gets_its_order_from_staff(self, acme: Shop, stripe: SandboxControl) -> None:
         finance = staff_of("finance")
         checkout, key, order, page = self.orphan(acme)
         assert page in finance.see("/admin/anomalies/?kind=orphan_charge")
@@ -157,13 +151,13 @@ class TestALostPurchaseThatNobodyAsksForAgain:
 
         assert "The order was created." in finance.do(f"{page}order/")
 
-        [made] = acme.orders(checkout_session_id=checkout)
-        assert made["order_id"] == order["order_id"]
+        [created] = acme.orders(checkout_session_id=checkout)
+        assert created["order_id"] == order["order_id"]
         assert acme.complete(checkout, key).json()["order_id"] == order["order_id"]
         assert stripe.summary(acme.account).charges == 1
         assert "order created" in finance.see(page)
 
-    def test_lets_its_checkout_be_bought_again_once_a_person_releases_it(
+    def test_reopens_its_checkout_once_staff_release_it(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         finance = staff_of("finance")
@@ -175,8 +169,8 @@ class TestALostPurchaseThatNobodyAsksForAgain:
         shown = finance.do(f"{page}release/", reason="Sent back at the provider.")
 
         assert "The checkout is released." in shown
-        [line] = [line for line in acme.mutations() if line["local_status"] == "released"]
-        assert (line["actor"], line["error_message"]) == (
+        [entry] = [entry for entry in acme.mutations() if entry["local_status"] == "released"]
+        assert (entry["actor"], entry["error_message"]) == (
             finance.actor,
             "Sent back at the provider.",
         )
@@ -186,8 +180,8 @@ class TestALostPurchaseThatNobodyAsksForAgain:
         assert "orphan_charge" not in reconciled(acme)[0]
 
 
-class TestAKeyThatTheProviderKnowsFromElsewhere:
-    def test_charges_nothing_and_says_in_time_what_to_do(
+class TestProviderKeyUsedByAnotherInstallation:
+    def test_charges_nothing_and_eventually_explains_the_next_step(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -195,14 +189,14 @@ class TestAKeyThatTheProviderKnowsFromElsewhere:
         first = acme.complete(checkout, key)
         acme.let_time_pass(61)
         second = acme.complete(checkout, key)
-        asked_so_far = reads_of(stripe, acme)
+        requests_before = request_count(stripe, acme)
         third = acme.complete(checkout, key)
 
         assert (first.status, first.json()["error"]["code"]) == (202, "key_taken")
         for response in (second, third):
             assert (response.status, response.json()["code"]) == (409, "checkout_in_progress")
             assert "Nothing was charged" in response.json()["detail"]
-        assert reads_of(stripe, acme) == asked_so_far
+        assert request_count(stripe, acme) == requests_before
         assert acme.complete(checkout, new_key()).json()["code"] == "checkout_in_progress"
 
     def test_holds_its_checkout_however_long_it_takes(
@@ -218,11 +212,11 @@ class TestAKeyThatTheProviderKnowsFromElsewhere:
         assert acme.operations(idempotency_key=key)[0]["status"] == "indeterminate"
         assert acme.complete(checkout, key).status == 409
         assert stripe.summary(acme.account).charges == 0
-        assert [one["kind"] for one in acme.get("{m}/anomalies").json()["data"]] == [
+        assert [anomaly["kind"] for anomaly in acme.get("{m}/anomalies").json()["data"]] == [
             "indeterminate_for_long"
         ]
 
-    def test_can_be_settled_by_a_person(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_can_be_resolved_by_staff(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key = acme.checkout(), new_key()
         take_key(stripe, acme, key)
         operation = acme.complete(checkout, key).json()

@@ -1,4 +1,4 @@
-"""Refunds that the database has lost, and the provider has not."""
+"""Refunds that were lost in a restore but exist at the provider."""
 
 from __future__ import annotations
 
@@ -18,8 +18,8 @@ from tests.shop import Shop, new_key
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
-class TestALostRefundOfAllThatWasLeft:
-    def test_can_be_settled_when_it_is_asked_again_before_the_others(
+class TestLostRefundOfTheRemainder:
+    def test_can_be_resolved_if_retried_before_the_other_refunds(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id, rest = acme.bought(), new_key()
@@ -36,16 +36,16 @@ class TestALostRefundOfAllThatWasLeft:
             reason="Stripe has refunded 25.00 under this key, as was asked for before the restore.",
         )
 
-        order, told = acme.order(order_id), acme.ask(order_id, "refund", {}, key=rest)
+        order, retry = acme.order(order_id), acme.ask(order_id, "refund", {}, key=rest)
         assert "Refund it in full" not in shown
         assert (order["amount_refunded"], order["amount_refund_pending"]) == (3500, 0)
-        assert (told.status, "refunded 25.00 USD instead" in told.json()["detail"]) == (402, True)
+        assert (retry.status, "refunded 25.00 USD instead" in retry.json()["detail"]) == (402, True)
         assert stripe.summary(acme.account).refunds == 2
 
 
 class TestALostRefundOfALostPurchase:
     @pytest.mark.parametrize("headers", [{}, {"Prefer": "respond-async"}])
-    def test_is_not_sent_twice_when_it_is_asked_right_after_the_purchase(
+    def test_is_not_sent_twice_if_retried_right_after_the_purchase(
         self, acme: Shop, stripe: SandboxControl, headers: dict[str, str]
     ) -> None:
         (checkout, key, order), refund = bought(acme), new_key()
@@ -66,8 +66,8 @@ class TestALostRefundOfALostPurchase:
         assert stripe.summary(acme.account).refunds == 1
 
 
-class TestALostRefundThatIsTakenUp:
-    def test_and_settled_as_not_moved_is_counted_once_its_payment_is_read(
+class TestLostRefundInRecovery:
+    def test_marked_as_failed_is_counted_once_its_payment_is_read(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id, key = acme.bought(), new_key()
@@ -92,9 +92,7 @@ class TestALostRefundThatIsTakenUp:
 
 class TestALostRefund:
     @pytest.mark.fast
-    def test_is_not_sent_twice_when_it_is_asked_again(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_is_not_sent_twice_on_retry(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id, key = acme.bought(), new_key()
         first = acme.ask(order_id, "refund", {"amount": 1000}, key=key).json()
         lose_refunds(acme, order_id)
@@ -105,7 +103,7 @@ class TestALostRefund:
         assert acme.order(order_id)["amount_refunded"] == 1000
         assert stripe.summary(acme.account).refunds == 1
 
-    def test_that_was_found_is_taken_up_by_its_own_key(
+    def test_found_by_reconciliation_is_recovered_by_its_own_key(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id, key = acme.bought(), new_key()
@@ -121,7 +119,7 @@ class TestALostRefund:
         assert (order["amount_refunded"], order["amount_refunded_externally"]) == (1000, 0)
         assert stripe.summary(acme.account).refunds == 1
 
-    def test_from_before_requests_were_named_is_told_apart_by_its_amount(
+    def test_without_request_metadata_is_matched_by_amount(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = acme.bought()

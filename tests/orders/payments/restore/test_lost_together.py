@@ -1,4 +1,4 @@
-"""A checkout that was tried more than once, of which the database has lost everything."""
+"""A restore has lost all of a checkout's payment attempts."""
 
 from __future__ import annotations
 
@@ -21,8 +21,8 @@ pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 DECLINED = "pm_card_visa_chargeDeclined"
 
 
-class TestACheckoutWhoseTriesAreLost:
-    def test_is_not_paid_for_again_once_the_first_of_them_is_declined_again(
+class TestCheckoutWithLostAttempts:
+    def test_is_not_charged_again_after_its_first_decline_is_repeated(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, declined, paid = acme.checkout(), new_key(), new_key()
@@ -39,15 +39,15 @@ class TestACheckoutWhoseTriesAreLost:
         assert stripe.summary(acme.account).charges == 1
         assert acme.get("{m}/anomalies").json()["data"] == []
 
-    def test_is_told_as_under_way_when_it_is_lost_while_it_is_looked_up(
+    def test_is_reported_as_in_progress_if_lost_during_a_look_up(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         checkout, key = acme.checkout(), new_key()
         assert acme.complete(checkout, key, "pm_sandbox_drop_after").status == 202
         look_up = StripeHandler.look_up_charge
 
-        def look_up_and_lose_it(*given: Any) -> Any:
-            outcome = look_up(*given)
+        def look_up_and_lose_it(*args: Any) -> Any:
+            outcome = look_up(*args)
             lose_purchase(checkout)
             return outcome
 
@@ -59,7 +59,7 @@ class TestACheckoutWhoseTriesAreLost:
         assert acme.complete(checkout, key, "pm_sandbox_drop_after").status == 200
         assert stripe.summary(acme.account).charges == 1
 
-    def test_gets_its_order_back_without_a_key(self, stripe: SandboxControl) -> None:
+    def test_recovers_its_order_without_a_key(self, stripe: SandboxControl) -> None:
         shop = open_shop("keyless", idempotency="optional")
         checkout = shop.checkout()
         assert shop.complete(checkout, None, DECLINED).status == 402
@@ -69,7 +69,7 @@ class TestACheckoutWhoseTriesAreLost:
         assert purchase_of(shop.complete(checkout, None)) == bought
         assert stripe.summary(shop.account).charges == 1
 
-    def test_gets_its_order_back_without_a_key_once_that_was_found(
+    def test_recovers_its_order_without_a_key_after_reconciliation(
         self, stripe: SandboxControl
     ) -> None:
         shop = open_shop("keyless", idempotency="optional")
@@ -84,7 +84,7 @@ class TestACheckoutWhoseTriesAreLost:
 
 
 class TestAPaymentWhoseOrderIsMadeOnAnotherDay:
-    def test_is_not_missed_at_the_provider_on_that_day(
+    def test_is_not_reported_as_missing_at_the_provider_on_that_day(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         noon = datetime.now(UTC).replace(hour=12) + timedelta(days=1)
@@ -99,6 +99,6 @@ class TestAPaymentWhoseOrderIsMadeOnAnotherDay:
         Operation.objects.filter(checkout=lost).update(created_at=noon, submitted_at=noon)
         Operation.objects.filter(checkout=waiting).update(submitted_at=noon)
 
-        said, needs_person = reconciled(acme, noon.date().isoformat())
+        report, needs_review = reconciled(acme, noon.date().isoformat())
 
-        assert not needs_person, said
+        assert not needs_review, report

@@ -23,7 +23,7 @@ from tests.threads import Threads
 
 @pytest.fixture
 def followers(settings, monkeypatch):
-    """Give the process eight slots and endless patience; return the duplicates that wait."""
+    """Allow eight concurrency slots and a very long wait. Return the waiting duplicates."""
     settings.SARVEX_DUPLICATE_WAIT = timedelta(seconds=PATIENCE)
     monkeypatch.setattr(equal_requests, "MAX_FOLLOW", settings.SARVEX_DUPLICATE_WAIT)
     monkeypatch.setattr(capacity, "_places", capacity.Places(8))

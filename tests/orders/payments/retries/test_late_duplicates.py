@@ -1,4 +1,4 @@
-"""Late duplicates: an equal request never acts again, whatever its key has come to mean."""
+"""A duplicate request has no effect, even after its key has expired or been reused."""
 
 from __future__ import annotations
 
@@ -19,25 +19,25 @@ from tests.threads import at_once
 pytestmark = pytest.mark.slow
 
 
-def let_the_window_pass(shop: Shop) -> None:
-    """Let a day pass for every answer of the shop."""
+def expire_keys(shop: Shop) -> None:
+    """Age all of the shop's stored responses by the replay window."""
     let_answers_age(settings.SARVEX_REPLAY_WINDOW, merchant=shop.id)
-    redis_client().flushdb()  # it lets go of them by itself, after as long
+    redis_client().flushdb()  # cached responses expire after the same time
 
 
 def reused(reply: Reply) -> bool:
-    """Whether the reply says that the key stands for something else."""
+    """Whether the response says that the key was used for a different request."""
     return (reply.status, reply.json()["code"]) == (409, "idempotency_key_reused")
 
 
 class TestALateDuplicate:
     @pytest.mark.fast
-    def test_of_a_refund_sends_nothing_and_shows_the_order_as_it_stands(
+    def test_of_a_refund_sends_nothing_and_returns_the_current_order(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id, key = acme.bought(), new_key()
         first = acme.ask(order_id, "refund", {"amount": 1000}, key=key)
-        let_the_window_pass(acme)
+        expire_keys(acme)
         acme.ask(order_id, "refund", {"amount": 500})
 
         late = acme.ask(order_id, "refund", {"amount": 1000}, key=key)
@@ -59,21 +59,21 @@ class TestALateDuplicate:
         assert new_key_again.status == 200
         assert stripe.summary(acme.account).amount_refunded == 2500
 
-    def test_of_a_purchase_that_the_provider_has_released_buys_nothing(
+    def test_of_an_expired_authorisation_charges_nothing(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(capture="manual"), new_key()
         first = acme.complete(checkout, key).json()
         stripe.expire(first["payment"]["reference"])
         acme.hear_all(stripe, "payment_intent.canceled")
-        let_the_window_pass(acme)
+        expire_keys(acme)
 
         late = acme.complete(checkout, key)
-        at_a_workers_leisure = acme.complete(checkout, key, headers={"Prefer": "respond-async"})
+        asynchronous = acme.complete(checkout, key, headers={"Prefer": "respond-async"})
 
         assert (late.status, late.replayed) == (200, True)
         assert (late.json()["order_id"], late.json()["status"]) == (first["order_id"], "cancelled")
-        assert at_a_workers_leisure.content == late.content
+        assert asynchronous.content == late.content
         assert stripe.summary(acme.account).charges == 1
         assert acme.complete(checkout, new_key()).status == 200
 
@@ -83,7 +83,7 @@ class TestALateDuplicate:
     ) -> None:
         checkout, key = acme.checkout(), new_key()
         first = acme.complete(checkout, key, "pm_card_chargeDeclined")
-        let_the_window_pass(acme)
+        expire_keys(acme)
 
         late = acme.complete(checkout, key, "pm_card_chargeDeclined")
         other_card = acme.complete(checkout, key)
@@ -93,7 +93,7 @@ class TestALateDuplicate:
         assert reused(other_card)
         assert len(stripe.requests(account=acme.account)) == 1
 
-    def test_of_a_purchase_that_was_taken_back_does_not_bring_it_back(
+    def test_of_a_cancelled_purchase_does_not_restart_it(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -101,7 +101,7 @@ class TestALateDuplicate:
         acme.call(
             "POST", f"/merchants/{acme.id}/operations/{accepted['id']}/cancel", role="merchant"
         )
-        let_the_window_pass(acme)
+        expire_keys(acme)
 
         late = acme.complete(checkout, key)
 
@@ -112,7 +112,7 @@ class TestALateDuplicate:
     def test_of_a_refund_is_replayed_after_its_key_has_refunded_another_order(self, acme, stripe):
         first_order, second_order, key = acme.bought(), acme.bought(), new_key()
         first = acme.ask(first_order, "refund", {"amount": 1000}, key=key)
-        let_the_window_pass(acme)
+        expire_keys(acme)
         assert acme.ask(second_order, "refund", {"amount": 500}, key=key).status == 200
 
         late = acme.ask(first_order, "refund", {"amount": 1000}, key=key)
@@ -120,12 +120,12 @@ class TestALateDuplicate:
         assert (late.status, late.replayed, late.json()["id"]) == (200, True, first.json()["id"])
         assert stripe.summary(acme.account).amount_refunded == 1500
 
-    def test_finds_its_own_answer_behind_what_the_key_has_come_to_mean(
+    def test_gets_its_own_response_after_the_key_was_reused(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         a_checkout, b_checkout, key = acme.checkout(), acme.checkout(), new_key()
         first = acme.complete(a_checkout, key)
-        let_the_window_pass(acme)
+        expire_keys(acme)
         second = acme.complete(b_checkout, key)
 
         a_late, b_late = acme.complete(a_checkout, key), acme.complete(b_checkout, key)
@@ -134,16 +134,18 @@ class TestALateDuplicate:
         assert (a_late.replayed, a_late.json()) == (True, first.json())
         assert (b_late.replayed, b_late.content) == (True, second.content)
         assert stripe.summary(acme.account).charges == 2
-        known = acme.get(f"{{m}}/idempotency-keys/{key}").json()
-        assert known["subject"] == b_checkout
-        assert [one["subject"] for one in known["earlier_generations"]] == [a_checkout]
+        history = acme.get(f"{{m}}/idempotency-keys/{key}").json()
+        assert history["subject"] == b_checkout
+        assert [generation["subject"] for generation in history["earlier_generations"]] == [
+            a_checkout
+        ]
 
-    def test_beside_others_and_beside_a_new_meaning_acts_once_in_all(
+    def test_racing_duplicates_and_a_reuse_of_the_key_has_one_effect(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id, other_id, key = acme.bought(), acme.bought(), new_key()
         acme.ask(order_id, "refund", {"amount": 1000}, key=key)
-        let_the_window_pass(acme)
+        expire_keys(acme)
         late = partial(acme.ask, order_id, "refund", {"amount": 1000}, key=key)
         new = partial(acme.ask, other_id, "refund", {"amount": 300}, key=key)
 
@@ -152,39 +154,41 @@ class TestALateDuplicate:
         assert [reply.status for reply in replies] == [200] * 5
         assert stripe.summary(acme.account).amount_refunded == 1300
 
-    def test_is_its_callers_under_a_replaced_api_key_and_nobody_elses(
+    def test_is_replayed_only_to_its_caller_even_after_api_key_rotation(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
         first = acme.complete(checkout, key)
         replaced, other = acme.another_key("agent", "default"), acme.another_key("agent", "other")
-        let_the_window_pass(acme)
+        expire_keys(acme)
 
         assert acme.complete(checkout, key, token=replaced).json() == first.json()
         refused = acme.complete(checkout, key, token=other)
         assert reused(refused)
         assert first.json()["order_id"] not in refused.content.decode()
 
-    def test_is_known_by_what_no_later_version_may_spell_otherwise(
+    def test_is_matched_by_a_fingerprint_that_is_stable_across_versions(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
         order_id = acme.complete(checkout, key).json()["order_id"]
         acme.ask(order_id, "refund", {"reason": "late", "amount": 1000}, key=f"{key}-refund")
 
-        for name, spelt in {
+        for name, serialised in {
             key: f'["POST","complete_checkout",{{"checkout_id":"{checkout}"}},"agent:default",'
             '{"payment":{"handler":"stripe","token":"pm_card_visa"}}]',
             f"{key}-refund": f'["POST","refund_order",{{"order_id":"{order_id}"}},'
             '"merchant:default",{"amount":1000,"reason":"late"}]',
         }.items():
-            known = acme.get(f"{{m}}/idempotency-keys/{name}").json()
-            assert known["fingerprint"] == sha256(spelt.encode()).hexdigest()
+            history = acme.get(f"{{m}}/idempotency-keys/{name}").json()
+            assert history["fingerprint"] == sha256(serialised.encode()).hexdigest()
 
-    def test_of_a_checkout_opens_no_second_one_whoever_sends_it(self, acme: Shop) -> None:
+    def test_of_a_checkout_creation_opens_no_second_checkout_for_any_caller(
+        self, acme: Shop
+    ) -> None:
         key, other = new_key(), acme.another_key("merchant", "other")
         first = acme.call("POST", "/checkout", BASKET, role="merchant", key=key)
-        let_the_window_pass(acme)
+        expire_keys(acme)
         acme.call("POST", f"/checkout/{first.json()['id']}/cancel", role="merchant")
 
         late = acme.call("POST", "/checkout", BASKET, role="merchant", key=key)
@@ -197,9 +201,7 @@ class TestALateDuplicate:
         assert new.status == 201
         assert not new.replayed
 
-    def test_is_known_after_everything_else_was_pruned(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_is_recognised_after_pruning(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, order_id, key = acme.checkout(), acme.bought(), new_key()
         declined = acme.complete(checkout, key, "pm_card_chargeDeclined")
         refund = partial(acme.ask, order_id, "refund", {"amount": 1000}, key=f"{key}-refund")
