@@ -1,4 +1,4 @@
-"""Every verb, crash, redelivery and passing of time, in any order: the invariants hold."""
+"""The invariants hold for any sequence of operations, crashes, redeliveries and delays."""
 
 from __future__ import annotations
 
@@ -53,16 +53,16 @@ VERBS: list[tuple[str, dict[str, int] | None]] = [
     ("refund", None), ("refund", {"amount": 1200}), ("refund", {"amount": 3000}),
 ]  # fmt: skip
 EXAMPLES = proof.times(quick=10, full=200)
-# A verb of an order, or the purchase of a checkout, under a key of its own.
+# A purchase's checkout id, idempotency key and payment token.
 Request = tuple[str, str, str]
 
 
 class Died(BaseException):
-    """The process ended here; nothing catches that."""
+    """Simulates the death of a process. Application code does not catch it."""
 
 
 class AnyOrder(RuleBasedStateMachine):
-    """One merchant, a few checkouts and orders, and whatever can happen to them."""
+    """A state machine over one merchant's checkouts and orders."""
 
     checkouts = Bundle("checkouts")
     requests = Bundle("requests")
@@ -71,7 +71,7 @@ class AnyOrder(RuleBasedStateMachine):
     def __init__(self) -> None:
         super().__init__()
         self.shop: Shop = open_shop("any")
-        self.answers: dict[str, bytes] = {}
+        self.responses: dict[str, bytes] = {}
 
     @initialize(
         target=requests,
@@ -90,12 +90,12 @@ class AnyOrder(RuleBasedStateMachine):
         return self.shop.checkout(capture=capture)
 
     @rule(target=requests, checkout=checkouts, token=st.sampled_from(TOKENS))
-    def think_of_a_purchase(self, checkout: str, token: str) -> Request:
+    def plan_a_purchase(self, checkout: str, token: str) -> Request:
         return checkout, new_key("any"), token
 
-    @rule(request=requests, patient=st.booleans())
-    def complete(self, request: Request, patient: bool) -> None:
-        self.note(request[1], self.send(request, patient=patient))
+    @rule(request=requests, is_sync=st.booleans())
+    def complete(self, request: Request, is_sync: bool) -> None:
+        self.check_response(request[1], self.send(request, is_sync=is_sync))
 
     @rule(request=requests, crash=st.sampled_from(CRASHES), after=st.booleans())
     def complete_and_die(self, request: Request, crash: tuple[Any, str], after: bool) -> None:
@@ -103,46 +103,46 @@ class AnyOrder(RuleBasedStateMachine):
 
     @rule(
         request=requests,
-        asked=st.sampled_from(VERBS),
-        patient=st.booleans(),
+        action=st.sampled_from(VERBS),
+        is_sync=st.booleans(),
         times=st.integers(1, 2),
     )
-    def ask_of_its_order(
-        self, request: Request, asked: tuple[str, dict[str, int] | None], patient: bool, times: int
+    def act_on_order(
+        self, request: Request, action: tuple[str, dict[str, int] | None], is_sync: bool, times: int
     ) -> None:
         key = new_key("verb")
         for order_id in self.orders_of(request):
             for _ in range(times):
-                self.note(key, self.ask(order_id, asked, key, patient=patient))
+                self.check_response(key, self.ask(order_id, action, key, is_sync=is_sync))
 
     @rule(
         request=requests,
-        asked=st.sampled_from(VERBS),
+        action=st.sampled_from(VERBS),
         crash=st.sampled_from(CRASHES),
         after=st.booleans(),
         again=st.booleans(),
     )
-    def ask_of_its_order_and_die(
+    def act_on_order_and_die(
         self,
         request: Request,
-        asked: tuple[str, dict[str, int] | None],
+        action: tuple[str, dict[str, int] | None],
         crash: tuple[Any, str],
         after: bool,
         again: bool,
     ) -> None:
         key = new_key("verb")
         for order_id in self.orders_of(request):
-            self.dying(lambda: self.ask(order_id, asked, key), crash, after=after)  # noqa: B023
+            self.dying(lambda: self.ask(order_id, action, key), crash, after=after)  # noqa: B023
             if again:
-                self.note(key, self.ask(order_id, asked, key))
+                self.check_response(key, self.ask(order_id, action, key))
 
     @rule(fault=st.sampled_from(FAULTS))
     def let_the_provider_fail_once(self, fault: str) -> None:
         self.sandbox.fault(fault, account=self.shop.account, method="POST", times=1)
 
     @rule(request=requests, amount=st.sampled_from([500, 3000]))
-    def refund_at_the_providers_desk(self, request: Request, amount: int) -> None:
-        self.elsewhere(
+    def refund_in_dashboard(self, request: Request, amount: int) -> None:
+        self.act_at_provider(
             request,
             lambda payment: self.sandbox.dashboard_refund(
                 payment, amount, account=self.shop.account
@@ -150,24 +150,24 @@ class AnyOrder(RuleBasedStateMachine):
         )
 
     @rule(request=requests)
-    def let_the_authorisation_run_out(self, request: Request) -> None:
-        self.elsewhere(request, self.sandbox.expire)
+    def expire_authorisation(self, request: Request) -> None:
+        self.act_at_provider(request, self.sandbox.expire)
 
     @rule(request=requests, status=st.sampled_from(["succeeded", "failed"]))
-    def let_the_bank_end_the_refunds(self, request: Request, status: str) -> None:
+    def end_refunds(self, request: Request, status: str) -> None:
         for order_id in self.orders_of(request):
-            for one in self.shop.operations(order_id=order_id):
-                if one["type"] == "refund" and one["reference"]:
-                    self.end_refund(one["reference"], status)
+            for operation in self.shop.operations(order_id=order_id):
+                if operation["type"] == "refund" and operation["reference"]:
+                    self.end_refund(operation["reference"], status)
 
     @rule(backwards=st.booleans())
-    def hear_of_everything(self, backwards: bool) -> None:
+    def deliver_provider_events(self, backwards: bool) -> None:
         events = self.sandbox.events(self.shop.account)
         for event in reversed(events) if backwards else events:
             assert self.shop.hear(event).status == 200
 
     @rule(crash=st.sampled_from(CRASHES), after=st.booleans())
-    def hear_and_die(self, crash: tuple[Any, str], after: bool) -> None:
+    def deliver_provider_events_and_die(self, crash: tuple[Any, str], after: bool) -> None:
         for event in self.sandbox.events(self.shop.account):
             self.dying(lambda: self.shop.hear(event), crash, after=after)  # noqa: B023
 
@@ -177,12 +177,12 @@ class AnyOrder(RuleBasedStateMachine):
 
     @rule(request=requests)
     def cancel_the_operations(self, request: Request) -> None:
-        for one in Operation.objects.filter(checkout_id=request[0]):
-            path = f"/merchants/{self.shop.id}/operations/{one.id}/cancel"
+        for operation in Operation.objects.filter(checkout_id=request[0]):
+            path = f"/merchants/{self.shop.id}/operations/{operation.id}/cancel"
             self.shop.call("POST", path, role="merchant")
 
     @rule()
-    def let_the_workers_work(self) -> None:
+    def run_workers(self) -> None:
         delivery.deliver_due(at_most=timedelta(hours=1))
 
     @rule()
@@ -198,12 +198,12 @@ class AnyOrder(RuleBasedStateMachine):
 
     @rule(request=requests)
     def look_up_now(self, request: Request) -> None:
-        for one in Operation.objects.filter(checkout_id=request[0]):
-            look_up.look_up(one.id, actor="system:test", now=database_now())
+        for operation in Operation.objects.filter(checkout_id=request[0]):
+            look_up.look_up(operation.id, actor="system:test", now=database_now())
 
     @rule(seconds=st.sampled_from([1, 6, 61, 400]))
     def let_time_pass(self, seconds: int) -> None:
-        """Let it pass here and at the provider: a look-up searches by the provider's own time."""
+        """Advance both clocks, because a look-up searches by the provider's time."""
         self.shop.let_time_pass(seconds)
         self.sandbox.shift_clock(seconds)
 
@@ -215,61 +215,65 @@ class AnyOrder(RuleBasedStateMachine):
     def no_checkout_is_charged_or_ordered_twice(self) -> None:
         for checkout in CheckoutSession.objects.filter(merchant_id=self.shop.id):
             charges = list(Operation.objects.filter(checkout=checkout, type="charge"))
-            released = {one.root_id for one in charges if one.released_at is not None}
-            made = sum(
-                self.sandbox.summary(metadata={"sarvex_operation": one.root_id}).charges
-                for one in charges
-                if one.retry_count == 0 and one.root_id not in released
+            released = {charge.root_id for charge in charges if charge.released_at is not None}
+            charge_count = sum(
+                self.sandbox.summary(metadata={"sarvex_operation": charge.root_id}).charges
+                for charge in charges
+                if charge.retry_count == 0 and charge.root_id not in released
             )
             orders = list(Order.objects.filter(checkout=checkout))
-            live = [one for one in orders if one.status != "cancelled"]
-            assert made <= 1
-            assert len(live) <= made
-            if all(one.is_final for one in charges):
-                assert len(live) == made, [(one.status, one.error_code) for one in charges]
+            live = [order for order in orders if order.status != "cancelled"]
+            assert charge_count <= 1
+            assert len(live) <= charge_count
+            if all(charge.is_final for charge in charges):
+                assert len(live) == charge_count, [
+                    (charge.status, charge.error_code) for charge in charges
+                ]
             assert not live or checkout.status == "completed"
             assert orders or checkout.status != "completed"
 
     @invariant()
-    def no_more_goes_back_than_was_taken(self) -> None:
+    def refunds_do_not_exceed_captures(self) -> None:
         for order in Order.objects.filter(merchant_id=self.shop.id):
             ours = order.amount_refunded - order.amount_refunded_externally
             assert 0 <= ours + order.amount_refund_pending <= order.amount_captured
 
     def teardown(self) -> None:
-        """Let everything come to rest, and hold it against the provider's books, to the cent."""
+        """Finish all pending work, and check that the amounts match the provider's exactly."""
         self.sandbox.clear_faults()
         for _ in range(3):
-            self.come_to_rest()
+            self.run_recovery()
         for event in self.sandbox.events(self.shop.account):
             assert self.shop.hear(event).status == 200
-        self.come_to_rest()
+        self.run_recovery()
         assert not ProviderEvent.objects.filter(merchant=self.shop.id, processed_at=None).exists()
         self.no_checkout_is_charged_or_ordered_twice()
-        left = Operation.objects.filter(merchant_id=self.shop.id)
-        assert all(one.is_final for one in left), [(one.type, one.status) for one in left]
+        operations = Operation.objects.filter(merchant_id=self.shop.id)
+        assert all(operation.is_final for operation in operations), [
+            (operation.type, operation.status) for operation in operations
+        ]
         for order in Order.objects.filter(merchant_id=self.shop.id):
             hold_together(self.sandbox, self.shop, order.id)
-            told = OutboxEvent.objects.filter(subject=order.id).order_by("sequence")
-            sequences = list(told.values_list("sequence", flat=True))
+            events = OutboxEvent.objects.filter(subject=order.id).order_by("sequence")
+            sequences = list(events.values_list("sequence", flat=True))
             assert sequences == list(range(1, len(sequences) + 1))
 
-    def come_to_rest(self) -> None:
-        """Let hours pass, and everything be done that is due by then without anybody asking."""
+    def run_recovery(self) -> None:
+        """Advance time by several hours, and run the background work that is due."""
         self.let_time_pass(20_000)
-        self.let_the_workers_work()
-        # The bank ends what was sent just now as well; left alone it would take a few real seconds.
+        self.run_workers()
+        # Also complete the refunds just sent, which would otherwise take a few real seconds.
         pending = Operation.objects.filter(merchant_id=self.shop.id, error_code="refund_pending")
-        for one in pending:
-            self.end_refund(one.reference, "succeeded")
+        for operation in pending:
+            self.end_refund(operation.reference, "succeeded")
         self.reconcile()
 
     def orders_of(self, request: Request) -> list[str]:
-        """Return the orders that a purchase's checkout has."""
+        """Return the order ids of a purchase's checkout."""
         return list(Order.objects.filter(checkout_id=request[0]).values_list("id", flat=True))
 
     def end_refund(self, reference: str, status: str) -> None:
-        """Let the bank end a refund as banks do: what has failed stays so."""
+        """Change a refund's status as a bank would. A failed refund stays failed."""
         document = requests.get(
             f"{self.sandbox.base_url}/v1/refunds/{reference}",
             auth=(self.shop.account, ""),
@@ -281,8 +285,8 @@ class AnyOrder(RuleBasedStateMachine):
         ):
             self.sandbox.end_refund(reference, status)
 
-    def elsewhere(self, request: Request, act: Callable[[str], object]) -> None:
-        """Do something to the payments of a purchase behind Sarvex's back, where that can be."""
+    def act_at_provider(self, request: Request, act: Callable[[str], object]) -> None:
+        """Act on a purchase's payments outside Sarvex, if the provider allows it."""
         for order in Order.objects.filter(checkout_id=request[0]):
             try:
                 act(order.payment_reference)
@@ -290,7 +294,7 @@ class AnyOrder(RuleBasedStateMachine):
                 continue
 
     def dying(self, call: Callable[[], Reply], crash: tuple[Any, str], *, after: bool) -> None:
-        """Make a call whose process ends at a point, before or after what stands there."""
+        """Make a call that crashes just before or after the function named by `crash`."""
         module, name = crash
         real = getattr(module, name)
 
@@ -308,38 +312,39 @@ class AnyOrder(RuleBasedStateMachine):
             setattr(module, name, real)
             connection.close()
 
-    def send(self, request: Request, *, patient: bool = True) -> Reply:
-        """Send a purchase, or send it again."""
+    def send(self, request: Request, *, is_sync: bool = True) -> Reply:
         checkout, key, token = request
-        headers = {} if patient else {"Prefer": "respond-async"}
+        headers = {} if is_sync else {"Prefer": "respond-async"}
         return self.shop.complete(checkout, key, token, headers=headers)
 
     def ask(
         self,
         order_id: str,
-        asked: tuple[str, dict[str, int] | None],
+        action: tuple[str, dict[str, int] | None],
         key: str,
         *,
-        patient: bool = True,
+        is_sync: bool = True,
     ) -> Reply:
-        """Ask a verb of an order."""
-        headers = {} if patient else {"Prefer": "respond-async"}
-        return self.shop.ask(order_id, asked[0], asked[1], key=f"{key}-{order_id}", headers=headers)
+        """Request an action on an order."""
+        headers = {} if is_sync else {"Prefer": "respond-async"}
+        return self.shop.ask(
+            order_id, action[0], action[1], key=f"{key}-{order_id}", headers=headers
+        )
 
-    def note(self, key: str, told: Reply) -> None:
-        """Hold every answer against the promise, and equal ones against each other."""
-        assert told.status in {200, 202, 402, 409, 503}, told.content
-        if told.status == 200:
-            known = self.answers.setdefault(told.headers["Idempotency-Key"], told.content)
-            assert told.content == known
-            assert json.loads(told.content)["object"] in {"order", "operation"}
+    def check_response(self, key: str, response: Reply) -> None:
+        """Check the status, and that all successful responses for one key are identical."""
+        assert response.status in {200, 202, 402, 409, 503}, response.content
+        if response.status == 200:
+            first_body = self.responses.setdefault(
+                response.headers["Idempotency-Key"], response.content
+            )
+            assert response.content == first_body
+            assert json.loads(response.content)["object"] in {"order", "operation"}
 
 
 @pytest.mark.timeout(300 + 6 * EXAMPLES)
 class TestAnyOrder:
-    def test_keeps_the_promise(
-        self, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
+    def test_invariants_hold(self, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch) -> None:
         from django.conf import settings as configured
 
         monkeypatch.setattr(configured, "SARVEX_DUPLICATE_WAIT", timedelta(seconds=0.05))
@@ -350,7 +355,7 @@ class TestAnyOrder:
                 max_examples=EXAMPLES,
                 stateful_step_count=25,
                 deadline=None,
-                # A failure is told as it was found: making it smaller takes minutes of requests.
+                # Skip shrinking, which takes minutes of requests.
                 phases=[Phase.reuse, Phase.generate],
                 suppress_health_check=list(HealthCheck),
             ),

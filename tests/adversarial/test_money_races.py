@@ -1,4 +1,4 @@
-"""Verbs that race for the same money, from several processes, many times: no cent goes wrong."""
+"""Operations on one payment race across processes, and the amounts stay exact."""
 
 from __future__ import annotations
 
@@ -23,31 +23,31 @@ RUNS = proof.times(quick=15, full=200)
 RETRYABLE = {"operation_in_progress", "idempotency_request_in_progress"}
 
 
-def insistently(ask: Callable[[], Reply]) -> Reply:
-    """Ask as a good client does: the same request again while that may help."""
+def retry_until_final(send: Callable[[], Reply]) -> Reply:
+    """Repeat a request while its response is retryable."""
     deadline = time.monotonic() + PATIENCE
     while True:
-        reply = ask()
+        reply = send()
         if reply.status not in {202, 503} and reply.json().get("code") not in RETRYABLE:
             return reply
         assert time.monotonic() < deadline, f"no final answer: {reply.content!r}"
 
 
 def refund(shop: Shop, order_id: str, amount: int | None = None) -> Callable[[], Reply]:
-    """Return what refunds an order under a key of its own."""
+    """Return a callable that refunds an order with its own key."""
     key, body = new_key("race"), None if amount is None else {"amount": amount}
-    return lambda: insistently(lambda: shop.ask(order_id, "refund", body, key=key))
+    return lambda: retry_until_final(lambda: shop.ask(order_id, "refund", body, key=key))
 
 
 def verb(shop: Shop, order_id: str, name: str) -> Callable[[], Reply]:
-    """Return what asks a verb under a key of its own."""
+    """Return a callable that requests an operation with its own key."""
     key = new_key("race")
-    return lambda: insistently(lambda: shop.ask(order_id, name, key=key))
+    return lambda: retry_until_final(lambda: shop.ask(order_id, name, key=key))
 
 
 @pytest.mark.timeout(1800)
 class TestARace:
-    def test_of_refunds_never_sends_back_more_than_was_captured(
+    def test_of_refunds_never_exceeds_the_captured_amount(
         self, acme: Shop, stripe: SandboxControl, web: str
     ) -> None:
         shop = acme.at(web)
@@ -55,23 +55,23 @@ class TestARace:
             order_id = shop.bought()
             responses = at_once(*(refund(shop, order_id, 1500) for _ in range(4)))
 
-            assert Counter(one.status for one in responses) == {200: 2, 409: 2}
-            assert {one.json()["code"] for one in responses if one.status == 409} == {
-                "refund_exceeds_captured"
-            }
+            assert Counter(response.status for response in responses) == {200: 2, 409: 2}
+            assert {
+                response.json()["code"] for response in responses if response.status == 409
+            } == {"refund_exceeds_captured"}
             assert hold_together(stripe, acme, order_id).amount_refunded == 3000
 
-    def test_of_equal_refunds_is_one_refund(
+    def test_of_duplicate_refunds_makes_one_refund(
         self, acme: Shop, stripe: SandboxControl, web: str
     ) -> None:
         shop = acme.at(web)
         for _ in range(RUNS):
             order_id, key = shop.bought(), new_key("race")
-            ask = partial(shop.ask, order_id, "refund", {"amount": 1000}, key=key)
-            responses = at_once(*[ask] * 4)
+            send = partial(shop.ask, order_id, "refund", {"amount": 1000}, key=key)
+            responses = at_once(*[send] * 4)
 
-            assert Counter(one.status for one in responses) == {200: 4}
-            assert len({one.content for one in responses}) == 1
+            assert Counter(response.status for response in responses) == {200: 4}
+            assert len({response.content for response in responses}) == 1
             assert hold_together(stripe, acme, order_id).amount_refunded == 1000
 
     def test_of_a_void_and_a_capture_has_one_winner(
@@ -99,7 +99,7 @@ class TestARace:
             assert loser.json()["code"] == "invalid_transition"
         assert winners.total() == RUNS
 
-    def test_of_a_refund_and_a_dispute_is_refused_or_stands_out(
+    def test_of_a_refund_and_a_dispute_is_refused_or_flagged(
         self, acme: Shop, stripe: SandboxControl, web: str
     ) -> None:
         shop = acme.at(web)
@@ -112,7 +112,7 @@ class TestARace:
             dispute: Callable[[], Any] = partial(
                 stripe.dispute, payment, amount=3500, account=acme.account
             )
-            told, _ = at_once(refund(shop, order_id, 2000), dispute)
+            response, _ = at_once(refund(shop, order_id, 2000), dispute)
             stripe.webhooks(settled_within=20)
             acme.take_up_events()
 
@@ -120,15 +120,15 @@ class TestARace:
             assert order.amount_disputed == 3500
             assert order.amount_refundable == 0
             assert ExternalMovement.objects.filter(order_id=order_id).count() == 1
-            refunded = told.status == 200
-            assert told.status in {200, 402, 409}
+            refunded = response.status == 200
+            assert response.status in {200, 402, 409}
             assert order.amount_refunded == (2000 if refunded else 0)
         stripe.remove_webhooks(endpoint)
 
     def test_of_the_providers_event_and_the_request_is_one_outcome(
         self, acme: Shop, stripe: SandboxControl, web: str
     ) -> None:
-        """Events are sent while the answer is on its way, twice, and the order stays right."""
+        """Events arrive twice while the response is in flight, and the order stays correct."""
         shop = acme.at(web)
         endpoint = stripe.register_webhook(
             f"{web}/handlers/stripe/{acme.id}/events", "whsec_test", account=acme.account
@@ -146,14 +146,14 @@ class TestARace:
             order = hold_together(stripe, acme, order_id)
             assert order.amount_refunded == (0 if manual else 1000)
             assert not ExternalMovement.objects.filter(order_id=order_id).exists()
-            events = [one["sequence"] for one in promised(order_id)]
+            events = [event["sequence"] for event in outbox_events(order_id)]
             assert events == list(range(1, len(events) + 1))
-            kinds = Counter(one["mutation_type"] for one in acme.mutations(order_id=order_id))
+            kinds = Counter(entry["mutation_type"] for entry in acme.mutations(order_id=order_id))
             assert kinds["capture" if manual else "refund"] == 1
         stripe.remove_webhooks(endpoint)
 
 
-def promised(order_id: str) -> list[dict[str, Any]]:
-    """Return the events that were promised about an order, in their sequence."""
+def outbox_events(order_id: str) -> list[dict[str, Any]]:
+    """Return an order's outbox events in sequence."""
     rows = OutboxEvent.objects.filter(subject=order_id).order_by("sequence")
-    return [{"topic": one.topic, "sequence": one.sequence} for one in rows]
+    return [{"topic": row.topic, "sequence": row.sequence} for row in rows]

@@ -1,4 +1,4 @@
-"""Random purchases and refunds, of which the database loses the last ones, and which come again."""
+"""Random purchases and refunds are retried after a restore has lost the most recent ones."""
 
 from __future__ import annotations
 
@@ -32,13 +32,13 @@ from tests.shop import Reply, Shop, new_key, open_shop
 
 pytestmark = pytest.mark.usefixtures("alone")
 
-SEEDS = (10, 13)  # by these, refunds of lost purchases were made twice
+SEEDS = (10, 13)  # these once duplicated the refunds of lost purchases
 CARDS = [*["pm_card_visa"] * 4, "pm_card_chargeDeclined", "pm_sandbox_drop_after"]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Asked:
-    """A request that can be sent again as it was."""
+class Request:
+    """A request that can be retried unchanged."""
 
     path: str
     body: dict[str, Any]
@@ -49,56 +49,60 @@ class Asked:
 
 @dataclass
 class History:
-    """What was asked of a shop so far, and what became of it."""
+    """The requests sent to a shop so far, and their results."""
 
     shop: Shop
     random: Random
     checkouts: list[str] = field(default_factory=list)
-    asked: list[Asked] = field(default_factory=list)
+    sent_requests: list[Request] = field(default_factory=list)
     orders: list[str] = field(default_factory=list)
-    accepted: list[tuple[dict[str, Any], Asked]] = field(default_factory=list)
-    taken_back: set[str] = field(default_factory=set)
+    accepted: list[tuple[dict[str, Any], Request]] = field(default_factory=list)
+    cancelled: set[str] = field(default_factory=set)
 
-    def send(self, one: Asked) -> Reply:
-        """Send a request, be it for the first time or again."""
+    def send(self, request: Request) -> Reply:
         response = self.shop.call(
-            "POST", one.path, one.body, role=one.role, key=one.key, headers=one.headers
+            "POST",
+            request.path,
+            request.body,
+            role=request.role,
+            key=request.key,
+            headers=request.headers,
         )
         document = response.json()
         if response.status == 200 and document["object"] == "order":
             self.orders.append(document["order_id"])
         if response.status == 202 and document["status"] == "accepted":
-            self.accepted.append((document, one))
+            self.accepted.append((document, request))
         return response
 
-    def pay(self, checkout: str, card: str) -> Asked:
+    def pay(self, checkout: str, card: str) -> Request:
         """Return a new request to complete a checkout."""
         body = {"payment": {"handler": "stripe", "token": card}}
-        return Asked(f"/checkout/{checkout}/complete", body, "agent", new_key(), self._headers())
+        return Request(f"/checkout/{checkout}/complete", body, "agent", new_key(), self._headers())
 
-    def go_on(self) -> None:
-        """Let something happen."""
+    def take_step(self) -> None:
+        """Perform one random action."""
         step = self.random.random()
         if step < 0.45 or not self.orders:
             checkout, card = self.random.choice(self.checkouts), self.random.choice(CARDS)
-            self.asked.append(self.pay(checkout, card))
-            self.send(self.asked[-1])
+            self.sent_requests.append(self.pay(checkout, card))
+            self.send(self.sent_requests[-1])
         elif step < 0.8:
             verb = self.random.choice(["refund", "refund", "capture", "void"])
             path = f"/merchants/{self.shop.id}/orders/{self.random.choice(self.orders)}/{verb}"
             body = {"amount": 1000} if verb == "refund" else {}
-            self.asked.append(Asked(path, body, "merchant", new_key(), self._headers()))
-            self.send(self.asked[-1])
+            self.sent_requests.append(Request(path, body, "merchant", new_key(), self._headers()))
+            self.send(self.sent_requests[-1])
         elif step < 0.9 and self.accepted:
-            operation, one = self.random.choice(self.accepted)
-            if take_back(self.shop, operation).status == 200 and one in self.asked:
-                self.taken_back.add(operation["id"])
-                self.asked.remove(one)
+            operation, request = self.random.choice(self.accepted)
+            if take_back(self.shop, operation).status == 200 and request in self.sent_requests:
+                self.cancelled.add(operation["id"])
+                self.sent_requests.remove(request)
         else:
             self.work()
 
     def work(self) -> None:
-        """Let the workers do what is due."""
+        """Deliver the outbox, and look up unknown outcomes."""
         call_command("deliver_outbox", "--once", stdout=StringIO())
         self.shop.let_time_pass(70)
         unknown = Operation.objects.filter(merchant=self.shop.id, status="indeterminate")
@@ -110,7 +114,7 @@ class History:
 
 
 def copy(source: str, target: str) -> None:
-    """Put a copy of one database in the place of another, or of none."""
+    """Create or replace the `target` database as a copy of `source`."""
     request_log.flush_and_wait()
     connection.close()
     cast("DatabaseWrapper", connection).close_pool()
@@ -124,24 +128,22 @@ def moved(stripe: SandboxControl, shop: Shop, kind: str) -> list[dict[str, Any]]
     """Return the provider's newest hundred payments or refunds that have moved or hold money."""
     url, parameters = f"{stripe.base_url}/v1/{kind}", {"limit": 100}
     listed = requests.get(url, params=parameters, auth=(shop.account, ""), timeout=PATIENCE).json()
-    return [one for one in listed["data"] if one["status"] in ("succeeded", "requires_capture")]
+    return [item for item in listed["data"] if item["status"] in ("succeeded", "requires_capture")]
 
 
-class TestWhatWasAskedBeforeARestore:
+class TestRequestsFromBeforeARestore:
     @pytest.mark.parametrize("seed", SEEDS)
-    def test_moves_no_money_twice_when_all_of_it_comes_again(
-        self, stripe: SandboxControl, seed: int
-    ) -> None:
+    def test_move_no_money_twice_when_retried(self, stripe: SandboxControl, seed: int) -> None:
         shop, random = open_shop("chaos"), Random(seed)
         captures = ["automatic", "automatic", "manual"]
-        history = History(shop, random, [shop.checkout(capture=one) for one in captures])
+        history = History(shop, random, [shop.checkout(capture=capture) for capture in captures])
         database = str(connection.settings_dict["NAME"])
         for _ in range(random.randrange(8)):
-            history.go_on()
+            history.take_step()
         since = timezone.now()
         copy(database, f"{database}_backup")
         for _ in range(random.randrange(5, 15)):
-            history.go_on()
+            history.take_step()
         copy(f"{database}_backup", database)
         drop_database(f"{database}_backup")
         take_over()
@@ -150,18 +152,18 @@ class TestWhatWasAskedBeforeARestore:
         close_merchants(since, actor="system:test", now=timezone.now())
         assert after_restore()[1] == ""
         for _ in range(3):
-            for one in random.sample(history.asked, len(history.asked)):
-                assert history.send(one).status != 500
+            for request in random.sample(history.sent_requests, len(history.sent_requests)):
+                assert history.send(request).status != 500
             for checkout in history.checkouts:
                 history.send(history.pay(checkout, "pm_card_visa"))
             history.work()
 
-        charges, refunds = (moved(stripe, shop, one) for one in ("payment_intents", "refunds"))
-        by_checkout = Counter(one["metadata"]["sarvex_checkout"] for one in charges)
-        by_request = Counter(one["metadata"]["sarvex_request"] for one in refunds)
-        sent = {one["metadata"]["sarvex_operation"] for one in [*charges, *refunds]}
+        charges, refunds = (moved(stripe, shop, kind) for kind in ("payment_intents", "refunds"))
+        by_checkout = Counter(charge["metadata"]["sarvex_checkout"] for charge in charges)
+        by_request = Counter(refund["metadata"]["sarvex_request"] for refund in refunds)
+        sent = {item["metadata"]["sarvex_operation"] for item in [*charges, *refunds]}
         known = {*Order.objects.values_list("payment_reference", flat=True)}
         known |= {*OrphanCharge.held().values_list("reference", flat=True)}
         assert set(by_checkout.values()) | set(by_request.values()) <= {1}
-        assert not sent & history.taken_back
-        assert {one["id"] for one in charges} <= known
+        assert not sent & history.cancelled
+        assert {charge["id"] for charge in charges} <= known

@@ -1,4 +1,4 @@
-"""Processes are killed at every step at which money moves, and the promise holds."""
+"""Kill processes at every step of the payment flow, and check that money moves at most once."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Start a server again whenever it ends, as whoever runs it does elsewhere."""
+"""Restart a server whenever it exits, as a process supervisor would."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ from collections.abc import Callable
 
 from sarvex.dev.tether import follow_parent
 
-PAUSE = 0.1  # seconds, so that one that cannot start does not take a whole core
+PAUSE = 0.1  # seconds, so that a server that cannot start does not use a whole core
 
 
 def again_and_again(serve: Callable[[], None]) -> None:
-    """Run the server in a fork of this process, over and over, until this process is ended.
+    """Run the server in a fork, and restart it until this process is stopped.
 
-    What the application needs was loaded before, so that whatever was killed is back within
-    milliseconds instead of seconds. What dies is a process of the real server all the same.
+    The application is preloaded, so a killed server is back in milliseconds instead of seconds.
+    Each fork still runs the real server.
     """
     while True:
         server = os.fork()

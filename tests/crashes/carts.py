@@ -11,7 +11,7 @@ from tests.stores import items
 QUANTITY, PRICE = 2, 1500
 STOCK = 1_000_000
 ADDRESS = {"line1": "12 Mill Lane", "city": "Portland", "state": "OR", "postal_code": "97204"}
-# None is reached, so that no limit is what prevents a second charge.
+# No limit is reached, so the limits cannot mask a second charge.
 LIMITS = dict.fromkeys(("max_per_purchase", "max_per_day", "max_total", "max_purchases"), 10**9)
 
 
@@ -35,7 +35,7 @@ class CartBuyer(McpBuyer):
         return super().send(checkout_id, key, token, mandate=self.mandate)
 
     def check_counted(self, purchases: int) -> None:
-        """The stock and the mandate count so many purchases in all, and hold nothing."""
+        """Check that the stock and the mandate count exactly `purchases`, and hold nothing."""
         stored = self.shop.get("{m}/products/MUG").json()["stock"]
         [listed] = self.shop.get("{m}/products").json()["data"]  # without the held items
         left = STOCK - purchases * QUANTITY

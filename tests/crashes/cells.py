@@ -1,4 +1,4 @@
-"""The crash matrix by name: what is asked, where somebody dies, who asks afterwards."""
+"""The cells of the crash matrix."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ FOLLOW_UPS = ("same key", "new key", "nobody")
 
 @dataclass(frozen=True, order=True)
 class Cell:
-    """One verb, one point at which a process dies of it, one follow-up, at one provider."""
+    """A combination of scenario, crash point, follow-up and provider."""
 
     verb: str
     point: str
@@ -43,7 +43,7 @@ class Cell:
 
     @property
     def is_possible(self) -> bool:
-        """False if the process would die of an event that the provider does not send."""
+        """False if the crash point needs an event that the provider does not send."""
         return self.who != "event" or self.operation_type in self.variant.events
 
     @property
@@ -58,7 +58,7 @@ class Cell:
 
     @property
     def nothing_was_sent(self) -> bool:
-        """Whether the provider was never asked when nobody asks afterwards."""
+        """Whether the request never reaches the provider and the client does not retry."""
         return self.follow_up == "nobody" and self.point in NEVER_SENT
 
 

@@ -1,6 +1,6 @@
 """The web server with crash points: `python -m tests.crashes.crashing_web PORT`.
 
-The web server gives up when one of its processes dies twice within seconds, and is started again.
+The server exits if one of its processes dies twice within seconds, so this module restarts it.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ TARGET = f"{crashing_wsgi.__name__}:application"
 
 
 def serve(port: int) -> NoReturn:
-    """Be the web server, as the Procfile starts it but for its size."""
+    """Run the Procfile's web server, sized for tests."""
     Granian(
         TARGET,
         interface=Interfaces.WSGI,

@@ -7,7 +7,7 @@ from tests.crashes.crashing_celery import app
 
 
 def work() -> None:
-    """Be the worker, as the Procfile starts it."""
+    """Run the Procfile's worker."""
     alone = ["--without-gossip", "--without-mingle", "--without-heartbeat"]
     app.worker_main(["worker", "--concurrency", "2", "--loglevel", "WARNING", *alone])
 

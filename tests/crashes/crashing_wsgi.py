@@ -1,4 +1,4 @@
-"""The web server's way in, with crash points."""
+"""The WSGI entry point with crash points."""
 
 from __future__ import annotations
 

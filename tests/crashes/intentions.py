@@ -1,4 +1,4 @@
-"""What a client wants in a cell of the crash matrix, how it asks, and how its end is to be told."""
+"""The client's request in a crash cell, and its expected results."""
 
 from __future__ import annotations
 
@@ -17,22 +17,22 @@ AMOUNT = 3500
 
 @dataclass(frozen=True)
 class Verb:
-    """One verb: what it moves, and what there is to see when it has been done and when not."""
+    """An operation type, and the expected state with and without its effect."""
 
     name: str
     operation: str  # the type of its operations
-    mutation: str  # the type of its lines in the trail
-    topic: str  # what the outbox tells of it, once for each operation that was done
-    moved: tuple[str, ...]  # what the provider counts of it, once each, and in money
-    done: dict[str, Any]  # the order afterwards
-    undone: dict[str, Any] | None  # the order without it; None: there is none
-    already: str  # the refusal of another key when it has been done
-    changes: dict[str, Any] = field(default_factory=dict)  # to the checkout that is bought first
+    mutation: str  # the type of its audit log entries
+    topic: str  # the outbox topic, with one event per successful operation
+    moved: tuple[str, ...]  # the counts and amounts that it changes in the provider's summary
+    done: dict[str, Any]  # the order's fields after a success
+    undone: dict[str, Any] | None  # the order's fields otherwise, or None if there is no order
+    already: str  # the error code for a new key after a success
+    changes: dict[str, Any] = field(default_factory=dict)  # fields of the initial checkout
 
 
 VERBS = {
-    one.name: one
-    for one in (
+    operation.name: operation
+    for operation in (
         Verb(
             name="complete",
             operation="charge",
@@ -81,7 +81,7 @@ VERBS = {
 
 @dataclass
 class Intention:
-    """One thing that is wanted once, of a checkout or of the order that it became."""
+    """A request on a checkout or order that must take effect at most once."""
 
     shop: Shop  # reached over HTTP
     verb: Verb
@@ -92,7 +92,7 @@ class Intention:
     tokens: dict[str, str] = field(default_factory=dict)  # each key pays with its own
 
     def send(self, key: str, headers: dict[str, str] | None = None) -> Reply | None:
-        """Ask for it; None when no answer came."""
+        """Send the request. Return None if no response arrives."""
         try:
             if self.verb.name == "complete":
                 body = {"payment": self.payment} if self.payment and key == self.key else {}
@@ -107,12 +107,12 @@ class Intention:
     def report_outcomes(self) -> None:
         """Deliver new webhooks, if Sarvex cannot learn outcomes in another way."""
         if self.variant.reads_events:
-            # The server can be down, or die of an event. The next call delivers it again.
+            # The server can be down, or crash on an event. The next call delivers it again.
             with suppress(requests.RequestException):
                 self.shop.deliver_events()
 
     def moved(self, summary: Summary) -> list[int]:
-        """Return how often the provider did it, and how much money that moved, each as one."""
+        """Return the provider's counts, and its amounts as multiples of `AMOUNT`."""
         figures = [getattr(summary, name) for name in self.verb.moved]
         return [
             figure // AMOUNT if name.startswith("amount_") and figure % AMOUNT == 0 else figure
@@ -121,15 +121,15 @@ class Intention:
 
 
 def begin(verb: str, shop: Shop, variant: Variant) -> Intention:
-    """Have everything ready to ask for the verb."""
-    wanted = VERBS[verb]
-    if wanted.name == "complete":
-        return Intention(shop, wanted, shop.checkout(), variant)
-    order = shop.buy(**wanted.changes)
+    """Create the checkout or order that the operation needs."""
+    definition = VERBS[verb]
+    if definition.name == "complete":
+        return Intention(shop, definition, shop.checkout(), variant)
+    order = shop.buy(**definition.changes)
     if verb == "refund" and variant.refunds_after_settlement:
         shop.provider().settle()
-    # The guardian of the purchase need not be waited for: it is due now, and finds it done.
+    # Make the purchase's recovery event due now, to avoid waiting for it.
     shop.let_time_pass(60)
-    intention = Intention(shop, wanted, order, variant)
+    intention = Intention(shop, definition, order, variant)
     intention.report_outcomes()
     return intention

@@ -38,7 +38,7 @@ STARTED_BY_WORKER = ("worker: accept not committed", "worker: accepted, not sent
 APPROVED = "web: approved, not answered"
 POSTED = "event: capture not committed"
 POINTS = (WAITING, *WEB, *WORKER, *EVENT, *LOOK_UP)
-# Nobody has been asked to move money when these die, so nothing may have moved.
+# These points precede any provider call, so no money may have moved.
 NEVER_ACCEPTED = {WAITING, "web: accept not committed", "worker: accept not committed"}
 NEVER_SENT = {
     *NEVER_ACCEPTED,

@@ -1,8 +1,8 @@
-"""Where a process of the crash tests may die: hooks that exist in the tests' processes only.
+"""Crash points: hooks that are installed only in the crash tests' processes.
 
 A point is armed by a file that holds its name and a merchant's id. The first process that reaches
 the point with that merchant's work renames the file and kills itself with SIGKILL. The merchant
-matters because the stack still works on what earlier tests have left.
+matters because the stack is still processing work from earlier tests.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ def die_at(point: str, arguments: Sequence[object]) -> None:
     """Kill this process if the point is armed for the merchant of the hooked call's `arguments`."""
     try:
         armed, _, merchant = ARMED.read_text().partition("\n")
-        if armed != point or not any(_belongs_to(merchant, one) for one in arguments):
+        if armed != point or not any(_belongs_to(merchant, argument) for argument in arguments):
             return
         ARMED.rename(ARMED.with_name(f"{os.getpid()}.victim"))
     except FileNotFoundError:
@@ -71,7 +71,7 @@ def _after(module: Any, name: str, *points: str) -> None:
 
 
 def _after_answering(module: Any, *points: str) -> None:
-    """Die where a final answer was written with what it tells of, and nothing is committed."""
+    """Die after a final response and its effect are written, before the commit."""
     real: Callable[..., Any] = module.write
 
     @wraps(real)
@@ -85,7 +85,7 @@ def _after_answering(module: Any, *points: str) -> None:
 
 
 def _after_pending(*points: str) -> None:
-    """Die where a provider's "accepted, decided later" is written and not committed."""
+    """Die after a pending outcome is written, before the commit."""
     real: Callable[..., Any] = settle.record_unresolved
 
     @wraps(real)
@@ -128,7 +128,7 @@ def _wrap(module: Any, name: str, *, before: tuple[str, ...], after: tuple[str, 
 
 
 def load_everything() -> None:
-    """Load what first requests and tasks load, so that what is forked anew need not again."""
+    """Preload the modules that requests and tasks import lazily, so that forks start quickly."""
     import_module(settings.ROOT_URLCONF)
     subscribers = [path for paths in settings.OUTBOX_SUBSCRIBERS.values() for path in paths]
     providers = (settings.PAYMENT_HANDLERS, settings.PAYOUT_PROVIDERS, settings.CARD_ISSUERS)
@@ -145,18 +145,18 @@ def load_everything() -> None:
         getattr(stripe, name)
     for name in ("Adyen", "orders.handlers.braintree.sdk", "orders.handlers.paypal.sdk"):
         import_module(name)
-    gc.freeze()  # and so that a collection there does not copy it
+    gc.freeze()  # garbage collection in a fork would otherwise copy these objects
 
 
 def install() -> None:
-    """Put the hooks in, shorten the pauses that tests would only wait for, and shift the clock."""
+    """Install the hooks, shorten the backoffs and shift the clock."""
     load_everything()
     shift = float(os.environ.get("SARVEX_CLOCK_SHIFT", "0"))
     if shift:
         time_machine.travel(datetime.now(UTC) + timedelta(seconds=shift)).start()
     settle.FIRST_LOOK = timedelta(seconds=0.5)
     look_up.LOOK_MARGIN = timedelta(seconds=1)
-    # The request's and the worker's way to the provider.
+    # Submission by a request or a worker.
     _after(accept, "write", "web: accept not committed", "worker: accept not committed")
     # A guarded statement commits by itself, so its last uncommitted moment is before it.
     _before(accept, "write_guarded", "web: accept not committed")
@@ -182,14 +182,14 @@ def install() -> None:
     _arm_deferred_point_before(system_writes, "move_money")
     _after(authorize, "accept", APPROVED)
     _after(postings, "post", POSTED)
-    # A person's word.
+    # Manual resolution.
     _before(resolve_operation, "_resolve", "web: provider asked, nothing written")
     _after_answering(keys, "web: answer stored, not committed")
     _after(resolve_operation, "_resolve", "web: settled by hand, not answered")
     # The provider's event.
     _after(stored_events, "store", "event: kept, not worked on")
     _after(receive_event, "apply_event", "event: settled, not marked")
-    # The reconciler, and whoever else looks up.
+    # Look-ups.
     _after(look_up, "_begin", "look-up: begun, not asked")
     _before(look_up, "settle", "look-up: answered, not settled")
     _after(look_up, "look_up", "look-up: settled")

@@ -1,4 +1,4 @@
-"""Run a cell of the crash matrix: somebody dies, somebody asks or not, and all comes to rest."""
+"""Run a cell of the crash matrix: crash, follow up, recover and check."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from tests.shop import Shop, new_key, open_shop_at
 
 @dataclass
 class Verdict:
-    """What one run of a cell came to, and how long that took from the first request to rest."""
+    """A run's outcome, and its duration from the first request to the end of recovery."""
 
     outcome: str
     seconds: float
@@ -33,10 +33,10 @@ def shop_for(stack: CrashStack, cell: Cell) -> Shop:
 
 
 def run_cell(stack: CrashStack, shop: Shop, cell: Cell) -> Verdict:
-    """Let somebody die at the point, ask again or not, and hold what is left against the promise.
+    """Kill a process at the crash point, run the follow-up and check the invariants.
 
     Raises:
-        AssertionError: an effect too many, one lost, or something that never comes to rest.
+        AssertionError: an effect is duplicated or lost, or recovery does not finish.
     """
     stack.wait_until_up()
     if cell.verb in SPENDING:
@@ -44,30 +44,32 @@ def run_cell(stack: CrashStack, shop: Shop, cell: Cell) -> Verdict:
     if cell.verb in PROTOCOLS:
         began = time.monotonic()
         return Verdict(run_protocol_cell(stack, shop, cell), time.monotonic() - began)
-    wanted = begin("complete" if cell.operation_type == "charge" else cell.verb, shop, cell.variant)
-    come_to_rest(shop)  # so that whoever dies dies of this
+    intention = begin(
+        "complete" if cell.operation_type == "charge" else cell.verb, shop, cell.variant
+    )
+    come_to_rest(shop)  # so that setup cannot trigger the crash
     began = time.monotonic()
     if cell.verb in (*HAND_OFFS, SECOND_REQUEST):
         run = run_hand_off if cell.verb in HAND_OFFS else run_second_request
-        return Verdict(run(stack, wanted, cell), time.monotonic() - began)
-    die(stack, wanted, cell)
+        return Verdict(run(stack, intention, cell), time.monotonic() - began)
+    die(stack, intention, cell)
     let_time_pass(stack, shop)
     if cell.leaves_unsent_operation:
         proof = proof_of(shop)
         if cell.operation_type not in proof.absence:
-            return Verdict(release_and_retry(stack, wanted, cell), time.monotonic() - began)
+            return Verdict(release_and_retry(stack, intention, cell), time.monotonic() - began)
         let_time_pass(stack, shop, proof.absence_delay.total_seconds())
-    answer = None
+    response = None
     if cell.follow_up == "same key":
-        answer = ask_until_final(wanted, wanted.key)
+        response = ask_until_final(intention, intention.key)
     elif cell.follow_up == "new key":
-        answer = ask_until_final(wanted, new_key("other"))
-    if answer is not None:
-        let_time_pass(stack, shop)  # what was promised for later is due at once
-    come_to_rest(shop, wanted.report_outcomes)
+        response = ask_until_final(intention, new_key("other"))
+    if response is not None:
+        let_time_pass(stack, shop)  # make deferred outbox events due
+    come_to_rest(shop, intention.report_outcomes)
     seconds = time.monotonic() - began
     stack.wait_until_up()
-    check(wanted, cell, answer)
-    if answer is None:
+    check(intention, cell, response)
+    if response is None:
         return Verdict("nothing" if cell.nothing_was_sent else "done", seconds)
-    return Verdict(str(answer.status), seconds)
+    return Verdict(str(response.status), seconds)

@@ -71,7 +71,7 @@ def selected_cells() -> list[Cell]:
 
 
 def description() -> str:
-    """Tell which cells were drawn for this commit, and how to run one of them again."""
+    """Describe the cells sampled for this commit, and how to rerun one."""
     if proof.IS_FULL:
         return f"crash matrix: all {len(CELLS)} cells"
     drawn = "\n".join(f"  {cell}" for cell in _sample())
@@ -102,9 +102,9 @@ def _sample() -> list[Cell]:
 
 
 def _commit() -> str:
-    """Return the commit that is checked out; nothing without git or a repository."""
+    """Return the current commit, or an empty string without git or a repository."""
     if not shutil.which("git"):
         return ""
-    asking = ["git", "rev-parse", "HEAD"]
-    found = subprocess.run(asking, cwd=CHECKOUT, capture_output=True, text=True, check=False)
-    return found.stdout.strip()
+    command = ["git", "rev-parse", "HEAD"]
+    result = subprocess.run(command, cwd=CHECKOUT, capture_output=True, text=True, check=False)
+    return result.stdout.strip()

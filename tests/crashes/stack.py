@@ -22,8 +22,8 @@ from sarvex.dev import servers
 from tests.databases import own_database
 from tests.processes import api_bases, free_port, running
 
-# Nobody waits for them: a test lets time pass by the database's clock. They are long, so that no
-# busy machine comes near them.
+# Tests advance the database's clock instead of waiting for these. They are long enough that a busy
+# machine never reaches them.
 DURATIONS = {
     "SARVEX_PROVIDER_TIMEOUT": "20",
     "SARVEX_STALE_AFTER": "60",
@@ -35,7 +35,7 @@ WEB_PROCESSES = 2
 
 @dataclass
 class CrashStack:
-    """Where the stack is reached, and the processes that may be killed."""
+    """The stack's URL and the processes that tests can kill."""
 
     url: str
     stripe: SandboxControl
@@ -90,15 +90,14 @@ class CrashStack:
 
     @property
     def is_armed(self) -> bool:
-        """Whether nobody has died yet."""
+        """Whether the armed point has yet to be reached."""
         return self.crash_file.exists()
 
     def disarm(self) -> None:
-        """Let nobody die any more."""
         self.crash_file.unlink(missing_ok=True)
 
     def kill(self, which: str) -> None:
-        """Kill every process that serves or works, with SIGKILL, but not what starts them anew."""
+        """Send SIGKILL to the web or worker processes, but not to their supervisor."""
         parent = psutil.Process((self.web if which == "web" else self.worker).pid)
         for server in parent.children():
             for child in server.children():
@@ -106,23 +105,23 @@ class CrashStack:
                     os.kill(child.pid, signal.SIGKILL)
 
     def wait_until_up(self) -> None:
-        """Return when the web server answers again, with all of its processes.
+        """Wait until the web server responds and all of its processes are running.
 
-        One of two answers as well, but when the other has just died a second time the whole server
-        is about to go.
+        A response is not enough: one process can respond while the server is about to exit because
+        the other has died twice.
         """
         deadline = time.monotonic() + 30
         while time.monotonic() < deadline:
-            if self._is_whole() and self._answers():
+            if self._has_all_processes() and self._responds():
                 return
             time.sleep(0.05)
         raise AssertionError("the web server did not come back")
 
-    def _is_whole(self) -> bool:
+    def _has_all_processes(self) -> bool:
         try:
             servers = psutil.Process(self.web.pid).children()
-            serving = [one for server in servers for one in server.children()]
-            return sum(self._is_alive(one) for one in serving) >= WEB_PROCESSES
+            serving = [process for server in servers for process in server.children()]
+            return sum(self._is_alive(process) for process in serving) >= WEB_PROCESSES
         except psutil.NoSuchProcess:
             return False
 
@@ -130,7 +129,7 @@ class CrashStack:
         is_dying = self.crash_file.with_name(f"{process.pid}.victim").exists()
         return not is_dying and process.status() != psutil.STATUS_ZOMBIE
 
-    def _answers(self) -> bool:
+    def _responds(self) -> bool:
         try:
             return requests.get(f"{self.url}/readyz", timeout=2).status_code == 200
         except requests.RequestException:
@@ -152,7 +151,7 @@ def crash_stack(
     worker_clock: float = 0,
     durations: Mapping[str, str] = DURATIONS,
 ) -> Iterator[CrashStack]:
-    """Run a stack with crash points until the block ends, its clocks wrong by so many seconds."""
+    """Run a stack with crash points until the block ends. Clock offsets are in seconds."""
     port = free_port()
     url, crash_file = f"http://127.0.0.1:{port}", folder / "armed"
     env = {
@@ -180,10 +179,10 @@ def crash_stack(
 
 @contextmanager
 def own_stack(name: str, folder: Path, *, stripe: str, **settings: Any) -> Iterator[CrashStack]:
-    """Run a crash stack on a database and a Valkey of its own, and connect this process to them.
+    """Run a crash stack on its own database and Valkey, and connect this process to them.
 
-    Its workers take whatever is due in their database, so that no other test may use it. `settings`
-    are those of `crash_stack`.
+    Its workers process all due work in that database, so no other test may use it. `settings` are
+    passed to `crash_stack`.
     """
     home = Path(os.environ["SARVEX_HOME"]) / name
     home.mkdir(exist_ok=True)

@@ -22,34 +22,34 @@ from tests.patience import PATIENCE
 from tests.shop import Reply, Shop
 from tests.threads import Threads
 
-# Seconds that pass at once: longer than any lease or pause in `stack.DURATIONS`. A cell lets them
-# pass up to three times, which must stay below the ten minutes after which a look-up no longer
-# expects a request to arrive: the provider's clock does not move along.
+# Seconds to advance time by: longer than any lease or backoff in `stack.DURATIONS`. A cell advances
+# up to three times. The total must stay below the ten minutes after which a look-up no longer
+# expects a request to arrive, because the provider's clock does not advance with it.
 LATER = 120.0
-# Whether somebody waits for the end of the asking transaction. Not `pg_stat_activity`: within one
-# transaction it never changes.
+# Whether another transaction is waiting for this one. `pg_stat_activity` would not work, because it
+# does not change within a transaction.
 HELD_UP = """
 SELECT EXISTS (SELECT FROM pg_locks WHERE NOT granted AND transactionid = pg_current_xact_id()::xid)
 """
 
 
-def die(stack: CrashStack, wanted: Intention, cell: Cell) -> None:
+def die(stack: CrashStack, intention: Intention, cell: Cell) -> None:
     """Send the first request, and return once a process has died and the request has ended."""
     with Threads(1) as pool:
-        _send_and_kill(stack, wanted, pool, cell).result()
+        _send_and_kill(stack, intention, pool, cell).result()
 
 
 def _send_and_kill(
-    stack: CrashStack, wanted: Intention, pool: Threads, cell: Cell
+    stack: CrashStack, intention: Intention, pool: Threads, cell: Cell
 ) -> Future[Reply | None]:
     where = cell.point.partition(": ")[2]
     if cell.point == WAITING:
-        model = CheckoutSession if wanted.verb.name == "complete" else Order
+        model = CheckoutSession if intention.verb.name == "complete" else Order
         return die_waiting(
-            stack, model, wanted.subject, lambda: pool.submit(wanted.send, wanted.key)
+            stack, model, intention.subject, lambda: pool.submit(intention.send, intention.key)
         )
-    provider, kind = wanted.shop.provider(), wanted.verb.operation
-    gate = f"gate-{wanted.key}" if where.startswith("provider") else ""
+    provider, kind = intention.shop.provider(), intention.verb.operation
+    gate = f"gate-{intention.key}" if where.startswith("provider") else ""
     if gate:
         when = "before" if where == "provider working" else "after"
         provider.gate(gate, when=when, kind=kind, times=1)
@@ -57,19 +57,19 @@ def _send_and_kill(
         provider.fault("drop_after", kind=kind)
     if not gate:
         point = "web: answered, not settled" if cell.who == "event" else cell.point
-        stack.arm(point, wanted.shop.id)
+        stack.arm(point, intention.shop.id)
     headers = {"Prefer": "respond-async"} if cell.who == "worker" else {}
-    sent = pool.submit(wanted.send, wanted.key, headers)
+    sent = pool.submit(intention.send, intention.key, headers)
     if gate:
         assert stack.stripe.waiting_at(gate, at_least=1) >= 1, "nobody came to the gate"
         stack.kill(cell.who)
         stack.stripe.open_gate(gate)
     elif cell.who == "event":
-        _die_of_event(stack, wanted, sent, cell.point)
+        _die_of_event(stack, intention, sent, cell.point)
     elif cell.point == "look-up: settle not committed":
         # Only a look-up that finds the outcome gets this far.
         sent.result(PATIENCE)
-        wait_until_dead(stack, cell.point, meanwhile=wanted.report_outcomes)
+        wait_until_dead(stack, cell.point, meanwhile=intention.report_outcomes)
     wait_until_dead(stack, cell.point)
     return sent
 
@@ -77,7 +77,7 @@ def _send_and_kill(
 def die_waiting(
     stack: CrashStack, row: type[Model], row_id: str, send: Callable[[], Future[Reply | None]]
 ) -> Future[Reply | None]:
-    """Kill the web server while its statement waits for a lock, which it gets all the same."""
+    """Kill the web server while its statement waits for a lock. The statement still gets it."""
     deadline = time.monotonic() + PATIENCE
     with transaction.atomic(), connection.cursor() as cursor:
         cursor.execute(
@@ -96,20 +96,20 @@ def die_waiting(
 
 
 def _die_of_event(
-    stack: CrashStack, wanted: Intention, sent: Future[Reply | None], point: str
+    stack: CrashStack, intention: Intention, sent: Future[Reply | None], point: str
 ) -> None:
-    """Let the request's own process die with the effect made, and the event's process after it."""
-    shop = wanted.shop
+    """Kill the request's process after the provider has acted, then the event's process."""
+    shop = intention.shop
     wait_until_dead(stack, "web: answered, not settled")
     sent.result(PATIENCE)
     stack.wait_until_up()
     stack.arm(point, shop.id)
-    provider, event_type = shop.provider(), wanted.variant.events[wanted.verb.operation]
+    provider, event_type = shop.provider(), intention.variant.events[intention.verb.operation]
     event = [event for event in provider.events() if event.type == event_type][-1]
-    # A provider sends an event again until it is taken; the server may be away at any moment.
+    # Resend the event until it is accepted, as a provider does. The server can be down.
     _resend_until(shop, event, lambda _: not stack.is_armed or _is_settled(shop, point))
     stack.disarm()
-    let_time_pass(stack, shop)  # whoever died had taken the look at the provider for itself
+    let_time_pass(stack, shop)  # expire the dead process's lease on the look-up
     _resend_until(shop, event, lambda status: status == 200)
 
 
@@ -127,9 +127,11 @@ def _resend_until(shop: Shop, event: SignedEvent, done: Callable[[int | None], b
 
 
 def _is_settled(shop: Shop, point: str) -> bool:
-    """Whether a worker was quicker than the event, so that nobody can die of settling by it."""
+    """Whether a worker settled first, so that the event cannot reach its crash point."""
     operations = Operation.objects.filter(merchant_id=shop.id)
-    return point == "event: settle not committed" and all(one.is_final for one in operations)
+    return point == "event: settle not committed" and all(
+        operation.is_final for operation in operations
+    )
 
 
 def wait_for(read):
@@ -151,23 +153,23 @@ def wait_until_dead(
         time.sleep(0.02)
 
 
-def ask_until_final(wanted: Intention, key: str) -> Reply:
-    """Ask as a good client does: the same request again while the answer says that it may help."""
+def ask_until_final(intention: Intention, key: str) -> Reply:
+    """Repeat the request while its response is lost, pending or retryable."""
     deadline = time.monotonic() + PATIENCE
     while time.monotonic() < deadline:
-        response = wanted.send(key)
+        response = intention.send(key)
         if response is not None and response.status != 202 and not response.json().get("retryable"):
             return response
-        wanted.report_outcomes()
+        intention.report_outcomes()
         time.sleep(0.05)
     raise AssertionError("no final answer")
 
 
 def let_time_pass(stack: CrashStack, shop: Shop, seconds: float = LATER) -> None:
-    """Let a dead sender count as gone, by the database's clock and without waiting for it.
+    """Advance time in the database, so that a dead sender's operation becomes stale.
 
-    Only once the provider works on nothing any more: time must not pass for a request that is
-    still being answered.
+    Wait for the provider to be idle first: time must not advance for a request that is still in
+    progress.
     """
     deadline = time.monotonic() + PATIENCE
     while shop.provider().requests(state="in_progress"):
@@ -177,17 +179,17 @@ def let_time_pass(stack: CrashStack, shop: Shop, seconds: float = LATER) -> None
 
 
 def come_to_rest(shop: Shop, meanwhile: Callable[[], None] = lambda: None) -> None:
-    """Return when the shop has no operation under way and every promise about it was kept."""
+    """Wait until the shop has no unresolved operations or undelivered outbox events."""
     deadline = time.monotonic() + PATIENCE
-    under_way = Operation.objects.filter(merchant_id=shop.id).exclude(status__in=Operation.FINAL)
-    owed = OutboxEvent.objects.filter(merchant=shop.id, delivered_at=None)
+    unresolved = Operation.objects.filter(merchant_id=shop.id).exclude(status__in=Operation.FINAL)
+    undelivered = OutboxEvent.objects.filter(merchant=shop.id, delivered_at=None)
     while time.monotonic() < deadline:
         meanwhile()
         publish_events()  # no process of this stack sends webhooks
-        if not under_way.exists() and not owed.exists():
+        if not unresolved.exists() and not undelivered.exists():
             return
         time.sleep(0.05)
     raise AssertionError(
-        f"not at rest: {list(under_way.values('id', 'status', 'error_code'))},"
-        f" owed {list(owed.values('topic', 'attempts', 'last_error'))}"
+        f"not at rest: {list(unresolved.values('id', 'status', 'error_code'))},"
+        f" owed {list(undelivered.values('topic', 'attempts', 'last_error'))}"
     )

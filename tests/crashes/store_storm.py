@@ -79,7 +79,7 @@ class StoreStorm:
         self._late_gates = [new_key("late")]
 
     def run(self, count):
-        """Make so many purchases, and return when nothing is left to do for them."""
+        """Make `count` purchases, and wait until all their work is done."""
         self._drop_requests()
         self._buy_in_rounds(count)
         let_time_pass(self.stack, self.shop)

@@ -1,4 +1,4 @@
-"""Everything dies at random while many purchases are made; then the same keys are sent again."""
+"""Kill processes and servers at random during many purchases, then retry with the same keys."""
 
 from __future__ import annotations
 
@@ -30,8 +30,8 @@ from tests.protocols.mcp import result_of
 from tests.shop import Reply, Shop, new_key
 
 AT_ONCE_AFTERWARDS = 20
-# Hundreds of requests at once on a few cores take seconds to come to sending; what comes to it
-# later than half of this is not sent, and would be tried again and again.
+# Hundreds of concurrent requests on a few cores take seconds to reach submission. A request that
+# takes more than half of the timeout is not sent, and would be retried indefinitely.
 DURATIONS = {
     "SARVEX_PROVIDER_TIMEOUT": "8",
     "SARVEX_STALE_AFTER": "16",
@@ -42,7 +42,7 @@ DURATIONS = {
 
 @dataclass
 class Sea:
-    """A stack of its own on servers of its own, which may all be killed."""
+    """A stack with dedicated servers, all of which can be killed."""
 
     stack: CrashStack
     shop: Shop
@@ -95,32 +95,32 @@ Strike = Callable[[Sea, random.Random], None]
 
 @dataclass(frozen=True, kw_only=True)
 class Aftermath:
-    """What a storm left: each of charges, orders and equal answers is to be one for each key."""
+    """A storm's results. `charges`, `orders` and `equal` must each equal `requests`."""
 
     requests: int
     struck: int
-    heard: int  # answers of 200 while the storm blew
+    heard: int  # successful responses during the storm
     charges: int
     orders: int
-    equal: int  # keys whose every 200, whenever it was heard, is the same byte for byte
+    equal: int  # keys whose successful responses were all byte-identical
     seconds: float
 
     @property
     def held(self) -> bool:
-        """Whether every key came to one charge, one order and one answer."""
+        """Whether every key has one charge, one order and identical responses."""
         return self.charges == self.orders == self.equal == self.requests
 
 
 @contextmanager
 def open_sea(folder: Path, stripe_url: str) -> Iterator[Sea]:
-    """Start PostgreSQL, Valkey, web, worker and beat for the storms alone."""
+    """Start a dedicated PostgreSQL, Valkey, web server, worker and beat."""
     home = folder / "home"
     home.mkdir(parents=True, exist_ok=True)
-    found = servers.start(home, kept=False)
-    env = {**os.environ, "DATABASE_URL": found.database_url, "REDIS_URL": found.redis_url}
+    running = servers.start(home, kept=False)
+    env = {**os.environ, "DATABASE_URL": running.database_url, "REDIS_URL": running.redis_url}
 
-    def manage(*words: str) -> str:
-        command = [sys.executable, "manage.py", *words]
+    def manage(*arguments: str) -> str:
+        command = [sys.executable, "manage.py", *arguments]
         return subprocess.run(
             command, cwd=CHECKOUT, env=env, check=True, capture_output=True, text=True
         ).stdout
@@ -129,119 +129,126 @@ def open_sea(folder: Path, stripe_url: str) -> Iterator[Sea]:
     key = "sk_test_" + name.replace("-", "")
     try:
         manage("migrate", "--verbosity", "0")
-        told = json.loads(
+        merchant = json.loads(
             manage("create_merchant", name, "--name", "Sea", "--currency", "usd",
                    "--stripe-secret-key", key, "--json", "--skip-key-check")
         )  # fmt: skip
         with crash_stack(
             folder,
-            database_url=found.database_url,
-            redis_url=found.redis_url,
+            database_url=running.database_url,
+            redis_url=running.redis_url,
             stripe=stripe_url,
             durations=DURATIONS,
         ) as stack:
-            shop = Shop(name, told["api_keys"], stack.url, {"account": key})
+            shop = Shop(name, merchant["api_keys"], stack.url, {"account": key})
             yield Sea(stack, shop, home, CartBuyer(shop))
     finally:
         servers.stop(home)
 
 
-def kill_processes(sea: Sea, dice: random.Random) -> None:
-    """Kill one or several processes of the service, whichever the dice name, with their own."""
-    roots = [sea.stack.web.pid, sea.stack.worker.pid]
-    found = [one for root in roots for one in psutil.Process(root).children(recursive=True)]
-    for victim in dice.sample(found, k=min(len(found), dice.randint(1, 3))):
+def kill_processes(site: Sea, rng: random.Random) -> None:
+    """Kill up to three random web or worker processes, and their children."""
+    roots = [site.stack.web.pid, site.stack.worker.pid]
+    processes = [
+        process for root in roots for process in psutil.Process(root).children(recursive=True)
+    ]
+    for victim in rng.sample(processes, k=min(len(processes), rng.randint(1, 3))):
         with suppress(psutil.NoSuchProcess):
-            for one in (victim, *victim.children(recursive=True)):
+            for child in (victim, *victim.children(recursive=True)):
                 with suppress(psutil.NoSuchProcess):
-                    one.kill()
+                    child.kill()
 
 
-def kill_postgres(sea: Sea, dice: random.Random) -> None:
+def kill_postgres(site: Sea, rng: random.Random) -> None:
     """Kill PostgreSQL as a power cut would, and start it again."""
-    known = endpoints.read(sea.home)
-    assert known is not None
-    os.kill(known.postgres_pid, signal.SIGKILL)
-    time.sleep(dice.random())
-    servers.start(sea.home, kept=False)
+    running = endpoints.read(site.home)
+    assert running is not None
+    os.kill(running.postgres_pid, signal.SIGKILL)
+    time.sleep(rng.random())
+    servers.start(site.home, kept=False)
 
 
-def kill_redis(sea: Sea, dice: random.Random) -> None:
+def kill_redis(site: Sea, rng: random.Random) -> None:
     """Flush, hang or kill Redis, and bring it back."""
-    known = endpoints.read(sea.home)
-    assert known is not None
-    choice = dice.choice(["flush", "hang", "kill"])
+    running = endpoints.read(site.home)
+    assert running is not None
+    choice = rng.choice(["flush", "hang", "kill"])
     if choice == "flush":
-        redis.Redis.from_url(known.redis_url).flushall()
+        redis.Redis.from_url(running.redis_url).flushall()
     elif choice == "hang":
-        os.kill(known.valkey_pid, signal.SIGSTOP)
-        time.sleep(1 + dice.random())
-        os.kill(known.valkey_pid, signal.SIGCONT)
+        os.kill(running.valkey_pid, signal.SIGSTOP)
+        time.sleep(1 + rng.random())
+        os.kill(running.valkey_pid, signal.SIGCONT)
     else:
-        os.kill(known.valkey_pid, signal.SIGKILL)
-        time.sleep(dice.random())
-        servers.start(sea.home, kept=False)
+        os.kill(running.valkey_pid, signal.SIGKILL)
+        time.sleep(rng.random())
+        servers.start(site.home, kept=False)
 
 
-def kill_anything(sea: Sea, dice: random.Random) -> None:
-    """Kill whatever the dice name: processes of the service, PostgreSQL or Redis."""
-    dice.choice([kill_processes, kill_processes, kill_postgres, kill_redis])(sea, dice)
+def kill_anything(site: Sea, rng: random.Random) -> None:
+    """Kill service processes, PostgreSQL or Redis, at random."""
+    rng.choice([kill_processes, kill_processes, kill_postgres, kill_redis])(site, rng)
 
 
 def blow(
-    sea: Sea, stripe: SandboxControl, strike: Strike, *, requests: int, dice: random.Random
+    site: Sea, stripe: SandboxControl, strike: Strike, *, requests: int, rng: random.Random
 ) -> Aftermath:
-    """Make so many purchases at once while something dies, and send every key twice afterwards.
+    """Make concurrent purchases while `strike` kills processes, then retry every key twice.
 
-    Half of them are an agent's carts, all of one product and under one mandate.
-    Must be called by the main thread: servers end with the thread that started them.
+    Half of the purchases are an agent's carts, all of one product and under one mandate. Call this
+    from the main thread: servers exit with the thread that started them.
 
     Raises:
-        AssertionError: a key gets no final answer, or one that is neither success nor "try again";
-            or the stock or the mandate does not count each cart once.
+        AssertionError: a key gets no final response or a non-retryable error, or the stock or the
+            mandate does not count each cart once.
     """
     began = time.monotonic()
-    shop, account, struck = sea.shop, sea.shop.headers["account"], 0
-    sea.stack.wait_until_up()
+    shop, account, struck = site.shop, site.shop.headers["account"], 0
+    site.stack.wait_until_up()
     before = stripe.summary(account).charges
     purchases = [
         Purchase(shop, agent, agent.open() if agent else shop.checkout(), new_key("storm"))
-        for agent in islice(cycle([sea.agent, None]), requests)
+        for agent in islice(cycle([site.agent, None]), requests)
     ]
     with ThreadPoolExecutor(requests) as pool:
         sent = [pool.submit(purchase.send) for purchase in purchases]
-        while not all(one.done() for one in sent):
-            time.sleep(0.3 + dice.random() / 2)
-            strike(sea, dice)
+        while not all(future.done() for future in sent):
+            time.sleep(0.3 + rng.random() / 2)
+            strike(site, rng)
             struck += 1
-    heard = [one.result() for one in sent]
-    sea.stack.wait_until_up()
+    during = [future.result() for future in sent]
+    site.stack.wait_until_up()
     with ThreadPoolExecutor(AT_ONCE_AFTERWARDS) as pool:
         after = list(pool.map(Purchase.send_until_final, purchases))
         again = list(pool.map(Purchase.send_until_final, purchases))
-    sea.carts += sum(purchase.agent is not None for purchase in purchases)
-    sea.agent.check_counted(sea.carts)
+    site.carts += sum(purchase.agent is not None for purchase in purchases)
+    site.agent.check_counted(site.carts)
     orders = _orders(shop, {purchase.checkout for purchase in purchases})
-    answers = zip(heard, after, again, strict=True)
+    responses = zip(during, after, again, strict=True)
     return Aftermath(
         requests=requests,
         struck=struck,
-        heard=sum(one is not None for one in heard),
+        heard=sum(response is not None for response in during),
         charges=stripe.summary(account).charges - before,
         orders=len(orders) if len(orders) == len(set(orders)) else -1,
-        equal=sum(len({one.content for one in told if one}) == 1 for told in answers),
+        equal=sum(
+            len({response.content for response in replies if response}) == 1
+            for replies in responses
+        ),
         seconds=time.monotonic() - began,
     )
 
 
 def _orders(shop: Shop, checkouts: set[str]) -> list[str]:
     """Return the order ids of the checkouts, page by page."""
-    found, cursor = [], ""
+    order_ids, cursor = [], ""
     while True:
         document = shop.get(f"{{m}}/orders?limit=100{cursor}").json()
-        found += [
-            one["order_id"] for one in document["data"] if one["checkout_session_id"] in checkouts
+        order_ids += [
+            order["order_id"]
+            for order in document["data"]
+            if order["checkout_session_id"] in checkouts
         ]
         if document["next_cursor"] is None:
-            return found
+            return order_ids
         cursor = f"&cursor={document['next_cursor']}"

@@ -1,4 +1,4 @@
-"""A process dies of somebody's step; they send the form again, and a colleague sends theirs."""
+"""A process dies during a staff action. The user resubmits, and a colleague submits too."""
 
 from __future__ import annotations
 
@@ -26,21 +26,21 @@ SETTLING = (
     "web: answer stored, not committed",
     "web: settled by hand, not answered",
 )
-# The other verbs take the same way through the back office as a refund.
+# The other actions use the same back office code as a refund.
 VERBS_OF_STAFF = ("refund", "approve", "capture", "void") if proof.IS_FULL else ("refund",)
 CELLS = [
     *((verb, point) for verb in VERBS_OF_STAFF for point in WEB),
     *(("settle", point) for point in SETTLING),
 ]
-# Where a colleague may find that nothing was begun, that it was not sent, or that it was done.
+# Points after which a colleague finds the operation not started, not sent or complete.
 FORKS = {
     "web: accept not committed",
     "web: accepted, not sent",
     "web: settle not committed",
     "web: provider asked, nothing written",
 }
-# What is said as long as sending the form again may still change something.
-AGAIN = (
+# Messages that mean that the outcome is not final yet.
+RETRY_MESSAGES = (
     "Still in progress.",
     "it is being checked.",
     "Press the button again.",
@@ -48,69 +48,67 @@ AGAIN = (
 
 
 @dataclass(frozen=True)
-class Step:
-    """A step that two people are about to take, each before a form of their own."""
+class Action:
+    """An action for which two users each have a form open."""
 
-    wanted: Intention  # what is to happen once, of an order or checkout
+    intention: Intention  # must take effect once
     mine: Form
     theirs: Form
-    decision: str = ""  # the line that a person's decision leaves besides
+    decision: str = ""  # the type of the additional audit log entry, if any
 
 
 @dataclass(frozen=True)
-class People:
-    """Who works at this stack."""
-
+class Users:
     me: Person
     colleague: Person
     support: Person
 
 
 @pytest.fixture(scope="module")
-def people(stack: CrashStack) -> People:
-    """Sign everybody in."""
+def users(stack: CrashStack) -> Users:
+    """Sign in all three users."""
     groups = ("finance", "finance", "support")
-    return People(*(staff_of(group).at(stack.url) for group in groups))
+    return Users(*(staff_of(group).at(stack.url) for group in groups))
 
 
-def begin(stack: CrashStack, people: People, verb: str) -> Step:
-    """Let two people come to the same question."""
+def begin(stack: CrashStack, users: Users, verb: str) -> Action:
+    """Open the same action's form for two users."""
     shop = open_shop("acme", sandbox=stack.stripe).at(stack.url)
-    me, colleague = people.me, people.colleague
+    me, colleague = users.me, users.colleague
     if verb == "settle":
         return _settle(stack, shop, me, colleague)
     name = "refund" if verb == "approve" else verb
     order_id = shop.bought(**VERBS[name].changes)
-    said = {"reason": "Never arrived"} if verb == "refund" else {}
-    address, decision = f"/admin/purchases/{order_id}/{verb}/", ""
+    fields = {"reason": "Never arrived"} if verb == "refund" else {}
+    path, decision = f"/admin/purchases/{order_id}/{verb}/", ""
     if verb == "approve":
         refund_page = f"/admin/purchases/{order_id}/refund/"
-        form = people.support.opens(refund_page, reason="Never arrived")
+        form = users.support.opens(refund_page, reason="Never arrived")
         assert "You have asked finance" in form.send().text
         request = RefundRequest.objects.get(order_id=order_id)
-        address, decision = f"/admin/orders/refundrequest/{request.id}/approve/", "approve_refund"
+        path, decision = f"/admin/orders/refundrequest/{request.id}/approve/", "approve_refund"
     let_time_pass(stack, shop)
     come_to_rest(shop)
-    forms = (me.opens(address, **said), colleague.opens(address, **said))
-    return Step(Intention(shop, VERBS[name], order_id), *forms, decision)
+    forms = (me.opens(path, **fields), colleague.opens(path, **fields))
+    return Action(Intention(shop, VERBS[name], order_id), *forms, decision)
 
 
-def _settle(stack: CrashStack, shop: Shop, me: Person, colleague: Person) -> Step:
-    """Let a charge be made, and its outcome be lost at a provider that answers no question."""
+def _settle(stack: CrashStack, shop: Shop, me: Person, colleague: Person) -> Action:
+    """Make a charge whose response is lost and whose look-ups fail."""
     checkout = shop.checkout()
     stack.stripe.fault("drop_after", account=shop.account, method="POST")
     stack.stripe.fault("error_before", account=shop.account, method="GET", status=500, times=None)
     response = shop.complete(checkout, new_key())
     assert response.status == 202, response.content
-    [made] = [
-        one["data"]["object"]["id"]
-        for one in stack.stripe.events(shop.account)
-        if one["type"] == "payment_intent.succeeded"
+    [reference] = [
+        event["data"]["object"]["id"]
+        for event in stack.stripe.events(shop.account)
+        if event["type"] == "payment_intent.succeeded"
     ]
-    address = f"/admin/orders/operation/{response.json()['id']}/settle/"
-    said = {"verdict": "succeeded", "reference": made, "reason": "The dashboard shows it"}
-    forms = (me.opens(address, **said), colleague.opens(address, **said))
-    return Step(Intention(shop, VERBS["complete"], checkout), *forms, "resolve_operation")
+    path = f"/admin/orders/operation/{response.json()['id']}/settle/"
+    fields = {"verdict": "succeeded", "reference": reference, "reason": "The dashboard shows it"}
+    forms = (me.opens(path, **fields), colleague.opens(path, **fields))
+    return Action(Intention(shop, VERBS["complete"], checkout), *forms, "resolve_operation")
 
 
 def die(stack: CrashStack, form: Form, point: str, shop: Shop) -> None:
@@ -134,61 +132,61 @@ def die(stack: CrashStack, form: Form, point: str, shop: Shop) -> None:
     stack.wait_until_up()
 
 
-def sent_until_it_is_known(form: Form) -> str:
-    """Send a form for as long as its sender is told that it may help; return the last page."""
+def submit_until_final(form: Form) -> str:
+    """Resubmit a form until the outcome is final, and return the last page's text."""
     deadline = time.monotonic() + PATIENCE
     while time.monotonic() < deadline:
         page_text = form.send().text
-        if not any(words in page_text for words in AGAIN):
+        if not any(message in page_text for message in RETRY_MESSAGES):
             return page_text
     raise AssertionError("the outcome did not become known")
 
 
-def check(stack: CrashStack, step: Step) -> None:
-    """Hold what is left against the promise: one effect, one line, one order as it should be."""
-    wanted, shop = step.wanted, step.wanted.shop
-    stack.stripe.clear_faults()  # what a person has said alone is compared once the provider speaks
+def check(stack: CrashStack, action: Action) -> None:
+    """Check for exactly one effect, one audit log entry and the expected order."""
+    intention, shop = action.intention, action.intention.shop
+    stack.stripe.clear_faults()  # so that a manual resolution can be verified at the provider
     let_time_pass(stack, shop)
     come_to_rest(shop)
-    assert set(wanted.moved(stack.stripe.summary(shop.account))) == {1}
+    assert set(intention.moved(stack.stripe.summary(shop.account))) == {1}
     order = Order.objects.get(merchant_id=shop.id)
-    assert {name: getattr(order, name) for name in wanted.verb.done} == wanted.verb.done
+    assert {name: getattr(order, name) for name in intention.verb.done} == intention.verb.done
     assert (order.amount_refund_pending, order.amount_refunded_externally) == (0, 0)
-    operations = Operation.objects.filter(merchant_id=shop.id, type=wanted.verb.operation)
+    operations = Operation.objects.filter(merchant_id=shop.id, type=intention.verb.operation)
     assert list(operations.values_list("status", flat=True)).count("succeeded") == 1
-    lines = [
-        (one["mutation_type"], one["local_status"])
-        for one in shop.mutations()
-        if one["local_status"] == "succeeded"
+    entries = [
+        (entry["mutation_type"], entry["local_status"])
+        for entry in shop.mutations()
+        if entry["local_status"] == "succeeded"
     ]
-    for kind in filter(None, (wanted.verb.mutation, step.decision)):
-        assert lines.count((kind, "succeeded")) == 1, f"{kind}: {lines}"
+    for kind in filter(None, (intention.verb.mutation, action.decision)):
+        assert entries.count((kind, "succeeded")) == 1, f"{kind}: {entries}"
 
 
-class TestAStepWhoseProcessDied:
+class TestCrashedAction:
     @pytest.mark.parametrize(("verb", "point"), CELLS)
-    def test_is_taken_once_when_its_form_is_sent_again_and_a_colleague_is_told(
-        self, stack: CrashStack, people: People, verb: str, point: str
+    def test_runs_once_on_resubmission_and_informs_the_colleague(
+        self, stack: CrashStack, users: Users, verb: str, point: str
     ) -> None:
-        step = begin(stack, people, verb)
-        die(stack, step.mine, point, step.wanted.shop)
+        action = begin(stack, users, verb)
+        die(stack, action.mine, point, action.intention.shop)
 
-        mine = sent_until_it_is_known(step.mine)
-        theirs = sent_until_it_is_known(step.theirs)
+        mine = submit_until_final(action.mine)
+        theirs = submit_until_final(action.theirs)
 
-        check(stack, step)
+        check(stack, action)
         assert "Not done." not in mine
         assert "Not done." in theirs or "before you; the refund was sent once." in theirs
 
     @pytest.mark.parametrize(("verb", "point"), [cell for cell in CELLS if cell[1] in FORKS])
-    def test_is_taken_once_when_a_colleague_comes_first(
-        self, stack: CrashStack, people: People, verb: str, point: str
+    def test_runs_once_if_the_colleague_submits_first(
+        self, stack: CrashStack, users: Users, verb: str, point: str
     ) -> None:
-        step = begin(stack, people, verb)
-        die(stack, step.mine, point, step.wanted.shop)
+        action = begin(stack, users, verb)
+        die(stack, action.mine, point, action.intention.shop)
 
-        theirs = sent_until_it_is_known(step.theirs)
-        mine = sent_until_it_is_known(step.mine)
+        theirs = submit_until_final(action.theirs)
+        mine = submit_until_final(action.mine)
 
-        check(stack, step)
+        check(stack, action)
         assert "Not done." not in mine or "Not done." not in theirs

@@ -1,4 +1,4 @@
-"""Three hosts whose clocks are hours apart still agree on what is stale and what was charged."""
+"""Hosts whose clocks are hours apart still agree on stale operations and charges."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ CELLS = (
 
 
 @pytest.fixture(scope="module", params=[-HOUR, HOUR], ids=["worker behind", "worker ahead"])
-def apart(
+def skewed_stack(
     request: pytest.FixtureRequest, database: str, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[CrashStack]:
     """Run the workers an hour off, the web an hour off the other way, and Stripe two hours ahead.
@@ -50,22 +50,20 @@ def apart(
 
 @pytest.mark.parametrize(("point", "follow_up"), list(CELLS))
 class TestClocksThatAreHoursApart:
-    def test_change_nothing_of_the_promise(
-        self, apart: CrashStack, point: str, follow_up: str
+    def test_do_not_affect_recovery(
+        self, skewed_stack: CrashStack, point: str, follow_up: str
     ) -> None:
         cell = Cell("complete", point, follow_up)
 
-        run_cell(apart, shop_for(apart, cell), cell)
+        run_cell(skewed_stack, shop_for(skewed_stack, cell), cell)
 
 
 class TestAWorkerWhoseClockIsAhead:
-    def test_does_not_take_a_charge_in_flight_for_one_that_never_arrived(
-        self, apart: CrashStack
-    ) -> None:
-        shop = open_shop("apart").at(apart.url)
+    def test_does_not_treat_a_charge_in_flight_as_lost(self, skewed_stack: CrashStack) -> None:
+        shop = open_shop("apart").at(skewed_stack.url)
 
-        answer = shop.complete(shop.checkout(), "slow", "pm_sandbox_slow_1500ms")
+        response = shop.complete(shop.checkout(), "slow", "pm_sandbox_slow_1500ms")
 
-        assert answer.status == 200
-        assert apart.stripe.summary(shop.account).charges == 1
-        assert [one["retry_count"] for one in shop.operations()] == [0]
+        assert response.status == 200
+        assert skewed_stack.stripe.summary(shop.account).charges == 1
+        assert [operation["retry_count"] for operation in shop.operations()] == [0]

@@ -41,7 +41,7 @@ def crashtest(stack: CrashStack, **options: str) -> str:
 
 
 class TestCrashtest:
-    def test_holds_in_every_cell_and_says_so(
+    def test_reports_that_every_cell_passed(
         self, stack: CrashStack, stripe: SandboxControl
     ) -> None:
         assert "all 3 cells hold" in crashtest(stack, only="lost after")
@@ -60,7 +60,7 @@ class TestCrashtest:
             )
             assert "all 9 cells hold" in crashtest(stack, kill_web=kill, only="after")
 
-    def test_says_when_there_is_no_stack(self, stripe_url: str) -> None:
+    def test_reports_an_unreachable_stack(self, stripe_url: str) -> None:
         with pytest.raises(CommandError, match="is not responding"):
             call_command(
                 "crashtest", "http://127.0.0.1:9", merchant_key="x", agent_key="x",

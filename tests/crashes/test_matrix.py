@@ -1,4 +1,4 @@
-"""A process dies at every step, and each intention ends as one effect, or as none."""
+"""After a crash at any point, each request takes effect at most once."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A process that serves somebody's refund dies, and they press the same button again."""
+"""A process dies during a refund from the order page, and the user resubmits the form."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ POINTS = [
     "web: settled, not answered",
 ]
 
-AGAIN = ["it is being checked.", "still being worked on", "Press the button again."]
+RETRY_MESSAGES = ["it is being checked.", "still being worked on", "Press the button again."]
 
 
 @pytest.fixture
@@ -31,10 +31,8 @@ def shop(stack: CrashStack, stripe: SandboxControl) -> Shop:
 
 
 @pytest.mark.parametrize("point", POINTS)
-class TestAButtonWhoseProcessDied:
-    def test_can_be_pressed_again_and_sends_the_money_back_once(
-        self, stack: CrashStack, shop: Shop, point: str
-    ) -> None:
+class TestCrashedRefundForm:
+    def test_refunds_once_when_resubmitted(self, stack: CrashStack, shop: Shop, point: str) -> None:
         order_id = shop.bought()
         person = member_of(shop, "manager").at(stack.url)
         form = person.opens(f"/orders/{order_id}/refund", amount="10.00")
@@ -45,18 +43,18 @@ class TestAButtonWhoseProcessDied:
         let_time_pass(stack, shop)
         stack.wait_until_up()
 
-        answer = pressed_until_it_is_known(form)
+        page_text = submit_until_final(form)
 
-        assert "10.00 USD refunded." in answer
+        assert "10.00 USD refunded." in page_text
         assert shop.order(order_id)["amount_refunded"] == 1000
         assert stack.stripe.summary(shop.account).refunds == 1
 
 
-def pressed_until_it_is_known(form: Form) -> str:
-    """Press the button for as long as we are told to, and return what is said then."""
+def submit_until_final(form: Form) -> str:
+    """Resubmit the form until the outcome is final, and return the last page's text."""
     deadline = time.monotonic() + 60
     while time.monotonic() < deadline:
         page_text = form.send().text
-        if not any(words in page_text for words in AGAIN):
+        if not any(message in page_text for message in RETRY_MESSAGES):
             return page_text
     raise AssertionError("the outcome did not become known")

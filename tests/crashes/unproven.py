@@ -24,11 +24,11 @@ def proof_of(shop):
     return handler_for(shop.handler, Merchant.objects.get(id=shop.id)).proof
 
 
-def release_and_retry(stack, wanted, cell):
+def release_and_retry(stack, intention, cell):
     """Check the hold, end the operation, and pay with a new key. Return what ended it."""
-    shop = wanted.shop
-    operations = Operation.objects.filter(merchant=shop.id, idempotency_key=wanted.key)
-    _check_hold(stack, wanted, cell, operations)
+    shop = intention.shop
+    operations = Operation.objects.filter(merchant=shop.id, idempotency_key=intention.key)
+    _check_hold(stack, intention, cell, operations)
     operation = _look_up_after(stack, shop, operations, DAY)
     if operation.cancel_requested_at and not operation.is_final:
         shop.deliver_events()
@@ -40,46 +40,46 @@ def release_and_retry(stack, wanted, cell):
         ending = "resolved by staff"
         mark_failed(staff_at(stack.url), operation.id)
     let_time_pass(stack, shop)  # Sarvex reads the payment again a while after a manual verdict
-    come_to_rest(shop, wanted.report_outcomes)
+    come_to_rest(shop, intention.report_outcomes)
     assert operations.get().status == "failed"
-    assert ask_until_final(wanted, wanted.key).status == 402
-    _check_nothing_moved(wanted)
+    assert ask_until_final(intention, intention.key).status == 402
+    _check_nothing_moved(intention)
 
-    response = ask_until_final(wanted, new_key("other"))
+    response = ask_until_final(intention, new_key("other"))
     assert response.status == 200, response.content
     let_time_pass(stack, shop)
-    come_to_rest(shop, wanted.report_outcomes)
-    check(wanted, cell, response, released=operation.id)
+    come_to_rest(shop, intention.report_outcomes)
+    check(intention, cell, response, released=operation.id)
     return ending
 
 
-def _check_hold(stack, wanted, cell, operations):
-    operation = _look_up_after(stack, wanted.shop, operations, 60)
+def _check_hold(stack, intention, cell, operations):
+    operation = _look_up_after(stack, intention.shop, operations, 60)
     stack.wait_until_up()
     if cell.follow_up == "same key":
-        response = wait_for(lambda: wanted.send(wanted.key))
+        response = wait_for(lambda: intention.send(intention.key))
         assert (response.status, response.json()["id"]) == (202, operation.id), response.content
     elif cell.follow_up == "new key":
         key = new_key("other")
-        response = wait_for(lambda: wanted.send(key))
+        response = wait_for(lambda: intention.send(key))
         assert response.status == 409, response.content
     assert operations.get().status == "indeterminate"
-    _check_nothing_moved(wanted)
+    _check_nothing_moved(intention)
 
 
 def _look_up_after(stack, shop, operations, seconds):
     """Let time pass, and return the operation after a look-up that began later."""
     idle = operations.filter(looking_until=None, looks__gt=0)
-    looks = wait_for(idle.first).looks
+    look_ups = wait_for(idle.first).looks
     let_time_pass(stack, shop, seconds)
     operations.filter(status="indeterminate").update(next_look_at=Now())
-    return wait_for((idle.filter(looks__gt=looks) | operations.filter(status="failed")).first)
+    return wait_for((idle.filter(looks__gt=look_ups) | operations.filter(status="failed")).first)
 
 
-def _check_nothing_moved(wanted):
-    provider = wanted.shop.provider()
-    assert provider.requests(kind=wanted.verb.operation) == []
-    assert set(wanted.moved(provider.summary())) == {0}
+def _check_nothing_moved(intention):
+    provider = intention.shop.provider()
+    assert provider.requests(kind=intention.verb.operation) == []
+    assert set(intention.moved(provider.summary())) == {0}
 
 
 @cache

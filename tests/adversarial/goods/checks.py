@@ -77,7 +77,11 @@ def check_stock(shop, orders):
 
 def check_provider(shop, sales):
     payments = shop.provider().payments()
-    assert {one.reference: (one.captured, one.refunded) for one in payments if one.captured} == {
+    assert {
+        payment.reference: (payment.captured, payment.refunded)
+        for payment in payments
+        if payment.captured
+    } == {
         sale.payment: (sale.order.captured, sale.order.captured - sale.order.refundable)
         for sale in sales
         if sale.order.captured

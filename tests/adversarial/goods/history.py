@@ -59,12 +59,14 @@ class History:
         return [sale.order for sale in self.sales]
 
     def play(self, steps):
-        """Take a new order through at most so many actions, then end its pending refunds."""
+        """Run up to `steps` actions on a new order, then end its pending refunds."""
         sale = self._buy()
         self._check(sale)
         for _ in range(steps):
             actions = [action for action in ACTIONS if action.applies(sale)]
-            self._run(self.random.choices(actions, [one.weight for one in actions])[0], sale)
+            self._run(
+                self.random.choices(actions, [candidate.weight for candidate in actions])[0], sale
+            )
             if (sale.order.is_voided or sale.order.is_all_refunded) and sale.chance(0.4):
                 break
         while sale.order.refunds(PENDING):

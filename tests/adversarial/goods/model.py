@@ -51,7 +51,7 @@ class Money:
 
 @dataclass(eq=False)
 class Purpose:
-    """What money was for. Without units and shipping, it is goodwill."""
+    """The purpose of an amount. Without units and shipping, it is goodwill."""
 
     units: list[Unit] = field(default_factory=list)
     shipping: int = 0
@@ -112,7 +112,11 @@ class Order:
         return [unit for purpose in self.having(*statuses) for unit in purpose.units]
 
     def refunds(self, status):
-        return [one for one in self.money if one.status == status and one.source != "uncaptured"]
+        return [
+            movement
+            for movement in self.money
+            if movement.status == status and movement.source != "uncaptured"
+        ]
 
     def amount(self, status):
         return sum(refund.amount for refund in self.refunds(status))
@@ -212,13 +216,18 @@ class Order:
         def vat_of(units):
             return vat_in(price_of(unit for unit in units if RATES[unit.sku] == rate), rate)
 
-        money = [*(one for one in self.money if one.source == "uncaptured"), *refunds]
+        money = [
+            *(movement for movement in self.money if movement.source == "uncaptured"),
+            *refunds,
+        ]
         average = vat_of(self.units) / price_of(self.units)
-        vat, unnamed = self.total * average, sum(one.amount for one in money)
+        vat, unnamed = self.total * average, sum(movement.amount for movement in money)
         if unnamed == self.total or not self.captured:
             return 0, 0
         for purpose in self.having(SUCCEEDED):
-            if paid := min(sum(purpose.shares.get(one, 0) for one in money), purpose.price):
+            if paid := min(
+                sum(purpose.shares.get(movement, 0) for movement in money), purpose.price
+            ):
                 vat -= (vat_of(purpose.units) + purpose.shipping * average) * paid / purpose.price
                 unnamed -= paid
         rounding = 2 + len(money)

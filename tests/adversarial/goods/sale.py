@@ -128,7 +128,9 @@ class Sale:
 
     def _record(self, refund, purpose):
         order = self.order
-        failed = [unit for one in order.having(FAILED) if one.refund for unit in one.units]
+        failed = [
+            unit for failure in order.having(FAILED) if failure.refund for unit in failure.units
+        ]
         refund.may_repay = frozenset(unit.sku for unit in failed if unit in order.unrefunded)
         refund.follows_failure = bool(order.refunds(FAILED))
         order.money.append(refund)

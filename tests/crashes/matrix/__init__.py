@@ -1,1 +1,1 @@
-"""`make crash-matrix`: every cell of the crash matrix, many times in a row, on own stacks."""
+"""`make crash-matrix`: run every cell repeatedly on dedicated stacks."""

@@ -1,7 +1,7 @@
-"""`python -m tests.crashes.matrix`: every cell, many times in a row, and the page about it.
+"""`python -m tests.crashes.matrix`: run every cell repeatedly, and write the results page.
 
-Interrupt it at any time: what was run is kept, and the next start goes on from there as long as the
-code under test is the same. The first cell that does not hold ends it.
+Results are saved, so an interrupted run resumes as long as the code under test is unchanged. The
+run stops at the first failing cell.
 """
 
 from __future__ import annotations
@@ -30,14 +30,14 @@ PAGE = servers.CHECKOUT / "docs/contributors/crash-matrix.md"
 
 
 def main() -> None:
-    """Run what is missing; exit 1 with one line when a cell did not hold."""
+    """Do the remaining runs. Exit with status 1 and a one-line error if a cell fails."""
     arguments = _arguments()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     follow_parent(signal.SIGTERM)
     home = servers.default_home() / "crash-matrix"
     record = Record(arguments.results or home / "results.jsonl", code_under_test())
-    wanted = arguments.only.split("|")
-    cells = _broadest_first([cell for cell in CELLS if any(text in str(cell) for text in wanted)])
+    filters = arguments.only.split("|")
+    cells = _broadest_first([cell for cell in CELLS if any(text in str(cell) for text in filters)])
     if not cells:
         sys.exit(f"sarvex: no cell is called {arguments.only!r}")
     try:
@@ -45,8 +45,8 @@ def main() -> None:
             _storms(home, record.path, arguments.storms, arguments.requests)
         elif not arguments.page:
             _run(home, record, cells, arguments)
-    except (Refused, CellDidNotHold) as refusal:
-        sys.exit(f"sarvex: {refusal}")
+    except (Refused, CellDidNotHold) as error:
+        sys.exit(f"sarvex: {error}")
     except KeyboardInterrupt:
         sys.exit(130)
     if arguments.storms:
@@ -66,36 +66,36 @@ def _broadest_first(cells: list[Cell]) -> list[Cell]:
 
 
 def _run(home: Path, record: Record, cells: list[Cell], arguments: argparse.Namespace) -> None:
-    """Run every cell until it has been run so often."""
+    """Run each cell until it has the requested number of runs."""
     times, count = arguments.times, arguments.stacks
     runs = Runs(record, cells, times, keep_going=arguments.keep_going)
     if not runs.left:
         say(f"every cell was run {times} times already")
         return
     say(f"{runs.left} runs of {len(cells)} cells are to be made; starting {count} stacks")
-    with ground(home) as under, stacks(home, under, min(count, runs.left)) as made:
-        record.add("begun", page.surroundings(under.postgres, len(made)))
-        runs.make(made)
+    with ground(home) as shared, stacks(home, shared, min(count, runs.left)) as running:
+        record.add("begun", page.surroundings(shared.postgres, len(running)))
+        runs.make(running)
 
 
 def _storms(home: Path, results: Path, times: int, requests: int) -> None:
-    """Let storms blow in a process that has the service's settings from its start."""
-    words = [str(results), str(times), str(requests)]
-    done = subprocess.run(
-        [sys.executable, "-m", "tests.crashes.matrix.storms", *words],
+    """Run the storms in a subprocess that starts with the service's settings."""
+    arguments = [str(results), str(times), str(requests)]
+    result = subprocess.run(
+        [sys.executable, "-m", "tests.crashes.matrix.storms", *arguments],
         cwd=servers.CHECKOUT,
         env={**os.environ, **settings_for(home)},
         check=False,
     )
-    if done.returncode:
-        sys.exit(done.returncode)
+    if result.returncode:
+        sys.exit(result.returncode)
 
 
-def _write_page(record: Record, to: Path) -> None:
+def _write_page(record: Record, path: Path) -> None:
     if record.code != code_under_test():
         sys.exit("sarvex: the code changed while it was run, so no page is written")
-    to.write_text(page.text(record, PAGE.read_text("utf-8")), "utf-8")
-    say(f"{to} says what was run")
+    path.write_text(page.text(record, PAGE.read_text("utf-8")), "utf-8")
+    say(f"{path} says what was run")
 
 
 def _arguments() -> argparse.Namespace:

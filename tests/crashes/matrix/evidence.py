@@ -1,4 +1,4 @@
-"""What is needed to understand a cell that did not hold, gathered before anything changes."""
+"""Collect diagnostics for a failed cell before its state changes."""
 
 from __future__ import annotations
 
@@ -28,23 +28,23 @@ from tests.shop import Shop
 
 
 class Scene:
-    """One shop on one stack, remembered from before its cell ran."""
+    """The diagnostics of one shop on one stack. Create it before the cell runs."""
 
     def __init__(self, folder: Path, shop: Shop) -> None:
         self.folder, self.shop = folder, shop
         self.kept_in = folder / f"red-{secrets.token_hex(3)}"
-        self._said_before = {log: log.stat().st_size for log in folder.glob("*.log")}
+        self._log_offsets = {log: log.stat().st_size for log in folder.glob("*.log")}
 
-    def keep(self, cell: Cell, why: str) -> None:
-        """Write down why it failed, every row about it, the provider's requests, and the logs."""
+    def keep(self, cell: Cell, reason: str) -> None:
+        """Save the failure, the shop's rows, the provider's requests and the logs."""
         self.kept_in.mkdir()
-        self._write("why.txt", f"{cell}\nmerchant {self.shop.id}\n\n{why}")
+        self._write("why.txt", f"{cell}\nmerchant {self.shop.id}\n\n{reason}")
         for name, rows in self._rows().items():
             self._write(f"{name}.json", _pretty(list(rows.values())))
         provider = self.shop.provider()
         self._write("provider-requests.json", _pretty(provider.requests()))
         self._write("provider-sums.json", _pretty(asdict(provider.summary())))
-        for log, size in self._said_before.items():
+        for log, size in self._log_offsets.items():
             self._write(log.name, log.read_bytes()[size:].decode("utf-8", "replace"))
 
     def _rows(self) -> dict[str, QuerySet[Any]]:
@@ -70,5 +70,5 @@ class Scene:
         (self.kept_in / name).write_text(text, "utf-8")
 
 
-def _pretty(told: object) -> str:
-    return json.dumps(told, indent=1, default=str)
+def _pretty(value: object) -> str:
+    return json.dumps(value, indent=1, default=str)

@@ -1,7 +1,7 @@
-"""One stack of the matrix, in a process of its own: takes cells on stdin, tells verdicts on stdout.
+"""Run one stack of the matrix: read cells from stdin, and write verdicts to stdout.
 
-`python -m tests.crashes.matrix.one_stack FOLDER SANDBOX`, with DATABASE_URL and REDIS_URL of a
-database that no other stack has: a worker takes whatever is due in its database.
+Run `python -m tests.crashes.matrix.one_stack FOLDER SANDBOX`. DATABASE_URL and REDIS_URL must not
+be shared with another stack, because a worker processes all due work in its database.
 """
 
 from __future__ import annotations
@@ -26,9 +26,9 @@ from tests.crashes.stack import CrashStack, crash_stack  # noqa: E402
 
 
 def main(folder: Path, sandbox: str) -> None:
-    """Run cell after cell until there are no more."""
+    """Run cells until stdin closes."""
     verdicts = os.fdopen(os.dup(sys.stdout.fileno()), "w", encoding="utf-8")
-    os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # what else is printed is no verdict
+    os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # keep other output out of the verdicts
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     follow_parent(signal.SIGTERM)
     folder.mkdir(parents=True, exist_ok=True)
@@ -38,13 +38,13 @@ def main(folder: Path, sandbox: str) -> None:
         redis_url=os.environ["REDIS_URL"],
         stripe=sandbox,
     ) as stack:
-        _tell(verdicts, {"up": True})
+        _send(verdicts, {"up": True})
         for line in sys.stdin:
-            _tell(verdicts, _run(stack, folder, Cell(**json.loads(line))))
+            _send(verdicts, _run(stack, folder, Cell(**json.loads(line))))
 
 
 def _run(stack: CrashStack, folder: Path, cell: Cell) -> dict[str, Any]:
-    """Run one cell in a shop of its own; what does not hold is described where the verdict says."""
+    """Run one cell in a new shop. A failure's verdict has the path of its diagnostics."""
     shop = shop_for(stack, cell)
     scene = Scene(folder, shop)
     try:
@@ -58,9 +58,9 @@ def _run(stack: CrashStack, folder: Path, cell: Cell) -> dict[str, Any]:
     return {"held": True, "outcome": verdict.outcome, "seconds": verdict.seconds}
 
 
-def _tell(to: TextIO, told: dict[str, Any]) -> None:
-    to.write(json.dumps(told) + "\n")
-    to.flush()
+def _send(stream: TextIO, message: dict[str, Any]) -> None:
+    stream.write(json.dumps(message) + "\n")
+    stream.flush()
 
 
 if __name__ == "__main__":

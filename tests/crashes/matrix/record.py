@@ -1,4 +1,4 @@
-"""What the runs came to, a JSON line each: what was interrupted is taken up where it was."""
+"""Store results as JSON lines, so that an interrupted run can resume."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ from typing import Any
 from sarvex.dev.servers import CHECKOUT
 from tests.crashes.cells import Cell
 
-# What a run is about. The runner itself and the development tools are not, so that a word changed
-# there does not make fifty runs worth nothing.
+# The code under test. The runner and the development tools are excluded, so that editing them does
+# not invalidate recorded runs.
 UNDER_TEST = ("audit", "idempotency", "orders", "sarvex", "requirements", "tests/crashes")
 NOT_UNDER_TEST = (
     "sarvex/dev",
@@ -27,7 +27,7 @@ NOT_UNDER_TEST = (
 
 @dataclass(frozen=True)
 class Code:
-    """What was under test. What one code came to never counts for another."""
+    """A version of the code under test. Results count only for their own version."""
 
     commit: str
     fingerprint: str
@@ -48,7 +48,7 @@ class Run:
 
 @dataclass(frozen=True)
 class Storm:
-    """One storm: everything dies at random while so many purchases are made."""
+    """The results of one storm: random kills during concurrent purchases."""
 
     strike: str
     run: int
@@ -66,32 +66,31 @@ class Storm:
 
 
 class Record:
-    """The lines of one code, in a file that is only ever appended to."""
+    """The results for one version of the code, in an append-only file."""
 
     def __init__(self, path: Path, code: Code) -> None:
         self.path, self.code = path, code
         path.parent.mkdir(parents=True, exist_ok=True)
 
-    def add(self, kind: str, told: dict[str, Any]) -> None:
-        """Write one line down at once."""
-        line = {"kind": kind, **told, "code": self.code.fingerprint}
+    def add(self, kind: str, fields: dict[str, Any]) -> None:
+        """Append one line immediately."""
+        line = {"kind": kind, **fields, "code": self.code.fingerprint}
         with self.path.open("a", encoding="utf-8") as file:
             file.write(json.dumps(line, ensure_ascii=False) + "\n")
 
     def add_run(self, run: Run) -> None:
-        """Write down what a run of a cell came to."""
         self.add("run", asdict(run))
 
     def runs(self) -> dict[Cell, list[Run]]:
         """Return the runs of this code by cell, oldest first."""
-        found: dict[Cell, list[Run]] = defaultdict(list)
+        by_cell: dict[Cell, list[Run]] = defaultdict(list)
         for line in self._lines("run"):
             run = Run(**{**line, "cell": Cell(**line["cell"])})
-            found[run.cell].append(run)
-        return found
+            by_cell[run.cell].append(run)
+        return by_cell
 
     def storms(self) -> list[Storm]:
-        """Return the storms of the code that storms were made with last, oldest first."""
+        """Return the storms of the latest version that has any, oldest first."""
         newest = ""
         for line in self._all_lines():
             if line["kind"] == "storm":
@@ -99,14 +98,14 @@ class Record:
         return [Storm(**line) for line in self._lines("storm", newest)]
 
     def begun(self) -> list[dict[str, Any]]:
-        """Return what every beginning said of the machine and the versions."""
+        """Return the machine and version details recorded at each start."""
         return list(self._lines("begun"))
 
     def _lines(self, kind: str, fingerprint: str = "") -> Iterator[dict[str, Any]]:
-        """Yield what the lines of a kind tell, of the code under test or of another."""
-        wanted = fingerprint or self.code.fingerprint
+        """Yield the lines of one kind for a fingerprint, by default the current one."""
+        code = fingerprint or self.code.fingerprint
         for line in self._all_lines():
-            if (line["code"], line.pop("kind")) == (wanted, kind):
+            if (line["code"], line.pop("kind")) == (code, kind):
                 yield line
 
     def _all_lines(self) -> Iterator[dict[str, Any]]:
@@ -120,7 +119,7 @@ class Record:
 
 
 def code_under_test() -> Code:
-    """Fingerprint the files that matter, and name the commit that they were taken from."""
+    """Return the fingerprint and commit of the code under test."""
     digest = hashlib.sha256()
     for folder in UNDER_TEST:
         for path in sorted((CHECKOUT / folder).rglob("*")):
@@ -142,8 +141,8 @@ def _commit() -> str:
     return f"{commit} with changes" if changed else commit
 
 
-def _git(*words: str) -> str:
+def _git(*arguments: str) -> str:
     process = subprocess.run(
-        ["git", *words], cwd=CHECKOUT, capture_output=True, text=True, check=False
+        ["git", *arguments], cwd=CHECKOUT, capture_output=True, text=True, check=False
     )
     return process.stdout.rstrip() if process.returncode == 0 else ""

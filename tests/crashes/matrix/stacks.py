@@ -1,4 +1,4 @@
-"""Stacks side by side: each a web server, a worker and a beat on a database of its own."""
+"""Parallel stacks, each with its own web server, worker, beat and database."""
 
 from __future__ import annotations
 
@@ -23,12 +23,12 @@ from tests import databases
 from tests.crashes.cells import Cell
 from tests.processes import api_bases, sandbox_process
 
-MOST = 15  # Valkey's databases, but for the one that migrating uses
-PATIENCE = 20.0  # seconds for a stack to end
+MOST = 15  # Valkey's databases, less the one used for migrating
+PATIENCE = 20.0  # seconds to wait for a stack to stop
 
 
 def settings_for(home: Path) -> dict[str, str]:
-    """Return what every process that is to be killed is told, beside where its servers are."""
+    """Return the environment of the stacks' processes, without the server URLs."""
     return {
         "DJANGO_SETTINGS_MODULE": "sarvex.settings",
         "SARVEX_HOME": str(home),
@@ -55,12 +55,12 @@ class Stack:
         return self.read()
 
     def read(self) -> dict[str, Any]:
-        """Return what the process tells next."""
+        """Return the process's next message."""
         line = self.process.stdout.readline() if self.process.stdout else ""
         if not line:
             raise Refused(f"stack {self.number} ended by itself: see its log")
-        told: dict[str, Any] = json.loads(line)
-        return told
+        message: dict[str, Any] = json.loads(line)
+        return message
 
     def _write(self, line: str) -> None:
         if self.process.stdin is None:
@@ -69,7 +69,7 @@ class Stack:
         self.process.stdin.flush()
 
     def end(self) -> None:
-        """Let the process end its servers and itself."""
+        """Stop the process and its servers."""
         if self.process.stdin:
             self.process.stdin.close()
         try:
@@ -81,7 +81,7 @@ class Stack:
 
 @dataclass(frozen=True)
 class Ground:
-    """What all stacks stand on."""
+    """The servers and environment that all stacks share."""
 
     environment: dict[str, str]
     database_url: str
@@ -94,49 +94,49 @@ class Ground:
 def ground(home: Path) -> Iterator[Ground]:
     """Start PostgreSQL, Valkey and a sandbox in this home."""
     home.mkdir(parents=True, exist_ok=True)
-    with ExitStack() as ending:
-        ending.enter_context(_only_run_in(home))
-        found = servers.start(home, kept=False)
-        ending.callback(servers.stop, home)
+    with ExitStack() as cleanup:
+        cleanup.enter_context(_only_run_in(home))
+        running = servers.start(home, kept=False)
+        cleanup.callback(servers.stop, home)
         environment = {
             **os.environ,
             **settings_for(home),
-            "REDIS_URL": found.redis_url,
-            "DATABASE_URL": found.database_url,
+            "REDIS_URL": running.redis_url,
+            "DATABASE_URL": running.database_url,
         }
-        databases.connect_cheaply(found.database_url)
-        sandbox = ending.enter_context(sandbox_process(home))
-        with psycopg.connect(found.database_url) as connection:
+        databases.connect_cheaply(running.database_url)
+        sandbox = cleanup.enter_context(sandbox_process(home))
+        with psycopg.connect(running.database_url) as connection:
             version = connection.info.parameter_status("server_version") or ""
-        yield Ground(environment, found.database_url, found.redis_url, sandbox, version)
+        yield Ground(environment, running.database_url, running.redis_url, sandbox, version)
 
 
 @contextmanager
-def stacks(home: Path, under: Ground, count: int) -> Iterator[list[Stack]]:
-    """Run so many stacks until the block ends."""
-    made: list[Stack] = []
+def stacks(home: Path, shared: Ground, count: int) -> Iterator[list[Stack]]:
+    """Run `count` stacks until the block ends."""
+    started: list[Stack] = []
     try:
         for number in range(1, count + 1):
-            made.append(_start(home, under, number))
-        for stack in made:
-            stack.read()  # that it is up
-        yield made
+            started.append(_start(home, shared, number))
+        for stack in started:
+            stack.read()  # wait until it is ready
+        yield started
     finally:
-        endings = [threading.Thread(target=stack.end) for stack in made]
-        for ending in endings:
-            ending.start()
-        for ending in endings:
-            ending.join()
+        threads = [threading.Thread(target=stack.end) for stack in started]
+        for thread in threads:
+            thread.start()
+        for thread in threads:
+            thread.join()
 
 
-def _start(home: Path, under: Ground, number: int) -> Stack:
+def _start(home: Path, shared: Ground, number: int) -> Stack:
     name = f"sarvex_crash_{number}"
-    databases.copy_database(name, server=under.database_url)
+    databases.copy_database(name, server=shared.database_url)
     environment = {
-        **under.environment,
-        **api_bases(under.sandbox),
-        "DATABASE_URL": databases.url_of(under.database_url, name),
-        "REDIS_URL": f"{under.redis_url.rpartition('/')[0]}/{number}",
+        **shared.environment,
+        **api_bases(shared.sandbox),
+        "DATABASE_URL": databases.url_of(shared.database_url, name),
+        "REDIS_URL": f"{shared.redis_url.rpartition('/')[0]}/{number}",
     }
     folder = home / f"stack-{number}"
     folder.mkdir(exist_ok=True)
@@ -144,12 +144,12 @@ def _start(home: Path, under: Ground, number: int) -> Stack:
         log.unlink()
     # A file that was armed when an earlier run was killed would kill a process of this one.
     (folder / "armed").unlink(missing_ok=True)
-    with (folder / "stack.log").open("ab") as said:
+    with (folder / "stack.log").open("ab") as log_file:
         process = subprocess.Popen(
             [sys.executable, "-m", "tests.crashes.matrix.one_stack", str(folder),
-             under.sandbox],
+             shared.sandbox],
             cwd=CHECKOUT, env=environment, text=True,
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=said,
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log_file,
             start_new_session=True,
         )  # fmt: skip
     return Stack(number, process)
@@ -157,7 +157,7 @@ def _start(home: Path, under: Ground, number: int) -> Stack:
 
 @contextmanager
 def _only_run_in(home: Path) -> Iterator[None]:
-    """Hold the home's lock: another run would make the databases anew under this one's stacks."""
+    """Lock the home folder, because a second run would recreate this run's databases."""
     with (home / "run.lock").open("w") as lock:
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)

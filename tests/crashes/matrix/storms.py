@@ -1,6 +1,6 @@
-"""Storms in a row: the service's processes, PostgreSQL and Valkey die at random, run after run.
+"""Run repeated storms, which kill service processes, PostgreSQL and Valkey at random.
 
-`python -m tests.crashes.matrix.storms RESULTS TIMES REQUESTS`, as the matrix starts it.
+The matrix starts this as `python -m tests.crashes.matrix.storms RESULTS TIMES REQUESTS`.
 """
 
 from __future__ import annotations
@@ -28,41 +28,42 @@ STRIKE = "web and worker processes, PostgreSQL, Valkey"
 
 
 def main(results: Path, times: int, requests: int) -> None:
-    """Let so many storms blow, and write down what each left; exit 1 when one did not hold."""
+    """Run and record `times` storms. Exit with status 1 if one fails."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     follow_parent(signal.SIGTERM)
     record = Record(results, code_under_test())
-    made = sum(
-        (one.requests, one.code) == (requests, record.code.fingerprint) for one in record.storms()
+    completed = sum(
+        (earlier.requests, earlier.code) == (requests, record.code.fingerprint)
+        for earlier in record.storms()
     )
     with (
         tempfile.TemporaryDirectory(prefix="sarvex-storm-") as name,
         sandbox_process(Path(name)) as stripe,
-        storm.open_sea(Path(name), stripe) as sea,
+        storm.open_sea(Path(name), stripe) as site,
     ):
-        for number in range(made, times):
-            left = storm.blow(
-                sea,
+        for number in range(completed, times):
+            result = storm.blow(
+                site,
                 SandboxControl(stripe),
                 storm.kill_anything,
                 requests=requests,
-                dice=random.Random(number),
+                rng=random.Random(number),
             )
-            _write_down(record, number, left)
-            say(f"storm {number + 1} of {times}: {left}")
-            if not left.held:
+            _record_storm(record, number, result)
+            say(f"storm {number + 1} of {times}: {result}")
+            if not result.held:
                 sys.exit(f"sarvex: storm {number + 1} did not end as promised")
 
 
-def _write_down(record: Record, number: int, left: storm.Aftermath) -> None:
-    told = {
+def _record_storm(record: Record, number: int, result: storm.Aftermath) -> None:
+    fields = {
         "strike": STRIKE,
         "run": number,
-        "held": left.held,
+        "held": result.held,
         "commit": record.code.commit,
         "at": datetime.now(UTC).isoformat(timespec="seconds"),
     }
-    record.add("storm", {**asdict(left), **told, "seconds": round(left.seconds, 1)})
+    record.add("storm", {**asdict(result), **fields, "seconds": round(result.seconds, 1)})
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""What must hold at every moment of a spending cell, and at its end."""
+"""The invariants of a spending cell, during recovery and at its end."""
 
 from __future__ import annotations
 

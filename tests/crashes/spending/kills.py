@@ -65,7 +65,7 @@ def _run_worker_to_crash(scenario, point):
 
 @contextmanager
 def _dying_at(scenario, point, *, prefix=""):
-    """Set the trap, let the block start the work, and wait for the death."""
+    """Arm the crash point, run the block, and wait for the process to die."""
     stack, (who, _, where) = scenario.stack, point.partition(": ")
     # No hook has a gate's name, but the worker runs only while a point is armed.
     stack.arm(prefix + point, scenario.shop.id)
