@@ -39,7 +39,7 @@ def main() -> None:
     filters = arguments.only.split("|")
     cells = _broadest_first([cell for cell in CELLS if any(text in str(cell) for text in filters)])
     if not cells:
-        sys.exit(f"sarvex: no cell is called {arguments.only!r}")
+        sys.exit(f"sarvex: no cell matches {arguments.only!r}")
     try:
         if arguments.storms:
             _storms(home, record.path, arguments.storms, arguments.requests)
@@ -54,7 +54,7 @@ def main() -> None:
     if arguments.page or len(cells) == len(CELLS):
         _write_page(record, arguments.to)
     else:
-        say(f"every chosen cell held; {PAGE.name} is about all of them, and stays as it is")
+        say(f"the selected cells passed; only a full run updates {PAGE.name}")
 
 
 def _broadest_first(cells: list[Cell]) -> list[Cell]:
@@ -72,7 +72,7 @@ def _run(home: Path, record: Record, cells: list[Cell], arguments: argparse.Name
     if not runs.left:
         say(f"every cell was run {times} times already")
         return
-    say(f"{runs.left} runs of {len(cells)} cells are to be made; starting {count} stacks")
+    say(f"{runs.left} runs of {len(cells)} cells remain; starting {count} stacks")
     with ground(home) as shared, stacks(home, shared, min(count, runs.left)) as running:
         record.add("begun", page.surroundings(shared.postgres, len(running)))
         runs.make(running)
@@ -93,9 +93,9 @@ def _storms(home: Path, results: Path, times: int, requests: int) -> None:
 
 def _write_page(record: Record, path: Path) -> None:
     if record.code != code_under_test():
-        sys.exit("sarvex: the code changed while it was run, so no page is written")
+        sys.exit("sarvex: the code changed during the run, so the page was not written")
     path.write_text(page.text(record, PAGE.read_text("utf-8")), "utf-8")
-    say(f"{path} says what was run")
+    say(f"wrote {path}")
 
 
 def _arguments() -> argparse.Namespace:
@@ -104,11 +104,11 @@ def _arguments() -> argparse.Namespace:
     parser.add_argument("--stacks", type=int, default=8, choices=range(1, MOST + 1), metavar="N")
     parser.add_argument("--only", default="", help="only cells whose name has A or B: A|B")
     parser.add_argument("--keep-going", action="store_true", help="do not stop at a failure")
-    parser.add_argument("--page", action="store_true", help="write the page from what was run")
-    parser.add_argument("--storms", type=int, default=0, help="storms to be made, and no cells")
+    parser.add_argument("--page", action="store_true", help="write the page from saved results")
+    parser.add_argument("--storms", type=int, default=0, help="storms to run instead of cells")
     parser.add_argument("--requests", type=int, default=500, help="purchases in a storm (500)")
-    parser.add_argument("--results", type=Path, help="where runs are kept, and read from")
-    parser.add_argument("--to", type=Path, default=PAGE, help="where the page is written")
+    parser.add_argument("--results", type=Path, help="path of the results file")
+    parser.add_argument("--to", type=Path, default=PAGE, help="path of the page to write")
     return parser.parse_args()
 
 

@@ -58,13 +58,13 @@ class Stack:
         """Return the process's next message."""
         line = self.process.stdout.readline() if self.process.stdout else ""
         if not line:
-            raise Refused(f"stack {self.number} ended by itself: see its log")
+            raise Refused(f"stack {self.number} exited unexpectedly: see its log")
         message: dict[str, Any] = json.loads(line)
         return message
 
     def _write(self, line: str) -> None:
         if self.process.stdin is None:
-            raise Refused(f"stack {self.number} takes no cells")
+            raise Refused(f"stack {self.number} has no input pipe")
         self.process.stdin.write(line + "\n")
         self.process.stdin.flush()
 
@@ -162,5 +162,5 @@ def _only_run_in(home: Path) -> Iterator[None]:
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
-            raise Refused(f"another run is going on in {home}") from None
+            raise Refused(f"another run is using {home}") from None
         yield

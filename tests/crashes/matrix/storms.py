@@ -52,7 +52,7 @@ def main(results: Path, times: int, requests: int) -> None:
             _record_storm(record, number, result)
             say(f"storm {number + 1} of {times}: {result}")
             if not result.held:
-                sys.exit(f"sarvex: storm {number + 1} did not end as promised")
+                sys.exit(f"sarvex: storm {number + 1} failed")
 
 
 def _record_storm(record: Record, number: int, result: storm.Aftermath) -> None:
