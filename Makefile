@@ -112,7 +112,8 @@ screenshots: ## Retake the screenshots that the docs embed
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
 	@sh sarvex/dev/chromium.sh
 	@rm -rf .sarvex/pictures
-	@SARVEX_PROOF=full SARVEX_PICTURES=.sarvex/pictures $(BIN)/python -m pytest tests/journeys -q -k "EveryPage or ((test_paying or test_assistant) and stripe)"
+	@SARVEX_PROOF=full SARVEX_PICTURES=.sarvex/pictures $(BIN)/python -m pytest tests/journeys -q -k "EveryPage or ((test_paying or test_assistant) and stripe) \
+		or test_week.py or test_getting_started.py or test_accounts.py or test_dashboard.py or test_repeats.py or test_shipping.py or test_exports.py"
 	@$(BIN)/python -m tests.journeys.pictures .sarvex/pictures docs/images
 
 # Sphinx reads one folder, so the changelog joins a copy of docs/.
