@@ -112,7 +112,10 @@ class Command(BaseCommand):
             raise CommandError(f"not counted: {', '.join(unread)}. Run after_restore again")
 
     def _close(self, options: dict[str, Any]) -> list[str]:
-        """Print nothing: the first line tells the operator that the services can start."""
+        """Pause payments, secure the restored data, and return the lines to print.
+
+        Print nothing here: the first output tells the operator that the services can start.
+        """
         logs, lines = logs_at(options["log"]), []
         if options["since"]:
             count = close_merchants(_time(options["since"]), actor=ACTOR, now=timezone.now())
@@ -190,7 +193,7 @@ def _handlers(pairs: list[str], option: str) -> Handlers:
 
 
 def _time(text: str) -> datetime:
-    """Return a time that is not in the future."""
+    """Parse a timestamp, and reject one in the future."""
     try:
         moment = parse_datetime(text)
     except ValueError:
