@@ -1,6 +1,6 @@
-"""What every test finds: real PostgreSQL and Redis, a sandbox Stripe, and merchants of its own.
+"""Shared fixtures: real PostgreSQL and Redis, the Stripe simulator and merchants.
 
-Tests commit for real. Each file starts with an empty database, and each test opens its own
+Tests commit for real. Each file starts with an empty database, and each test creates its own
 merchants.
 """
 
@@ -49,7 +49,7 @@ if not proof.IS_FULL:
 def database(
     django_test_environment: None, django_db_blocker: DjangoDbBlocker, worker_id: str
 ) -> Iterator[str]:
-    """Make this process a database of its own, open it for real commits, and name it."""
+    """Create this process's database, allow real commits, and yield its name."""
     name = f"sarvex_test_{worker_id}"
     with django_db_blocker.unblock(), own_database(name):
         yield name
@@ -66,7 +66,7 @@ def clean_database(database, initial_rows):
     # A folder's running stack has its own database, which must not be emptied under its workers.
     if connection.settings_dict["NAME"] == database:
         initial_rows.restore()
-        timeline.timeline()  # known, as in a process that has served a request
+        timeline.timeline()  # cache it, as a first request would
         connection.close()
     if counters := redis_client().keys("sarvex:limits*"):
         redis_client().delete(*counters)
@@ -129,16 +129,16 @@ def warm_connections():
 
 @pytest.fixture(scope="session")
 def stripe_url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
-    """Run one sandbox Stripe for the session."""
+    """Run the provider simulators for the session."""
     with sandbox_process(tmp_path_factory.mktemp("sandbox")) as url:
         yield url
 
 
 @pytest.fixture
 def stripe(stripe_url: str, monkeypatch: pytest.MonkeyPatch) -> Iterator[SandboxControl]:
-    """Point Sarvex at the sandbox, and give the test its controls; all is put right after it.
+    """Point Sarvex at the simulators and yield their controls. Reset faults and the clock later.
 
-    What time it is there is known, as in a process that has done anything before.
+    The provider's time is already known, as in a process that has made an earlier request.
     """
     for name, url in api_bases(stripe_url).items():
         monkeypatch.setattr(settings, name, url)
@@ -157,13 +157,13 @@ def woo(stripe: SandboxControl) -> ShopControl:
 
 @pytest.fixture
 def acme(stripe: SandboxControl) -> Shop:
-    """Open a merchant that confirms automatically."""
+    """Create a merchant that confirms orders automatically."""
     return open_shop("acme")
 
 
 @pytest.fixture
 def rival(stripe: SandboxControl) -> Shop:
-    """Open another merchant."""
+    """Create a second merchant."""
     return open_shop("rival")
 
 
@@ -193,12 +193,12 @@ def no_cache_expiry(monkeypatch):
 
 
 @pytest.fixture(autouse=True)
-def nothing_remembered() -> Iterator[None]:
-    """Let no test find what another left in this process's memory."""
+def clear_caches() -> Iterator[None]:
+    """Clear in-process caches before each test, and check for leaked connections after it."""
     authentication.forget()
     caches.forget()
     replay_cache.wake_up()
-    # Ids go on from the latest time that was seen, which for a test that travels is the future.
+    # UUIDs continue from the latest timestamp seen, which time travel may have put in the future.
     uuid6._last_v7_timestamp = None
     yield
     connection.close()

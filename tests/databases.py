@@ -1,4 +1,4 @@
-"""Databases for tests: one is migrated for each state of the migrations, and copied from there."""
+"""Test databases, copied from a template that is rebuilt when the migrations change."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from idempotency import timeline
 from sarvex.dev.servers import CHECKOUT
 
 TEMPLATE = "sarvex_template"
-# What decides which tables there are: our migrations, and the packages that bring their own.
+# The files that determine the schema: our migrations, and those that select third-party apps.
 MIGRATED_BY = (
     "*/migrations/*.py",
     "*/migrations/_baseline/*.*",
@@ -43,9 +43,9 @@ def url_of(server: str, name: str) -> str:
 
 
 def copy_database(name: str, *, server: str = "") -> None:
-    """Make a migrated database of this name, in the place of any that has it.
+    """Create a migrated database, replacing any with the same name.
 
-    `server` is the URL of any database there; without it the tests' own server is meant.
+    `server` is the URL of any database on the target server. It defaults to the test server.
     """
     server = server or os.environ["DATABASE_URL"]
     with psycopg.connect(server, autocommit=True) as connection:
@@ -65,22 +65,22 @@ def prepare_template() -> None:
 
 
 def connect_cheaply(server: str) -> None:
-    """Have connections and commits cost less, on a server that only tests use.
+    """Make connections and commits cheaper on a server that only tests use.
 
-    Whatever is killed connects anew, and deriving the password in the usual 4,096 rounds is a fifth
-    of its work. Commits need not survive a power cut: these tests kill the service, not the server.
+    Killed processes reconnect, and the default 4,096 password rounds are a fifth of their work.
+    Commits need not survive a power cut: these tests kill the service, not the server.
     """
     password = unquote(urlsplit(server).password or "")
     with psycopg.connect(server, autocommit=True) as connection:
         connection.execute("SET scram_iterations = 1")
-        changing = sql.SQL("ALTER ROLE CURRENT_USER PASSWORD {}")
-        connection.execute(changing.format(sql.Literal(password)))
+        statement = sql.SQL("ALTER ROLE CURRENT_USER PASSWORD {}")
+        connection.execute(statement.format(sql.Literal(password)))
         connection.execute("ALTER ROLE CURRENT_USER SET synchronous_commit = off")
 
 
 @contextmanager
 def own_database(name: str) -> Iterator[str]:
-    """Let this process work in a new migrated database until the block ends; yield its URL."""
+    """Switch this process to a new migrated database for the block, and yield its URL."""
     copy_database(name)
     before = django_connection.settings_dict["NAME"]
     forget_database()
@@ -95,51 +95,51 @@ def own_database(name: str) -> Iterator[str]:
 
 @contextmanager
 def settable_clock() -> Iterator[Callable[[timedelta], None]]:
-    """Yield what sets this process's database clock wrong by so much, until the block ends.
+    """Yield a function that offsets the database clock until the block ends.
 
-    Everything here asks `statement_timestamp()`, and finds ours before PostgreSQL's own.
+    Sarvex reads `statement_timestamp()`, which this shadows through the search path.
     """
     name = sql.Identifier(str(django_connection.settings_dict["NAME"]))
 
-    def set_wrong(by: timedelta) -> None:
+    def set_skew(skew: timedelta) -> None:
         with psycopg.connect(url, autocommit=True) as connection:
             connection.execute(
                 sql.SQL(
                     "CREATE OR REPLACE FUNCTION clocks.statement_timestamp() RETURNS timestamptz"
                     " LANGUAGE sql STABLE AS {}"
                 ).format(
-                    f"SELECT pg_catalog.statement_timestamp() + interval '{by.total_seconds()} s'"
+                    f"SELECT pg_catalog.statement_timestamp() + interval '{skew.total_seconds()} s'"
                 )
             )
 
     url = database_url_of(str(django_connection.settings_dict["NAME"]))
     with psycopg.connect(url, autocommit=True) as connection:
         connection.execute("CREATE SCHEMA IF NOT EXISTS clocks")
-        set_wrong(timedelta(0))
+        set_skew(timedelta(0))
         path = sql.SQL("ALTER DATABASE {} SET search_path = clocks, pg_catalog, public")
         connection.execute(path.format(name))
         _connect_to(str(django_connection.settings_dict["NAME"]))
         try:
-            yield set_wrong
+            yield set_skew
         finally:
             connection.execute(sql.SQL("ALTER DATABASE {} RESET search_path").format(name))
             _connect_to(str(django_connection.settings_dict["NAME"]))
 
 
 def take_over() -> None:
-    """Have this process's database tell another timeline, as after a failover or a restore.
+    """Make the database report a new timeline, as after a failover or a restore.
 
-    Whoever asks finds a function of ours before PostgreSQL's own.
+    This shadows `pg_walfile_name()` through the search path.
     """
     name = str(django_connection.settings_dict["NAME"])
-    history = secrets.token_hex(4)
+    timeline_id = secrets.token_hex(4)
     with psycopg.connect(database_url_of(name), autocommit=True) as connection:
         connection.execute("CREATE SCHEMA IF NOT EXISTS timelines")
         connection.execute(
             sql.SQL(
                 "CREATE OR REPLACE FUNCTION timelines.pg_walfile_name(pg_lsn) RETURNS text"
                 " LANGUAGE sql AS {}"
-            ).format(f"SELECT '{history}'")
+            ).format(f"SELECT '{timeline_id}'")
         )
         path = sql.SQL("ALTER DATABASE {} SET search_path = public, timelines, pg_catalog")
         connection.execute(path.format(sql.Identifier(name)))
@@ -161,14 +161,14 @@ def forget_database() -> None:
 
 
 def _connect_to(name: str) -> None:
-    """Have every later connection of this process, in any thread, go to another database."""
+    """Point all later connections of this process, in any thread, at another database."""
     django_connection.close()
     cast("DatabaseWrapper", django_connection).close_pool()
     django_connection.settings_dict["NAME"] = name
 
 
 def wait_for_waiting(other: psycopg.Connection, count: int) -> None:
-    """Return when so many sessions of the database wait for others."""
+    """Wait until at least `count` sessions are blocked by other sessions."""
     waiting = (
         "SELECT count(*) >= %s FROM pg_stat_activity WHERE datname = current_database()"
         " AND cardinality(pg_blocking_pids(pid)) > 0"
@@ -178,33 +178,33 @@ def wait_for_waiting(other: psycopg.Connection, count: int) -> None:
 
 
 def drop_database(name: str) -> None:
-    """Remove a database of the tests' own server, with every session that is still in it."""
+    """Drop a database on the test server, terminating its sessions."""
     with psycopg.connect(os.environ["DATABASE_URL"], autocommit=True) as connection:
         _drop(connection, name)
 
 
 def _template(connection: psycopg.Connection, server: str) -> str:
-    """Return the database to copy; make it if the migrations have changed since the last one."""
+    """Return the template's name, rebuilding it if the migrations have changed."""
     # The lock ends with the connection: processes that start at once wait for one migration.
     connection.execute("SELECT pg_advisory_lock(hashtext(%s))", [TEMPLATE])
     name = f"{TEMPLATE}_{_fingerprint()}"
-    found = connection.execute(
+    templates = connection.execute(
         "SELECT datname FROM pg_database WHERE starts_with(datname, %s)", [f"{TEMPLATE}_"]
     ).fetchall()
-    if (name,) in found:
+    if (name,) in templates:
         return name
-    for (old,) in found:
+    for (old,) in templates:
         _drop(connection, old)
     draft = f"{TEMPLATE}_draft"
     connection.execute(sql.SQL("CREATE DATABASE {}").format(sql.Identifier(draft)))
-    migrating = subprocess.run(
+    result = subprocess.run(
         [sys.executable, "manage.py", "migrate", "--verbosity", "0"],
         cwd=CHECKOUT, env={**os.environ, "DATABASE_URL": url_of(server, draft)},
         capture_output=True, text=True, check=False,
     )  # fmt: skip
-    assert migrating.returncode == 0, migrating.stderr
-    renaming = sql.SQL("ALTER DATABASE {} RENAME TO {}")
-    connection.execute(renaming.format(sql.Identifier(draft), sql.Identifier(name)))
+    assert result.returncode == 0, result.stderr
+    statement = sql.SQL("ALTER DATABASE {} RENAME TO {}")
+    connection.execute(statement.format(sql.Identifier(draft), sql.Identifier(name)))
     return name
 
 
@@ -214,7 +214,7 @@ def _drop(connection: psycopg.Connection, name: str) -> None:
         try:
             connection.execute(drop)
         except psycopg.errors.InsufficientPrivilege:
-            # Autovacuum is at work in it, which only a superuser may end. It takes a moment.
+            # Only a superuser can terminate autovacuum, so wait for it to finish.
             connection.execute("SELECT pg_sleep(0.1)")
         else:
             return

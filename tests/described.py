@@ -1,4 +1,4 @@
-"""Judge every answer that a test gets by what the OpenAPI document says of it."""
+"""Validate every response that a test receives against the OpenAPI document."""
 
 from __future__ import annotations
 
@@ -12,22 +12,24 @@ import jsonschema_rs
 
 from sarvex.openapi import _building, openapi_document
 
-# Every operation and status that was answered in this process, and was as described.
-answered: set[tuple[str, int]] = set()
+# The (operation, status) pairs that have passed validation in this process.
+validated: set[tuple[str, int]] = set()
 
 
-class Described(NamedTuple):
-    """An operation, and the addresses that it is at."""
+class Route(NamedTuple):
+    """An OpenAPI operation and its path pattern."""
 
     pattern: re.Pattern[str]
     method: str
     operation: dict[str, Any]
 
 
-def judge(method: str, path: str, *, status: int, headers: Mapping[str, str], body: bytes) -> None:
-    """Fail where an answer is not as described: by status, media type, members or problem code.
+def check_response(
+    method: str, path: str, *, status: int, headers: Mapping[str, str], body: bytes
+) -> None:
+    """Assert that a response's status, media type, fields and error code are documented.
 
-    A member that is not described fails too. What is sent to no described route is passed over.
+    Undocumented fields fail too. Requests to undocumented routes are ignored.
     """
     operation = _operation(method, path.partition("?")[0])
     if operation is None:
@@ -38,15 +40,15 @@ def judge(method: str, path: str, *, status: int, headers: Mapping[str, str], bo
     media_type = headers["Content-Type"]
     assert media_type in content, f"{name} is described as {list(content)}, not {media_type}"
     if media_type.endswith("json"):
-        answer = json.loads(body)
-        validate(answer, content[media_type]["schema"], name=name)
+        payload = json.loads(body)
+        validate(payload, content[media_type]["schema"], name=name)
         if status >= 400:
-            assert answer["code"] in content[media_type]["examples"], f"{name}: {answer['code']}"
-    answered.add((operation["operationId"], status))
+            assert payload["code"] in content[media_type]["examples"], f"{name}: {payload['code']}"
+    validated.add((operation["operationId"], status))
 
 
 def validate(value: Any, schema: dict[str, Any], *, name: str) -> None:
-    """Fail where a value is not as a schema of the document describes it, or has more members."""
+    """Assert that a value matches a schema and has no undocumented fields."""
     errors = [
         f"{'.'.join(map(str, error.instance_path))}: {error.message}"
         for error in _validator(json.dumps(schema)).iter_errors(value)
@@ -56,17 +58,16 @@ def validate(value: Any, schema: dict[str, Any], *, name: str) -> None:
 
 @cache
 def document() -> dict[str, Any]:
-    """Return the document."""
     with _building:  # drf-spectacular is not thread-safe, and tests send requests in parallel
-        found: dict[str, Any] = json.loads(openapi_document())
-    return found
+        spec: dict[str, Any] = json.loads(openapi_document())
+    return spec
 
 
 @cache
-def _operations() -> list[Described]:
-    # A key may hold anything, slashes too.
+def _operations() -> list[Route]:
+    # An idempotency key can contain slashes.
     return [
-        Described(
+        Route(
             re.compile(re.sub(r"\{\w+\}", "[^/]+", path.replace("{key}", ".+"))),
             method.upper(),
             operation,
@@ -78,17 +79,17 @@ def _operations() -> list[Described]:
 
 def _operation(method: str, path: str) -> dict[str, Any] | None:
     path = path.rstrip("/")
-    found = (
-        one.operation
-        for one in _operations()
-        if one.method == method and one.pattern.fullmatch(path)
+    matches = (
+        route.operation
+        for route in _operations()
+        if route.method == method and route.pattern.fullmatch(path)
     )
-    return next(found, None)
+    return next(matches, None)
 
 
 @cache
 def _validator(schema: str) -> Any:
-    """Return what validates by a schema, and lets no member pass that it does not name."""
+    """Return a validator that also rejects fields missing from the schema."""
     strict = {**_strict(json.loads(schema)), "components": _strict_components()}
     return jsonschema_rs.Draft202012Validator(strict, validate_formats=True)
 

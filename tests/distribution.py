@@ -1,7 +1,7 @@
-"""Which process runs which tests: files stay whole, and those that take longest come first.
+"""Distribute whole test files across processes, slowest first.
 
-A file's tests share servers and seeded data, which are made once that way; and a long file that
-begins last would keep one core busy while the other has nothing left to do.
+A file's tests share servers and seeded data, which are then set up only once. A slow file that
+started last would leave the other core idle.
 """
 
 from __future__ import annotations
@@ -10,8 +10,8 @@ import pytest
 from xdist.remote import Producer
 from xdist.scheduler import LoadScopeScheduling
 
-# Folders and files, the longest first; all others follow as they were collected.
-LONGEST = (
+# Slowest first. Other files follow in collection order.
+SLOWEST = (
     "tests/journeys/",
     "tests/crashes/",
     "tests/upgrades/",
@@ -38,10 +38,10 @@ TOGETHER = (
 
 
 class WholeFiles(LoadScopeScheduling):  # type: ignore[misc]
-    """Hands out files in the order of collection."""
+    """Schedules whole files in collection order."""
 
     def __init__(self, config: pytest.Config, log: Producer) -> None:
-        config.option.loadscopereorder = False  # by the number of tests, which says little
+        config.option.loadscopereorder = False  # xdist would sort by test count, not duration
         super().__init__(config, log)
 
     def _split_scope(self, nodeid: str) -> str:
@@ -50,10 +50,10 @@ class WholeFiles(LoadScopeScheduling):  # type: ignore[misc]
 
 
 def longest_first(items: list[pytest.Item]) -> list[pytest.Item]:
-    """Return the tests in the order in which they are handed out."""
+    """Return the tests in scheduling order."""
 
-    def place(item: pytest.Item) -> int:
-        found = [number for number, path in enumerate(LONGEST) if item.nodeid.startswith(path)]
-        return found[0] if found else len(LONGEST)
+    def rank(item: pytest.Item) -> int:
+        ranks = [number for number, path in enumerate(SLOWEST) if item.nodeid.startswith(path)]
+        return ranks[0] if ranks else len(SLOWEST)
 
-    return sorted(items, key=place)
+    return sorted(items, key=rank)

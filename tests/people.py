@@ -1,4 +1,4 @@
-"""People who sign in: staff of the back office, and members of a shop."""
+"""Signed-in test users: back-office staff and members of a merchant's team."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ TIMEOUT = 60  # seconds
 
 
 class Page(Protocol):
-    """A response, whether it came in process or over HTTP."""
+    """A response from Django's test client or from a real server."""
 
     @property
     def status_code(self) -> int: ...
@@ -38,15 +38,15 @@ class Page(Protocol):
 
 @dataclass
 class Person:
-    """Somebody who is signed in.
+    """A signed-in user.
 
     Without `url` requests are served in this process; with it they go over HTTP.
     """
 
     username: str
     password: str
-    actor: str  # the person's name in the audit trail
-    home: str  # the page that the person comes to first
+    actor: str  # the user's name in the audit log
+    home: str  # the landing page
     url: str = ""
     session: requests.Session = field(default_factory=requests.Session, init=False, repr=False)
 
@@ -64,9 +64,9 @@ class Person:
         return person
 
     def enter(self, visitor: Visitor) -> None:
-        """Sit down at a real browser in which the person is signed in already.
+        """Sign a real browser in with the user's session.
 
-        `test_signing_in.py` signs in by the form.
+        `test_signing_in.py` covers the sign-in form.
         """
         visitor.page.context.add_cookies(
             [{"name": settings.SESSION_COOKIE_NAME, "value": self.session_id, "url": visitor.url}]
@@ -77,7 +77,7 @@ class Person:
 
     @property
     def session_id(self) -> str:
-        """The session in which the person is signed in, at any process of the service."""
+        """The user's session id, valid in every process of the service."""
         return str(self.client.cookies[settings.SESSION_COOKIE_NAME].value)
 
     def see(self, path: str, *, status: int = 200) -> str:
@@ -122,7 +122,7 @@ class Person:
 
 @dataclass
 class Form:
-    """A form on somebody's screen, which can be sent any number of times."""
+    """An open form, which can be submitted any number of times."""
 
     person: Person
     path: str
@@ -141,7 +141,7 @@ class Form:
 
 
 def staff_of(group: str) -> Person:
-    """Create a person for a group of the back office."""
+    """Create a staff user in a back-office group."""
     username = f"{group}-{secrets.token_hex(4)}"
     password = create_staff(username=username, password=PASSWORD, group=group)
     return Person(username, password, f"staff:{username}", "/admin/")

@@ -16,7 +16,7 @@ from psycopg.conninfo import conninfo_to_dict
 from tests.patience import PATIENCE
 from tests.processes import end, free_port
 
-# Three connections for everybody: hardly two transactions of a client have the same one.
+# With only three server connections, a client's transactions rarely share one.
 CONFIGURATION = """
 [databases]
 * = host={host} port={port} user={user} password={password}
@@ -37,10 +37,10 @@ def pgbouncer(database_url: str, folder: Path) -> Iterator[str]:
     program = shutil.which("pgbouncer", path=f"{os.environ['PATH']}:/usr/sbin")
     assert program, "no PgBouncer on this machine: run `sh sarvex/dev/package.sh pgbouncer`"
     server, own_port = conninfo_to_dict(database_url), free_port()
-    written = folder / "pgbouncer.ini"
-    written.write_text(CONFIGURATION.format(own_port=own_port, **server))
-    command = [program, str(written)]
-    if os.getuid() == 0:  # which it refuses to run as
+    config_file = folder / "pgbouncer.ini"
+    config_file.write_text(CONFIGURATION.format(own_port=own_port, **server))
+    command = [program, str(config_file)]
+    if os.getuid() == 0:  # PgBouncer refuses to run as root
         shutil.chown(folder, "nobody")
         command[1:1] = ["--user", "nobody"]
     url = f"postgresql://anybody@127.0.0.1:{own_port}/{server['dbname']}"

@@ -1,8 +1,8 @@
-"""An early pytest plugin: real servers are up before Django's settings are read.
+"""An early pytest plugin that starts real servers before Django's settings are read.
 
-Every run takes the first free slot under `.sarvex/test/`, with servers of its own, so that two
-runs in one checkout do not meet; the slot's data is found again by the next run. The servers end
-with the run that started them, however it ends.
+Each run takes the first free slot under `.sarvex/test/` and starts its own servers, so concurrent
+runs in one checkout are isolated. Later runs reuse the slot's data. The servers stop when the run
+exits, even if it is killed.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ def pytest_load_initial_conftests() -> Generator[None, object, object]:
     try:
         return (yield)
     except BaseException:
-        pytest_unconfigure()  # settings that do not load end the run before it is configured
+        pytest_unconfigure()  # invalid settings end the run before it is configured
         raise
 
 
@@ -103,7 +103,7 @@ def pytest_runtestloop(session: pytest.Session) -> Generator[None, object, objec
 
 
 def pytest_unconfigure() -> None:
-    """Stop what this run started."""
+    """Stop the servers that this run started."""
     while _started:
         servers.stop(_started.pop())
 
@@ -119,7 +119,7 @@ def _reserve_stack() -> None:
 
 
 def _prepare_run() -> None:
-    """Start the servers that the environment does not name, and say where everything is."""
+    """Start any server that the environment does not provide, and export the settings."""
     if proof.LEVEL not in {"quick", "full"}:
         raise pytest.UsageError(f"SARVEX_PROOF={proof.LEVEL!r} is neither quick nor full")
     # Some containers set this, and every subprocess would then compile Sarvex again.
@@ -149,7 +149,7 @@ def _prepare_run() -> None:
     os.environ["SECRET_KEY"] = "only-for-tests-" + "0123456789abcdef" * 4
     os.environ["SARVEX_INSECURE_HTTP"] = "1"
     os.environ["SARVEX_WEBHOOK_ALLOW_PRIVATE"] = "1"
-    # A busy machine is no finding: tests of a Redis that hangs set a short one themselves.
+    # Tolerate a busy machine. Tests of a hung Redis set their own short timeout.
     os.environ["SARVEX_REDIS_TIMEOUT"] = "30"
     os.environ["SARVEX_DB_WAIT"] = "30"
     os.environ["SARVEX_DB_DEADLINE"] = "600"
@@ -171,6 +171,6 @@ def _free_slot() -> Path:
 
 
 def _take_own_redis_database(number: int) -> None:
-    """Give this parallel process a database of its own: no test sees another's keys."""
+    """Give each xdist worker its own Redis database."""
     base, _, _ = os.environ["REDIS_URL"].rpartition("/")
     os.environ["REDIS_URL"] = f"{base}/{number}"

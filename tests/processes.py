@@ -1,4 +1,4 @@
-"""Real server processes for tests: the sandbox Stripe, and Sarvex's own web server."""
+"""Real server processes for tests: the provider simulators and Sarvex's web server."""
 
 from __future__ import annotations
 
@@ -39,15 +39,15 @@ def api_bases(sandbox_url: str) -> dict[str, str]:
 
 
 def free_port() -> int:
-    """Return a port that nobody listens on at the moment."""
-    with socket.socket() as one:
-        one.bind(("127.0.0.1", 0))
-        port: int = one.getsockname()[1]
+    """Return a port that is currently unused."""
+    with socket.socket() as probe:
+        probe.bind(("127.0.0.1", 0))
+        port: int = probe.getsockname()[1]
         return port
 
 
 def wait_until_up(url: str, process: subprocess.Popen[bytes], log: Path) -> None:
-    """Return when the URL answers 200; fail with the log if the process ends or takes too long."""
+    """Wait for a 200 from the URL; fail with the log if the process exits or times out."""
     deadline = time.monotonic() + PATIENCE
     while time.monotonic() < deadline:
         if process.poll() is not None:
@@ -93,7 +93,7 @@ def running(
 
 
 def end(process: subprocess.Popen[bytes]) -> None:
-    """End a server and everything that it started."""
+    """Stop a server and its child processes."""
     for number in (signal.SIGTERM, signal.SIGKILL):
         try:
             os.killpg(process.pid, number)
@@ -157,6 +157,6 @@ def web_process(
         "--no-ws",
         f"{wsgi}:application",
     ]
-    surroundings = {"DATABASE_URL": database_url_of(database), **api_bases(stripe), **env}
-    with running(command, url=f"{url}/readyz", log=folder / f"web-{port}.log", env=surroundings):
+    environment = {"DATABASE_URL": database_url_of(database), **api_bases(stripe), **env}
+    with running(command, url=f"{url}/readyz", log=folder / f"web-{port}.log", env=environment):
         yield url

@@ -1,6 +1,6 @@
-"""How much a run of the tests proves: `SARVEX_PROOF=quick`, the default, or `full`.
+"""The depth of a test run: `SARVEX_PROOF=quick` (the default) or `full`.
 
-`make proof` runs everything that `full` means, and the commands that repeat it many times.
+`make proof` runs the tests at `full`, and the commands that repeat them many times.
 """
 
 from __future__ import annotations
@@ -12,5 +12,5 @@ IS_FULL = LEVEL == "full"
 
 
 def times(*, quick: int, full: int) -> int:
-    """Return how often something is repeated in this run."""
+    """Return the repetition count for the current level."""
     return full if IS_FULL else quick

@@ -1,4 +1,4 @@
-"""Databases that lose their last commits, as after a restore or a failover."""
+"""Simulate the loss of recent commits, as after a restore or a failover."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from orders.reconciliation.after_restore import close_merchants
 from tests.databases import take_over
 from tests.shop import Reply, Shop, new_key
 
-# The rows of one purchase, in an order in which they can go, and how each table names its checkout.
+# A purchase's tables in deletion order, each with the condition that selects the checkout's rows.
 PURCHASE = {
     "idempotency_outboxevent": """subject IN (
         SELECT id FROM orders_operation WHERE {of}
@@ -35,7 +35,7 @@ WHERE checkout_id = %(checkout)s"""
 
 
 def lose_purchase(checkout_id: str) -> None:
-    """Have the database forget that anybody tried to complete a checkout."""
+    """Delete every completion attempt of a checkout, and reopen it."""
     _lose(
         checkout_id,
         {table: where.format(of="checkout_id = %(checkout)s") for table, where in PURCHASE.items()},
@@ -44,35 +44,35 @@ def lose_purchase(checkout_id: str) -> None:
 
 
 def lose_checkout(checkout_id: str) -> None:
-    """Have the database forget that a checkout was ever opened, and what came of it."""
-    gone = {
+    """Delete a checkout and its purchase."""
+    conditions = {
         table: where.format(of="checkout_id = %(checkout)s") for table, where in PURCHASE.items()
     }
-    _lose(checkout_id, {**gone, "orders_checkoutsession": "id = %(checkout)s"}, "SELECT 1")
+    _lose(checkout_id, {**conditions, "orders_checkoutsession": "id = %(checkout)s"}, "SELECT 1")
 
 
 def lose_refunds(shop: Shop, order_id: str) -> None:
-    """Have the database forget every refund of an order."""
+    """Delete every refund of an order."""
     checkout_id = shop.order(order_id)["checkout_session_id"]
-    gone = {
+    conditions = {
         "idempotency_outboxevent": f"subject = '{order_id}' AND sequence > 1",
         "orders_operation": "checkout_id = %(checkout)s AND type = 'refund'",
         "idempotency_idempotencyrecord": f"subject = '{order_id}'",
         "audit_mutationattempt": "checkout_session_id = %(checkout)s AND mutation_type = 'refund'",
     }
-    _lose(checkout_id, gone, LOST_REFUNDS)
+    _lose(checkout_id, conditions, LOST_REFUNDS)
 
 
-def _lose(checkout_id: str, gone: dict[str, str], change: str) -> None:
-    """Delete rows that the triggers keep, as only the tables' owner can."""
+def _lose(checkout_id: str, conditions: dict[str, str], change: str) -> None:
+    """Delete rows with their protective triggers disabled, and switch to a new timeline."""
     tables = [*PURCHASE, "orders_checkoutsession"]
-    named = {"checkout": checkout_id}
+    parameters = {"checkout": checkout_id}
     with transaction.atomic(), connection.cursor() as cursor:
         for table in tables:
             cursor.execute(f"ALTER TABLE {table} DISABLE TRIGGER USER")
-        for table, where in gone.items():
-            cursor.execute(f"DELETE FROM {table} WHERE {where}", named)  # noqa: S608
-        cursor.execute(change, named)
+        for table, where in conditions.items():
+            cursor.execute(f"DELETE FROM {table} WHERE {where}", parameters)  # noqa: S608
+        cursor.execute(change, parameters)
         cursor.execute("SET CONSTRAINTS ALL IMMEDIATE")
         for table in tables:
             cursor.execute(f"ALTER TABLE {table} ENABLE TRIGGER USER")
@@ -80,7 +80,7 @@ def _lose(checkout_id: str, gone: dict[str, str], change: str) -> None:
 
 
 def bought(shop: Shop, **changes: Any) -> tuple[str, str, dict[str, Any]]:
-    """Return a checkout that was bought, its key and its order."""
+    """Complete a new checkout, and return its id, the idempotency key and the order."""
     checkout, key = shop.checkout(**changes), new_key()
     response = shop.complete(checkout, key)
     assert response.status == 200
@@ -88,14 +88,14 @@ def bought(shop: Shop, **changes: Any) -> tuple[str, str, dict[str, Any]]:
 
 
 def purchase_of(response: Reply) -> tuple[str, str]:
-    """Return the ids of an answered order and of its payment."""
+    """Return the order id and payment reference of a successful response."""
     assert response.status == 200, response.content
     order = response.json()
     return order["order_id"], order["payment"]["reference"]
 
 
 def after_restore(*arguments: str) -> tuple[str, str]:
-    """Call the command when nothing can still be on its way; return its output and error."""
+    """Run the command without its wait for in-flight requests; return its output and error."""
     Merchant.objects.update(closed_at=F("closed_at") - timedelta(minutes=5))
     out, error = StringIO(), ""
     try:
@@ -106,5 +106,5 @@ def after_restore(*arguments: str) -> tuple[str, str]:
 
 
 def close_all() -> None:
-    """Have every merchant move no money, as the command does first."""
+    """Pause every merchant's payments, which is the first step of `after_restore`."""
     close_merchants(timezone.now() - timedelta(hours=1), actor="system:test", now=timezone.now())

@@ -1,4 +1,4 @@
-"""One merchant and everybody who acts at it, as tests speak of them."""
+"""A test merchant and an API client for each of its roles."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from orders.reconciliation.receive_event import take_up_due_events
 from orders.sandbox.client import SandboxControl
 from orders.sandbox.provider_client import ProviderControl, SignedEvent
 from orders.sandbox.stripe.signatures import signature
-from tests.described import judge
+from tests.described import check_response
 from tests.patience import PATIENCE
 from tests.threads import at_once
 from tests.variants import VARIANTS, Variant
@@ -36,8 +36,7 @@ TEE = {"sku": "TEE-M", "name": "Black tee", "quantity": 2, "unit_amount": 1500}
 BASKET: dict[str, Any] = {"currency": "usd", "line_items": [TEE], "shipping_amount": 500}
 
 
-# What is compared with the database's clock or the provider's, by table and by its column for the
-# merchant.
+# Timestamps that are compared with the database or provider clock, by (table, merchant column).
 AGEING = {
     ("orders_operation", "merchant_id"): (
         "submitted_at",
@@ -54,25 +53,23 @@ AGEING = {
 
 @dataclass
 class Reply:
-    """An answer, whether it came in process or over a socket."""
+    """A response from Django's test client or from a real server."""
 
     status: int
     headers: CaseInsensitiveDict[str]
     content: bytes
 
     def json(self) -> Any:
-        """Return the body's value."""
         return json.loads(self.content)
 
     @property
     def replayed(self) -> bool:
-        """Whether the answer says that it is a replay."""
         return self.headers.get("Idempotent-Replayed") == "true"
 
 
 @dataclass
 class Shop:
-    """A merchant of its own, so that tests need not clean up after one another.
+    """A separate merchant for each test, so that tests need no cleanup.
 
     Without `url` requests are served in this process; with it they go over HTTP. Methods that take
     a `handler` default to the first of `handlers`.
@@ -165,9 +162,9 @@ class Shop:
         content_type: str = "application/json",
         headers: dict[str, str] | None = None,
     ) -> Reply:
-        """Send one request, whose answer must be as the OpenAPI document describes it.
+        """Send a request and validate its response against the OpenAPI document.
 
-        `raw` is sent as it is; `token` replaces the role's API key.
+        `raw` is sent unchanged. `token` replaces the role's API key.
         """
         sent = {"Authorization": f"Bearer {token or self.keys[role]}", **(headers or {})}
         if key is not None:
@@ -175,23 +172,23 @@ class Shop:
         content = raw if raw is not None else (b"" if body is None else json.dumps(body).encode())
         if self.url:
             sent["Content-Type"] = content_type
-            answer = requests.request(
+            response = requests.request(
                 method, self.url + path, data=content, headers=sent, timeout=PATIENCE
             )
-            reply = Reply(answer.status_code, answer.headers, answer.content)
+            reply = Reply(response.status_code, response.headers, response.content)
         else:
             client = Client(raise_request_exception=False)
-            found = client.generic(method, path, content, content_type=content_type, headers=sent)
-            reply = Reply(found.status_code, CaseInsensitiveDict(found.headers), found.content)
-        judge(method, path, status=reply.status, headers=reply.headers, body=reply.content)
+            local = client.generic(method, path, content, content_type=content_type, headers=sent)
+            reply = Reply(local.status_code, CaseInsensitiveDict(local.headers), local.content)
+        check_response(method, path, status=reply.status, headers=reply.headers, body=reply.content)
         return reply
 
     def get(self, path: str, *, role: str = "merchant") -> Reply:
-        """Read something; `{m}` in the path is the merchant."""
+        """Send a GET. `{m}` in the path expands to the merchant's URL prefix."""
         return self.call("GET", path.replace("{m}", f"/merchants/{self.id}"), role=role)
 
     def checkout(self, **changes: Any) -> str:
-        """Open a checkout of 3500 usd, with changes, and return its id."""
+        """Create a checkout, by default of 35.00 USD, and return its id."""
         response = self.call("POST", "/checkout", {**BASKET, **changes}, role="merchant")
         assert response.status == 201, response.content
         checkout_id: str = response.json()["id"]
@@ -207,21 +204,21 @@ class Shop:
         token: str | None = None,
         headers: dict[str, str] | None = None,
         handler: str = "",
-        **members: Any,
+        **fields: Any,
     ) -> Reply:
         """Complete a checkout with a payment token."""
-        body = {"payment": {"handler": handler or self.handler, "token": pm}, **members}
+        body = {"payment": {"handler": handler or self.handler, "token": pm}, **fields}
         path = f"/checkout/{checkout_id}/complete"
         return self.call("POST", path, body, role=role, key=key, token=token, headers=headers)
 
     def complete_at_once(
         self, checkout_id: str, keys: list[str], pm: str = "pm_card_visa"
     ) -> list[Reply]:
-        """Complete one checkout with every key, all at the same moment."""
+        """Complete one checkout concurrently, once for each key."""
         return at_once(*(partial(self.complete, checkout_id, key, pm) for key in keys))
 
     def bought(self, pm: str = "pm_card_visa", **changes: Any) -> str:
-        """Have a checkout bought and return its order's id."""
+        """Complete a new checkout and return the order's id."""
         response = self.complete(self.checkout(**changes), new_key(), pm)
         assert response.status == 200, response.content
         order_id: str = response.json()["order_id"]
@@ -253,21 +250,21 @@ class Shop:
         role: str = "merchant",
         headers: dict[str, str] | None = None,
     ) -> Reply:
-        """Ask a verb of an order, under a new key unless one is given (None: under none).
+        """POST an order action, such as `refund`.
 
-        Without a `body` an empty object is sent.
+        The idempotency key defaults to a new one, and `key=None` sends none. The body defaults to
+        an empty object.
         """
         path = f"/merchants/{self.id}/orders/{order_id}/{verb}"
         key = new_key(verb) if key == "" else key
         return self.call("POST", path, body or {}, role=role, key=key, headers=headers)
 
     def order(self, order_id: str) -> dict[str, Any]:
-        """Return an order as it stands."""
-        found: dict[str, Any] = self.get(f"{{m}}/orders/{order_id}").json()
-        return found
+        body: dict[str, Any] = self.get(f"{{m}}/orders/{order_id}").json()
+        return body
 
     def hear(self, event: dict[str, Any]) -> Reply:
-        """Be told of an event by the provider, signed with the merchant's secret."""
+        """Post a Stripe event, signed with the merchant's webhook secret."""
         raw = json.dumps(event).encode()
         return self.call(
             "POST",
@@ -277,51 +274,52 @@ class Shop:
         )
 
     def hear_all(self, stripe: SandboxControl, *types: str) -> list[Reply]:
-        """Be told of everything that happened at the provider, or of these types, in order."""
-        told = [one for one in stripe.events(self.account) if not types or one["type"] in types]
-        return [self.hear(one) for one in told]
+        """Post all of the account's Stripe events in order, or only those of these types."""
+        events = [
+            event for event in stripe.events(self.account) if not types or event["type"] in types
+        ]
+        return [self.hear(event) for event in events]
 
     def refund_at_the_desk(
         self, stripe: SandboxControl, order_id: str, amount: int | None = None
     ) -> dict[str, Any]:
-        """Have somebody refund an order's payment at the provider's own desk, and return that."""
+        """Refund an order's payment in the Stripe dashboard, and return the refund."""
         payment = self.order(order_id)["payment"]["reference"]
         return stripe.dashboard_refund(payment, amount, account=self.account)
 
     def take_up_events(self) -> None:
-        """Let a worker take up, now, the provider's events that had to wait."""
+        """Make the deferred provider events due, and apply them as a worker would."""
         waiting = ProviderEvent.objects.filter(merchant=self.id, processed_at=None)
         waiting.update(due_at=database_now() - timedelta(days=1))
         take_up_due_events(at_most=timedelta(minutes=5))
 
     def another_key(self, role: str, name: str = "") -> str:
-        """Return a further API key of the merchant."""
-        made = create_api_key(
+        """Create and return another API key for the merchant."""
+        created = create_api_key(
             merchant_id=self.id, role=role, name=name, actor="system:tests", now=timezone.now()
         )
-        return made[0]
+        return created[0]
 
     def charge_through(self, account: str) -> None:
         """Give the merchant another Stripe key, of the same account or of another one."""
-        sealed = encrypt(account)
-        Merchant.objects.filter(id=self.id).update(stripe_secret_key_sealed=sealed)
+        encrypted = encrypt(account)
+        Merchant.objects.filter(id=self.id).update(stripe_secret_key_sealed=encrypted)
 
     def let_time_pass(self, seconds: float) -> None:
-        """Age what the merchant has under way, by the database's clock and by the provider's.
+        """Move the timestamps in `AGEING` into the past.
 
-        Row by row: whoever locks several rows at once can meet the service in a deadlock.
+        Rows are updated one at a time, because locking several could deadlock with the service.
         """
-        by = f"{seconds} seconds"
+        interval = f"{seconds} seconds"
         with connection.cursor() as cursor:
             for (table, owner), columns in AGEING.items():
                 cursor.execute(f"SELECT id FROM {table} WHERE {owner} = %s", [self.id])  # noqa: S608
-                older = ", ".join(f"{column} = {column} - %s::interval" for column in columns)
+                assignments = ", ".join(f"{column} = {column} - %s::interval" for column in columns)
                 for (row_id,) in cursor.fetchall():
-                    ageing = f"UPDATE {table} SET {older} WHERE id = %s"  # noqa: S608
-                    cursor.execute(ageing, [*[by] * len(columns), row_id])
+                    statement = f"UPDATE {table} SET {assignments} WHERE id = %s"  # noqa: S608
+                    cursor.execute(statement, [*[interval] * len(columns), row_id])
 
     def orders(self, **filters: str) -> list[dict[str, Any]]:
-        """Return the merchant's orders."""
         return self._all("orders", filters)
 
     def operations(self, **filters: str) -> list[dict[str, Any]]:
@@ -329,11 +327,11 @@ class Shop:
         return self._all("operations", filters)
 
     def mutations(self, **filters: str) -> list[dict[str, Any]]:
-        """Return the merchant's trail, oldest first."""
+        """Return the merchant's audit log, oldest first."""
         return self._all("mutations", filters)
 
     def _all(self, name: str, filters: dict[str, str]) -> list[dict[str, Any]]:
-        """Return a list's rows, page after page."""
+        """Return the rows of every page of a list."""
         rows: list[dict[str, Any]] = []
         cursor: dict[str, str] | None = {}
         while cursor is not None:
@@ -383,5 +381,5 @@ def open_shop_at(variant: Variant, name: str = "acme", **options: Any) -> Shop:
 
 
 def new_key(name: str = "key") -> str:
-    """Return an idempotency key that no other test has."""
+    """Return a unique idempotency key."""
     return f"{name}-{secrets.token_hex(6)}"

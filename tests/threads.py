@@ -1,7 +1,7 @@
-"""Threads of a test: each call gives its database connection back, as a server's request does.
+"""Test threads that return their database connection after each call, as a request does.
 
-A connection that dies with its thread is lost to the pool for good, and whatever test comes to need
-the last one fails in its place.
+A connection that dies with its thread never returns to the pool, which makes a later, unrelated
+test fail.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ Result = TypeVar("Result")
 
 
 class Threads(ThreadPoolExecutor):
-    """A pool of threads whose every call closes the connection that it used."""
+    """A thread pool that closes the database connection after each call."""
 
     def submit(
         self,
@@ -32,7 +32,6 @@ class Threads(ThreadPoolExecutor):
         *args: Parameters.args,
         **kwargs: Parameters.kwargs,
     ) -> Future[Result]:
-        """Have the call made by one of the threads."""
 
         def call() -> Result:
             try:
@@ -59,17 +58,17 @@ def at_once(*calls: Callable[[], Result]) -> list[Result]:
 
 
 def connections_kept(patience: float = PATIENCE) -> int:
-    """Return how many connections are not back in the pool, having waited for those at work."""
+    """Wait for connections to return to the pool, and return how many have not."""
     pool = cast("DatabaseWrapper", connection).pool
     assert isinstance(pool, ConnectionPool)
-    until = time.monotonic() + patience
-    while (kept := _kept(pool)) and time.monotonic() < until:
+    deadline = time.monotonic() + patience
+    while (in_use := _in_use(pool)) and time.monotonic() < deadline:
         time.sleep(0.02)
-    return kept
+    return in_use
 
 
-def _kept(pool: ConnectionPool) -> int:
-    if pool.closed:  # nobody has needed a connection yet
+def _in_use(pool: ConnectionPool) -> int:
+    if pool.closed:  # the pool opens on first use
         return 0
     stats = pool.get_stats()
     return stats.get("pool_size", 0) - stats.get("pool_available", 0)

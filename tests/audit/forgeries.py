@@ -1,4 +1,4 @@
-"""What an owner of the tables may try on a sealed trail, and how it is verified."""
+"""Ways for a table owner to tamper with a sealed audit log."""
 
 from __future__ import annotations
 
@@ -11,15 +11,15 @@ from django.utils import timezone
 from audit.chain import seal_trail
 from audit.models import Link, MutationAttempt
 from audit.prune import PRUNED, prune_trail
-from tests.audit.lines import a_written_line
+from tests.audit.lines import a_saved_entry
 from tests.audit.rules import sql
 
-TRAIL, LINKS = "audit_mutationattempt", "audit_link"
-Lines = list[MutationAttempt]
+AUDIT_TABLE, LINKS = "audit_mutationattempt", "audit_link"
+Entries = list[MutationAttempt]
 
 
 def verified(**options: object) -> str:
-    """Run the command, and return what it said."""
+    """Run `verify_audit` and return its output, followed by any error."""
     out = StringIO()
     try:
         call_command("verify_audit", stdout=out, **options)
@@ -28,70 +28,70 @@ def verified(**options: object) -> str:
     return out.getvalue()
 
 
-def three_sealed_lines() -> Lines:
-    """Seal what there is, and three lines after it with a link of their own."""
+def three_sealed_entries() -> Entries:
+    """Seal the existing entries, then write and seal three more in a separate link."""
     seal_trail()
-    lines = [a_written_line() for _ in range(3)]
+    entries = [a_saved_entry() for _ in range(3)]
     seal_trail()
-    return lines
+    return entries
 
 
 def as_owner(table: str, statement: str, *values: object, rows: int | None = 1) -> None:
-    """Do at the prompt what only a table's owner can do: go round its triggers."""
+    """Run SQL with the table's triggers disabled, as only its owner can."""
     # Sealing leaves a 200 ms timeout in the test's transaction; autovacuum yields after 1 s.
     sql("SET LOCAL lock_timeout = DEFAULT")
     sql(f"ALTER TABLE {table} DISABLE TRIGGER USER")
-    reached = sql(statement, *values)
+    affected = sql(statement, *values)
     sql(f"ALTER TABLE {table} ENABLE TRIGGER USER")
-    assert rows is None or reached == rows
+    assert rows is None or affected == rows
 
 
 def prune_all() -> int:
-    """Prune whatever is sealed, as if its time had come."""
+    """Prune every sealed entry, regardless of its age."""
     tomorrow = timezone.now() + timedelta(days=1)
     return prune_trail(before=tomorrow, actor="system:test", now=timezone.now())
 
 
-def change(lines: Lines) -> None:
-    as_owner(TRAIL, f"UPDATE {TRAIL} SET actor = 'nobody' WHERE id = %s", lines[1].id)  # noqa: S608
+def change(entries: Entries) -> None:
+    as_owner(AUDIT_TABLE, f"UPDATE {AUDIT_TABLE} SET actor = 'nobody' WHERE id = %s", entries[1].id)  # noqa: S608
 
 
-def change_an_answer(lines: Lines) -> None:
-    statement = f"UPDATE {TRAIL} SET handler_response = '{{\"a\": 1}}' WHERE id = %s"  # noqa: S608
-    as_owner(TRAIL, statement, lines[0].id)
+def change_a_response(entries: Entries) -> None:
+    statement = f"UPDATE {AUDIT_TABLE} SET handler_response = '{{\"a\": 1}}' WHERE id = %s"  # noqa: S608
+    as_owner(AUDIT_TABLE, statement, entries[0].id)
 
 
-def change_a_time(lines: Lines) -> None:
-    statement = f"UPDATE {TRAIL} SET attempted_at = now() - interval '1 day' WHERE id = %s"  # noqa: S608
-    as_owner(TRAIL, statement, lines[0].id)
+def change_a_time(entries: Entries) -> None:
+    statement = f"UPDATE {AUDIT_TABLE} SET attempted_at = now() - interval '1 day' WHERE id = %s"  # noqa: S608
+    as_owner(AUDIT_TABLE, statement, entries[0].id)
 
 
-def swap(lines: Lines) -> None:
-    statement = f"UPDATE {TRAIL} SET id = %s WHERE id = %s"  # noqa: S608
-    first, second = lines[0].id, lines[1].id
+def swap(entries: Entries) -> None:
+    statement = f"UPDATE {AUDIT_TABLE} SET id = %s WHERE id = %s"  # noqa: S608
+    first, second = entries[0].id, entries[1].id
     for new, old in ((-1, first), (first, second), (second, -1)):
-        as_owner(TRAIL, statement, new, old)
+        as_owner(AUDIT_TABLE, statement, new, old)
 
 
-def take_away(lines: Lines) -> None:
-    as_owner(TRAIL, f"DELETE FROM {TRAIL} WHERE id = %s", lines[1].id)  # noqa: S608
+def delete_an_entry(entries: Entries) -> None:
+    as_owner(AUDIT_TABLE, f"DELETE FROM {AUDIT_TABLE} WHERE id = %s", entries[1].id)  # noqa: S608
 
 
-def take_the_last_away(lines: Lines) -> None:
-    as_owner(TRAIL, f"DELETE FROM {TRAIL} WHERE id = %s", lines[2].id)  # noqa: S608
+def delete_last_entry(entries: Entries) -> None:
+    as_owner(AUDIT_TABLE, f"DELETE FROM {AUDIT_TABLE} WHERE id = %s", entries[2].id)  # noqa: S608
 
 
-def slip_one_in(lines: Lines) -> None:
-    take_away(lines)
-    lines[1].actor = "nobody"
-    lines[1].save(force_insert=True)
+def replace_an_entry(entries: Entries) -> None:
+    delete_an_entry(entries)
+    entries[1].actor = "nobody"
+    entries[1].save(force_insert=True)
 
 
-def forge_a_prune(lines: Lines) -> None:
-    """Say in the trail that the changed lines were pruned, in the words of a real prune."""
-    prune = a_written_line(mutation_type="refund")
+def forge_a_prune(entries: Entries) -> None:
+    """Change an entry, and forge a prune entry that covers it."""
+    prune = a_saved_entry(mutation_type="refund")
     newest = Link.objects.order_by("-number")[0]
-    change(lines)
+    change(entries)
     prune.pk, prune.mutation_id = None, "mut_forged"
     prune.mutation_type, prune.merchant_id = PRUNED, ""
     prune.handler_response = {

@@ -1,4 +1,4 @@
-"""Lines of the trail, as tests write them."""
+"""Factories for audit entries."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from tests.audit.rules import sql
 Phase = MutationAttempt.Phase
 
 
-def a_line(**facts: Any) -> MutationAttempt:
-    """Return an unwritten line, of an attempt of its own unless it says otherwise."""
+def an_audit_entry(**fields: Any) -> MutationAttempt:
+    """Return an unsaved entry, by default of a new attempt."""
     now = timezone.now()
-    phase = facts.setdefault("phase", Phase.ATTEMPTED)
-    facts.setdefault("completed_at", now if phase == Phase.COMPLETED else None)
+    phase = fields.setdefault("phase", Phase.ATTEMPTED)
+    fields.setdefault("completed_at", now if phase == Phase.COMPLETED else None)
     return MutationAttempt(
         **{
             "mutation_id": new_mutation_id(),
@@ -27,24 +27,22 @@ def a_line(**facts: Any) -> MutationAttempt:
             "actor": "agent:bot",
             "attempted_at": now,
             "local_status": "submitting",
-            **facts,
+            **fields,
         }
     )
 
 
-def a_written_line(**facts: Any) -> MutationAttempt:
-    """Write a line and return it."""
-    line = a_line(**facts)
-    line.save(force_insert=True)
-    return line
+def a_saved_entry(**fields: Any) -> MutationAttempt:
+    entry = an_audit_entry(**fields)
+    entry.save(force_insert=True)
+    return entry
 
 
 def days_ago(days: int) -> datetime:
-    """Return a time in the past."""
     return timezone.now() - timedelta(days=days)
 
 
-def open_the_prune_door(before: datetime | None) -> None:
-    """Do what a prune does first: say, for its own transaction, which lines may go."""
-    told = before.isoformat() if before else ""
-    sql("SELECT set_config('sarvex.prune_audit_before', %s, true)", told)
+def set_prune_cutoff(before: datetime | None) -> None:
+    """Allow this transaction to delete entries older than `before`, as pruning does."""
+    cutoff = before.isoformat() if before else ""
+    sql("SELECT set_config('sarvex.prune_audit_before', %s, true)", cutoff)

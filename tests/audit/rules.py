@@ -1,7 +1,7 @@
-"""Break rules of the database, and show that it is the rule itself that refuses.
+"""Check that a named constraint or trigger, and nothing else, rejects a violation.
 
-A violation is tried twice: with its rule in place, where the error must name the rule, and with
-nothing but that rule lifted, where the same statements must pass. Everything is rolled back.
+A violation runs twice. With its rule in place, the error must name the rule. With only that rule
+dropped, the same statements must pass. Everything is rolled back.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ _TRIGGERS = """
 SELECT tgname FROM pg_trigger JOIN pg_class ON pg_class.oid = tgrelid
 WHERE NOT tgisinternal AND relname = ANY(%s)
 """
-_LIFT = """
+_DROP_RULE = """
 SELECT format('ALTER TABLE %%s DROP CONSTRAINT %%I', conrelid::regclass, conname)
 FROM pg_constraint WHERE conname = %(rule)s
 UNION ALL
@@ -39,7 +39,7 @@ class Violation:
     rule: str
     how: str
     breaks: Callable[[], object]
-    # Two triggers may hold one rule between them: then the error names the rule.
+    # The name in the error, if it differs from `rule`: two triggers can enforce one rule.
     says: str = ""
 
     def __str__(self) -> str:
@@ -48,14 +48,14 @@ class Violation:
 
 @contextmanager
 def undone() -> Iterator[None]:
-    """Run a block in a transaction that leaves nothing behind."""
+    """Run a block in a transaction that is rolled back."""
     with transaction.atomic():
         yield
         transaction.set_rollback(True)
 
 
 def refused_by(breaks: Callable[[], object]) -> str:
-    """Return the name of the rule that refuses, or "" where nothing does; leaves nothing behind."""
+    """Return the name of the violated rule, or "" if there is none. Always rolls back."""
     try:
         with undone():
             breaks()
@@ -66,25 +66,25 @@ def refused_by(breaks: Callable[[], object]) -> str:
 
 
 def refused_without(violation: Violation) -> str:
-    """Do the same with the violation's own rule lifted."""
+    """Like `refused_by`, but with the violation's rule dropped."""
 
     def without_the_rule() -> None:
-        lift(violation.rule)
+        drop_rule(violation.rule)
         violation.breaks()
 
     return refused_by(without_the_rule)
 
 
-def lift(rule: str) -> None:
+def drop_rule(rule: str) -> None:
     """Drop a constraint, a unique index or a trigger until the transaction is rolled back."""
     with connection.cursor() as cursor:
-        cursor.execute(_LIFT, {"rule": rule})
+        cursor.execute(_DROP_RULE, {"rule": rule})
         [[statement]] = cursor.fetchall()
         cursor.execute(statement)
 
 
 def rules_of(app: str) -> set[str]:
-    """Return the names of an app's constraints and triggers: what its models and tables have."""
+    """Return the names of an app's constraints and triggers."""
     models = list(apps.get_app_config(app).get_models())
     with connection.cursor() as cursor:
         cursor.execute(_TRIGGERS, [[model._meta.db_table for model in models]])
@@ -93,7 +93,7 @@ def rules_of(app: str) -> set[str]:
 
 
 def sql(statement: str, *parameters: Any) -> int:
-    """Do what somebody at a database prompt would do, and return how many rows it reached."""
+    """Execute raw SQL and return the number of affected rows."""
     with connection.cursor() as cursor:
         cursor.execute(statement, parameters)
         return cursor.rowcount

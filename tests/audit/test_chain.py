@@ -1,4 +1,4 @@
-"""The chain over the trail: whatever an owner of the tables changes is found."""
+"""The audit log's hash chain detects tampering, even by the table owner."""
 
 from __future__ import annotations
 
@@ -15,33 +15,33 @@ from audit.chain import digest_of, seal_trail
 from audit.models import Link
 from audit.verify import findings, unsealed_lines
 from tests.audit.forgeries import (
+    AUDIT_TABLE,
     LINKS,
-    TRAIL,
-    Lines,
+    Entries,
     as_owner,
     change,
+    change_a_response,
     change_a_time,
-    change_an_answer,
+    delete_an_entry,
+    delete_last_entry,
     forge_a_prune,
-    slip_one_in,
+    replace_an_entry,
     swap,
-    take_away,
-    take_the_last_away,
-    three_sealed_lines,
+    three_sealed_entries,
     verified,
 )
-from tests.audit.lines import a_written_line, days_ago
+from tests.audit.lines import a_saved_entry, days_ago
 from tests.audit.rules import sql, undone
 from tests.patience import PATIENCE
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
-class TestARoleThatCannotChangeTheTrail:
-    def test_seals_it(self) -> None:
-        """As docs/operators/security.md has the service run."""
+class TestAppendOnlyRole:
+    def test_can_seal_the_log(self) -> None:
+        """docs/operators/security.md runs the service with such a role."""
         with undone():
-            a_written_line()
+            a_saved_entry()
             sql("GRANT SELECT, INSERT ON ALL TABLES IN SCHEMA public TO pg_database_owner")
             sql("GRANT SELECT ON ALL SEQUENCES IN SCHEMA public TO pg_database_owner")
             sql("SET LOCAL ROLE pg_database_owner")
@@ -51,12 +51,12 @@ class TestARoleThatCannotChangeTheTrail:
 
 
 class TestTheChain:
-    def test_holds_every_line_once_and_can_be_verified(self) -> None:
+    def test_covers_every_entry_once_and_verifies(self) -> None:
         with undone():
-            lines = three_sealed_lines()
+            entries = three_sealed_entries()
 
             assert unsealed_lines() == 0
-            assert Link.objects.filter(first_id=lines[0].id, last_id=lines[2].id).count() == 1
+            assert Link.objects.filter(first_id=entries[0].id, last_id=entries[2].id).count() == 1
             assert seal_trail() == []
             assert verified().rstrip().endswith(" 0 of them not sealed yet; 0 broken")
 
@@ -64,53 +64,53 @@ class TestTheChain:
         "tamper",
         [
             change,
-            change_an_answer,
+            change_a_response,
             change_a_time,
             swap,
-            take_away,
-            take_the_last_away,
-            slip_one_in,
+            delete_an_entry,
+            delete_last_entry,
+            replace_an_entry,
             forge_a_prune,
         ],
     )
-    def test_tells_which_lines_are_not_what_they_were(
-        self, tamper: Callable[[Lines], None]
+    def test_reports_the_link_with_tampered_entries(
+        self, tamper: Callable[[Entries], None]
     ) -> None:
         with undone():
-            lines = three_sealed_lines()
-            link = Link.objects.get(last_id=lines[2].id)
-            a_written_line()
+            entries = three_sealed_entries()
+            link = Link.objects.get(last_id=entries[2].id)
+            a_saved_entry()
             seal_trail()
-            tamper(lines)
+            tamper(entries)
 
             assert [finding.subject for finding in findings()] == [str(link)]
             assert f"BROKEN {link}" in verified()
 
     @pytest.mark.parametrize("column", ["digest", "content", "signature", "sealed_at"])
-    def test_tells_a_link_that_was_changed(self, column: str) -> None:
+    def test_detects_a_changed_link(self, column: str) -> None:
         with undone():
-            lines = three_sealed_lines()
+            entries = three_sealed_entries()
             value = "now()" if column == "sealed_at" else "repeat('0', 64)"
             statement = f"UPDATE {LINKS} SET {column} = {value} WHERE last_id = %s"  # noqa: S608
-            as_owner(LINKS, statement, lines[2].id)
+            as_owner(LINKS, statement, entries[2].id)
 
             assert len(list(findings())) == 1
 
-    def test_tells_a_link_that_is_missing(self) -> None:
+    def test_detects_a_missing_link(self) -> None:
         with undone():
-            lines = three_sealed_lines()
-            a_written_line()
+            entries = three_sealed_entries()
+            a_saved_entry()
             seal_trail()
-            as_owner(LINKS, f"DELETE FROM {LINKS} WHERE last_id = %s", lines[2].id)  # noqa: S608
+            as_owner(LINKS, f"DELETE FROM {LINKS} WHERE last_id = %s", entries[2].id)  # noqa: S608
 
             assert next(finding.reason for finding in findings()).startswith("it does not follow")
 
-    def test_tells_a_link_that_was_put_in_anothers_place(self) -> None:
+    def test_detects_a_link_copied_over_another(self) -> None:
         with undone():
-            lines = three_sealed_lines()
-            a_written_line()
+            entries = three_sealed_entries()
+            a_saved_entry()
             seal_trail()
-            link = Link.objects.get(last_id=lines[2].id)
+            link = Link.objects.get(last_id=entries[2].id)
             statement = (
                 f"UPDATE {LINKS} AS old SET content = new.content, digest = new.digest,"  # noqa: S608
                 f" signature = new.signature FROM {LINKS} AS new"
@@ -121,126 +121,136 @@ class TestTheChain:
             assert f"BROKEN {link}" in verified()
 
     @pytest.mark.fast
-    def test_is_not_continued_from_a_link_that_somebody_else_made(self) -> None:
+    def test_is_not_extended_from_a_forged_link(self) -> None:
         with undone():
-            lines = three_sealed_lines()
-            change(lines)
-            link = Link.objects.get(last_id=lines[2].id)
+            entries = three_sealed_entries()
+            change(entries)
+            link = Link.objects.get(last_id=entries[2].id)
             link.content = "0" * 64
             statement = f"UPDATE {LINKS} SET content = %s, digest = %s WHERE number = %s"  # noqa: S608
             as_owner(LINKS, statement, link.content, digest_of(link), link.number)
-            a_written_line()
+            a_saved_entry()
 
             assert seal_trail() == []
             assert "not signed by this installation" in verified()
 
-    def test_tells_a_chain_that_was_made_anew_by_a_digest_from_the_logs(self) -> None:
+    def test_logged_digest_reveals_a_rebuilt_chain(self) -> None:
         with undone():
-            three_sealed_lines()
+            three_sealed_entries()
             known = Link.objects.order_by("-number")[0].digest
 
             assert "; 0 broken" in verified(digest=known)
             assert "the chain was rewritten" in verified(digest="f" * 64)
 
-    def test_tells_that_its_end_was_cut_off_by_a_digest_from_the_logs(self) -> None:
+    def test_logged_digest_reveals_a_truncated_chain(self) -> None:
         with undone():
-            lines = three_sealed_lines()
+            entries = three_sealed_entries()
             known = Link.objects.order_by("-number")[0]
             as_owner(LINKS, f"DELETE FROM {LINKS} WHERE number = %s", known.number)  # noqa: S608
-            as_owner(TRAIL, f"DELETE FROM {TRAIL} WHERE id >= %s", lines[0].id, rows=3)  # noqa: S608
+            as_owner(
+                AUDIT_TABLE,
+                f"DELETE FROM {AUDIT_TABLE} WHERE id >= %s",  # noqa: S608
+                entries[0].id,
+                rows=3,
+            )
 
             assert "; 0 broken" in verified()
             assert f"no link has the digest {known.digest}" in verified(digest=known.digest)
 
-    def test_waits_for_a_line_that_was_written_before_and_commits_after(self) -> None:
-        written, go = Event(), Event()
+    def test_waits_for_an_earlier_entry_to_commit(self) -> None:
+        written, may_commit = Event(), Event()
 
         def slow_writer() -> None:
             with transaction.atomic():
-                a_written_line()
+                a_saved_entry()
                 written.set()
-                go.wait(PATIENCE)
+                may_commit.wait(PATIENCE)
             connection.close()
 
         writer = Thread(target=slow_writer)
         writer.start()
         assert written.wait(PATIENCE)
-        younger = a_written_line()
+        later_entry = a_saved_entry()
 
-        nothing = seal_trail()
-        go.set()
+        early_links = seal_trail()
+        may_commit.set()
         writer.join(PATIENCE)
         seal_trail()
 
-        assert nothing == []
-        assert Link.objects.filter(last_id__gte=younger.id).exists()
+        assert early_links == []
+        assert Link.objects.filter(last_id__gte=later_entry.id).exists()
         assert list(findings()) == []
 
 
-class TestLinesThatNobodySealedInTime:
-    def test_are_told_while_no_link_has_them(self) -> None:
+class TestEntriesNotSealedInTime:
+    def test_are_reported_while_unsealed(self) -> None:
         with undone():
-            three_sealed_lines()
-            a_written_line(recorded_at=timezone.now() - timedelta(minutes=20))
+            three_sealed_entries()
+            a_saved_entry(recorded_at=timezone.now() - timedelta(minutes=20))
 
             assert "they have been unsealed" in verified()
 
-    def test_are_told_when_links_were_taken_away_and_made_anew_over_changed_lines(self) -> None:
+    def test_are_reported_when_links_are_rebuilt_over_changed_entries(self) -> None:
         with undone():
-            lines = three_sealed_lines()
-            as_owner(TRAIL, f"UPDATE {TRAIL} SET recorded_at = %s", days_ago(1), rows=None)  # noqa: S608
-            change(lines)
+            entries = three_sealed_entries()
+            as_owner(
+                AUDIT_TABLE,
+                f"UPDATE {AUDIT_TABLE} SET recorded_at = %s",  # noqa: S608
+                days_ago(1),
+                rows=None,
+            )
+            change(entries)
             as_owner(LINKS, f"DELETE FROM {LINKS}", rows=None)  # noqa: S608
-            [made] = seal_trail()
+            [link] = seal_trail()
 
             assert "links were deleted" in verified()
-            assert "; 0 broken" in verified(late_through=made.number)
+            assert "; 0 broken" in verified(late_through=link.number)
 
     @pytest.mark.fast
-    def test_are_told_when_they_are_dated_back(self) -> None:
+    def test_are_reported_when_backdated(self) -> None:
         with undone():
-            three_sealed_lines()
-            a_written_line(recorded_at=days_ago(3))
+            three_sealed_entries()
+            a_saved_entry(recorded_at=days_ago(3))
             seal_trail()
 
             assert "an entry's timestamp is wrong" in verified()
 
     @pytest.mark.parametrize("number", [-5, 0])
-    def test_are_told_when_they_stand_before_the_first(self, number: int) -> None:
+    def test_are_reported_when_their_ids_precede_the_first(self, number: int) -> None:
         with undone():
-            three_sealed_lines()
-            a_written_line(id=number)
+            three_sealed_entries()
+            a_saved_entry(id=number)
             seal_trail()
 
             assert f"BROKEN 1 lines ({number} to {number}): their ids are below" in verified()
 
-    def test_are_told_and_never_sealed_when_their_numbers_were_not_given_out(self) -> None:
+    def test_are_reported_and_never_sealed_when_their_ids_were_not_issued(self) -> None:
         with undone():
-            three_sealed_lines()
-            a_written_line(id=10**12)
+            three_sealed_entries()
+            a_saved_entry(id=10**12)
 
             assert seal_trail() == []
             assert "their ids were never issued" in verified()
 
 
-class TestAFormerSecretKey:
-    def test_is_needed_until_the_present_one_has_signed_a_link(
+class TestPreviousSecretKey:
+    def test_is_needed_until_the_current_key_has_signed_a_link(
         self, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         with undone():
-            lines = three_sealed_lines()
-            former = settings.SECRET_KEY
+            entries = three_sealed_entries()
+            old_key = settings.SECRET_KEY
             monkeypatch.setattr(settings, "SECRET_KEY", "another" * 10)
-            a_written_line()
+            a_saved_entry()
 
             assert seal_trail() == []
             assert "SECRET_KEY_FALLBACKS" in verified()
 
-            monkeypatch.setattr(settings, "SECRET_KEY_FALLBACKS", [former])
+            monkeypatch.setattr(settings, "SECRET_KEY_FALLBACKS", [old_key])
             assert len(seal_trail()) == 1
             assert list(findings()) == []
 
             monkeypatch.setattr(settings, "SECRET_KEY_FALLBACKS", [])
             assert list(findings()) == []
-            change(lines)
+            change(entries)
             assert len(list(findings())) == 1

@@ -1,4 +1,4 @@
-"""Digests of the chain, handed over to where the database's owner cannot change them."""
+"""Export of the chain's digests to storage that the database owner cannot change."""
 
 from __future__ import annotations
 
@@ -14,8 +14,15 @@ from audit.handover import ChainMadeAnew, NotHandedOver, hand_over
 from audit.models import Link
 from audit.tasks import hand_over_digests
 from audit.witness import read_witness
-from tests.audit.forgeries import LINKS, TRAIL, as_owner, change, three_sealed_lines, verified
-from tests.audit.lines import a_written_line
+from tests.audit.forgeries import (
+    AUDIT_TABLE,
+    LINKS,
+    as_owner,
+    change,
+    three_sealed_entries,
+    verified,
+)
+from tests.audit.lines import a_saved_entry
 from tests.audit.rules import undone
 from tests.orders.sandbox.receiver import receiver
 
@@ -23,8 +30,8 @@ pytestmark = pytest.mark.usefixtures("alone")
 
 
 @pytest.fixture
-def witness(tmp_path: Path) -> Path:
-    """Make the file as an operator does: once, and empty."""
+def export_file(tmp_path: Path) -> Path:
+    """Create the empty export file, as an operator does."""
     file = tmp_path / "digests"
     file.touch()
     return file
@@ -35,124 +42,124 @@ def chain() -> list[tuple[int, str]]:
     return list(Link.objects.order_by("number").values_list("number", "digest"))
 
 
-def handed_over(file: Path) -> list[tuple[int, str]]:
-    """Return what a file has."""
-    return [(one.number, one.digest) for one in read_witness(file)]
+def exported_links(file: Path) -> list[tuple[int, str]]:
+    """Return the number and digest of each exported link."""
+    return [(link.number, link.digest) for link in read_witness(file)]
 
 
 def rewrite_history() -> None:
-    """Change a line, and have the whole chain made anew, as an owner of the tables can."""
-    lines = three_sealed_lines()
-    change(lines)
+    """Change an entry and rebuild the whole chain, as the table owner can."""
+    entries = three_sealed_entries()
+    change(entries)
     as_owner(LINKS, f"DELETE FROM {LINKS}", rows=None)  # noqa: S608
-    as_owner(TRAIL, f"UPDATE {TRAIL} SET recorded_at = now()", rows=None)  # noqa: S608
+    as_owner(AUDIT_TABLE, f"UPDATE {AUDIT_TABLE} SET recorded_at = now()", rows=None)  # noqa: S608
     seal_trail()
 
 
-class TestAFile:
-    def test_gets_every_link_once_and_each_after_the_one_before_it(
-        self, witness: Path, monkeypatch: pytest.MonkeyPatch
+class TestExportFile:
+    def test_receives_every_link_once_and_in_order(
+        self, export_file: Path, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        monkeypatch.setattr(settings, "SARVEX_DIGESTS_TO", str(witness))
+        monkeypatch.setattr(settings, "SARVEX_DIGESTS_TO", str(export_file))
         with undone():
-            three_sealed_lines()
+            three_sealed_entries()
             hand_over_digests()
-            a_written_line()
+            a_saved_entry()
             seal_trail()
             hand_over_digests()
             hand_over_digests()
 
-            assert handed_over(witness) == chain()
-            assert "; 0 broken" in verified(digests=witness)
+            assert exported_links(export_file) == chain()
+            assert "; 0 broken" in verified(digests=export_file)
 
-    def test_goes_on_after_a_line_that_was_cut_off(self, witness: Path) -> None:
+    def test_recovers_from_a_truncated_line(self, export_file: Path) -> None:
         with undone():
             for _ in range(2):
-                three_sealed_lines()
-            hand_over(str(witness))
-            witness.write_bytes(witness.read_bytes()[:-20])
+                three_sealed_entries()
+            hand_over(str(export_file))
+            export_file.write_bytes(export_file.read_bytes()[:-20])
 
-            hand_over(str(witness))
+            hand_over(str(export_file))
 
-            assert handed_over(witness) == chain()
+            assert exported_links(export_file) == chain()
 
-    def test_is_not_made_where_it_is_missing(
+    def test_is_not_created_if_missing(
         self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         """Its volume may not be mounted, and a new file would vouch for any history."""
         monkeypatch.setattr(settings, "SARVEX_DIGESTS_TO", str(tmp_path / "digests"))
         with pytest.raises(NotHandedOver, match="create an empty file"):
             hand_over(str(tmp_path / "digests"))
-        with pytest.raises(Ignore):  # no success, so an alert tells if it lasts
+        with pytest.raises(Ignore):  # not counted as a success, so it triggers an alert
             hand_over_digests()
 
         assert not (tmp_path / "digests").exists()
 
-    def test_shows_a_history_that_was_rewritten(self, witness: Path) -> None:
+    def test_reveals_a_rewritten_history(self, export_file: Path) -> None:
         with undone():
-            three_sealed_lines()
-            hand_over(str(witness))
-            before = witness.read_bytes()
+            three_sealed_entries()
+            hand_over(str(export_file))
+            before = export_file.read_bytes()
 
             rewrite_history()
 
             assert "; 0 broken" in verified()
-            assert "it was rewritten" in verified(digests=witness)
+            assert "it was rewritten" in verified(digests=export_file)
             with pytest.raises(ChainMadeAnew):
-                hand_over(str(witness))
-            assert witness.read_bytes() == before
+                hand_over(str(export_file))
+            assert export_file.read_bytes() == before
 
     @pytest.mark.slow
-    def test_shows_digests_that_were_taken_out_of_it(self, witness: Path) -> None:
+    def test_reveals_removed_digests(self, export_file: Path) -> None:
         with undone():
             for _ in range(3):
-                three_sealed_lines()
-            hand_over(str(witness))
-            lines = witness.read_bytes().splitlines(keepends=True)
-            witness.write_bytes(b"".join([*lines[:-2], lines[-1]]))
+                three_sealed_entries()
+            hand_over(str(export_file))
+            lines = export_file.read_bytes().splitlines(keepends=True)
+            export_file.write_bytes(b"".join([*lines[:-2], lines[-1]]))
 
-            assert "are missing from the export" in verified(digests=witness)
+            assert "are missing from the export" in verified(digests=export_file)
 
     @pytest.mark.slow
-    def test_shows_that_nothing_was_handed_over_for_a_while(
-        self, witness: Path, monkeypatch: pytest.MonkeyPatch
+    def test_reveals_an_overdue_export(
+        self, export_file: Path, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setattr("audit.witness.GRACE", timedelta(0))
         with undone():
-            three_sealed_lines()
-            hand_over(str(witness))
-            before = verified(digests=witness)
-            three_sealed_lines()
+            three_sealed_entries()
+            hand_over(str(export_file))
+            before = verified(digests=export_file)
+            three_sealed_entries()
 
             assert "BROKEN" not in before
-            assert "1 links after link" in verified(digests=witness)
+            assert "1 links after link" in verified(digests=export_file)
 
-    def test_proves_nothing_where_it_is_empty(self, witness: Path) -> None:
-        assert "has no digests" in verified(digests=witness)
+    def test_fails_verification_if_empty(self, export_file: Path) -> None:
+        assert "has no digests" in verified(digests=export_file)
 
 
-class TestAnEndpoint:
+class TestExportEndpoint:
     @pytest.mark.slow
-    def test_gets_again_what_it_did_not_take(self, witness: Path) -> None:
+    def test_receives_rejected_digests_again(self, export_file: Path) -> None:
         with undone(), receiver() as endpoint:
-            three_sealed_lines()
+            three_sealed_entries()
             endpoint.answers = [503, 302]
             for reason in ("503", "302"):
                 with pytest.raises(NotHandedOver, match=reason):
                     hand_over(endpoint.url)
             hand_over(endpoint.url)
-            a_written_line()
+            a_saved_entry()
             seal_trail()
             hand_over(endpoint.url)
 
             bodies = [body for body, _ in endpoint.received]
-            witness.write_bytes(b"".join(bodies[2:]))
+            export_file.write_bytes(b"".join(bodies[2:]))
             assert bodies[0] == bodies[1] == bodies[2]
-            assert handed_over(witness) == chain()
+            assert exported_links(export_file) == chain()
 
     def test_gets_nothing_more_once_history_was_rewritten(self) -> None:
         with undone(), receiver() as endpoint:
-            three_sealed_lines()
+            three_sealed_entries()
             hand_over(endpoint.url)
 
             rewrite_history()

@@ -24,8 +24,8 @@ from audit.prune import PRUNED, prune_trail, renew_evidence
 from audit.rounds import go_on_verifying
 from audit.tasks import verify
 from audit.verify import broken_seals, is_whole, needs_former_secret
-from tests.audit.forgeries import LINKS, TRAIL, as_owner, prune_all, verified
-from tests.audit.lines import a_written_line
+from tests.audit.forgeries import AUDIT_TABLE, LINKS, as_owner, prune_all, verified
+from tests.audit.lines import a_saved_entry
 from tests.audit.rules import sql, undone
 
 pytestmark = pytest.mark.slow
@@ -35,7 +35,7 @@ SEALS, ALL_LINKS, NEW_KEY = "audit_seal", 999, "another" * 10
 
 
 @pytest.fixture(autouse=True)
-def rolled_back(alone, nothing_remembered, monkeypatch):
+def rolled_back(alone, clear_caches, monkeypatch):
     monkeypatch.setattr(settings, "SECRET_KEY", CHAIN["secret_key"])
     monkeypatch.setattr("audit.chain.MOST_LINES", 4)  # so that links end in the middle of seals
     monkeypatch.setattr("audit.legacy.BATCH_SIZE", 2)
@@ -45,7 +45,7 @@ def rolled_back(alone, nothing_remembered, monkeypatch):
 
 def load(*, seals=3, pruned=False):
     entries = CHAIN["entries"][3:] if pruned else CHAIN["entries"][:-1]
-    for table, rows in ((TRAIL, entries), (SEALS, CHAIN["seals"][:seals])):
+    for table, rows in ((AUDIT_TABLE, entries), (SEALS, CHAIN["seals"][:seals])):
         insert = f"INSERT INTO {table} SELECT * FROM json_populate_recordset(NULL::{table}, %s)"  # noqa: S608
         sql(insert, json.dumps(rows))
     sql("SELECT setval('audit_mutationattempt_id_seq', 11)")
@@ -74,12 +74,12 @@ def use_keys(monkeypatch, key, *fallbacks):
 
 
 def alter():
-    as_owner(TRAIL, "UPDATE audit_mutationattempt SET actor = 'nobody' WHERE id = 6")
+    as_owner(AUDIT_TABLE, "UPDATE audit_mutationattempt SET actor = 'nobody' WHERE id = 6")
 
 
 def delete(first=6, last=6):
     statement = "DELETE FROM audit_mutationattempt WHERE id BETWEEN %s AND %s"
-    as_owner(TRAIL, statement, first, last, rows=None)
+    as_owner(AUDIT_TABLE, statement, first, last, rows=None)
 
 
 def delete_oldest():
@@ -91,7 +91,7 @@ def delete_newest():
 
 
 def insert():
-    a_written_line(id=5, recorded_at=entry(4).recorded_at)
+    a_saved_entry(id=5, recorded_at=entry(4).recorded_at)
 
 
 def alter_and_delete_the_seal():
@@ -100,7 +100,7 @@ def alter_and_delete_the_seal():
 
 
 def forge_prune(**fields):
-    a_written_line(
+    a_saved_entry(
         mutation_type=PRUNED, merchant_id="", handler_response={"through_seal": 3}, **fields
     )
 
@@ -131,7 +131,7 @@ class TestAnHonestLog:
     @pytest.mark.parametrize("state", [{}, {"seals": 4, "pruned": True}], ids=["whole", "pruned"])
     def test_passes_with_its_digests_at_every_stage(self, state):
         load(**state)
-        for step in (a_written_line, seal_trail, verify, prune_all):
+        for step in (a_saved_entry, seal_trail, verify, prune_all):
             step()
             assert outcome(digest=CHAIN["seals"][2]["digest"]) == set()
             assert is_whole()
@@ -153,7 +153,7 @@ class TestAnHonestLog:
         for step in steps:
             step()
         use_keys(monkeypatch, NEW_KEY, CHAIN["secret_key"])
-        a_written_line()
+        a_saved_entry()
         seal_trail()
         assert needs_former_secret()
 
@@ -167,7 +167,7 @@ class TestAnHonestLog:
         load()
         sql("GRANT SELECT, INSERT, UPDATE ON ALL TABLES IN SCHEMA public TO pg_database_owner")
         sql("GRANT USAGE, SELECT ON ALL SEQUENCES IN SCHEMA public TO pg_database_owner")
-        sql(f"REVOKE UPDATE ON {TRAIL}, {LINKS}, {SEALS} FROM pg_database_owner")
+        sql(f"REVOKE UPDATE ON {AUDIT_TABLE}, {LINKS}, {SEALS} FROM pg_database_owner")
         sql("SET LOCAL ROLE pg_database_owner")
         seal_trail()
 
@@ -194,7 +194,7 @@ class TestAnHonestLog:
 
 class TestALogThatBeganWithLinks:
     def test_never_mentions_the_old_chain(self):
-        a_written_line(recorded_at=timezone.now() - timedelta(days=1000))
+        a_saved_entry(recorded_at=timezone.now() - timedelta(days=1000))
         seal_trail()
 
         assert verified(late_through=1) == "1 links, 1 lines, 0 of them not sealed yet; 0 broken\n"
@@ -206,7 +206,7 @@ class TestATamperedLog:
         load()
         tamper()
         assert "BROKEN seal" in verified(late_through=ALL_LINKS)
-        a_written_line()
+        a_saved_entry()
         seal_trail()
         verify()
 
@@ -233,7 +233,7 @@ class TestATamperedLog:
         actor = entry(6).actor
         alter()
         seal_trail()
-        as_owner(TRAIL, "UPDATE audit_mutationattempt SET actor = %s WHERE id = 6", actor)
+        as_owner(AUDIT_TABLE, "UPDATE audit_mutationattempt SET actor = %s WHERE id = 6", actor)
         verify()
 
         assert list(carried_spans()) == [1]
@@ -271,7 +271,7 @@ class TestEntriesThatCannotBeChecked:
     @pytest.mark.parametrize("state", [{"seals": 2}, {"pruned": True}], ids=["entries", "prune"])
     def test_do_not_fail_when_written_just_before_the_upgrade(self, state):
         load(**state)
-        for step in (a_written_line, seal_trail, verify):
+        for step in (a_saved_entry, seal_trail, verify):
             step()
             assert outcome() == {"UNVERIFIED"}
 

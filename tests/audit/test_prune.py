@@ -1,4 +1,4 @@
-"""Prunes of the trail: what is old enough goes, and the rest can still be verified."""
+"""Pruning deletes expired audit entries and leaves the rest verifiable."""
 
 from __future__ import annotations
 
@@ -9,64 +9,71 @@ from audit.chain import seal_trail
 from audit.models import MutationAttempt
 from audit.prune import PRUNED, prune_trail
 from audit.verify import findings
-from tests.audit.forgeries import TRAIL, as_owner, change, prune_all, three_sealed_lines, verified
-from tests.audit.lines import a_written_line, days_ago
+from tests.audit.forgeries import (
+    AUDIT_TABLE,
+    as_owner,
+    change,
+    prune_all,
+    three_sealed_entries,
+    verified,
+)
+from tests.audit.lines import a_saved_entry, days_ago
 from tests.audit.rules import undone
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
-class TestAPrune:
-    def test_takes_whole_links_that_are_old_enough_and_says_so_in_the_trail(self) -> None:
+class TestPruning:
+    def test_deletes_whole_expired_links_and_is_audited(self) -> None:
         with undone():
-            three_sealed_lines()
+            three_sealed_entries()
             total = MutationAttempt.objects.count()
 
-            gone = prune_all()
+            deleted = prune_all()
             seal_trail()
 
-            assert gone == total
-            assert [line.mutation_type for line in MutationAttempt.objects.all()] == [PRUNED]
+            assert deleted == total
+            assert [entry.mutation_type for entry in MutationAttempt.objects.all()] == [PRUNED]
             assert list(findings()) == []
 
-    def test_goes_on_from_where_the_last_one_ended(self) -> None:
+    def test_continues_after_the_previous_prune(self) -> None:
         with undone():
-            three_sealed_lines()
+            three_sealed_entries()
             prune_all()
-            three_sealed_lines()
+            three_sealed_entries()
 
             assert prune_all() == 4
             assert list(findings()) == []
 
-    def test_leaves_what_is_young_or_not_sealed(self) -> None:
+    def test_keeps_recent_and_unsealed_entries(self) -> None:
         with undone():
-            three_sealed_lines()
-            old = a_written_line(recorded_at=days_ago(100))
+            three_sealed_entries()
+            old = a_saved_entry(recorded_at=days_ago(100))
 
             assert prune_trail(before=days_ago(90), actor="system:test", now=timezone.now()) == 0
             assert MutationAttempt.objects.filter(id=old.id).exists()
 
-    def test_leaves_lines_that_were_changed_for_a_person_to_see(self) -> None:
+    def test_keeps_tampered_entries_for_review(self) -> None:
         with undone():
-            change(three_sealed_lines())
+            change(three_sealed_entries())
 
             prune_all()
 
             assert "an entry was changed" in verified()
 
-    def test_makes_no_room_for_lines_of_that_time(self) -> None:
+    def test_does_not_allow_pruned_ids_to_be_reused(self) -> None:
         with undone():
-            lines = three_sealed_lines()
+            entries = three_sealed_entries()
             prune_all()
-            a_written_line(id=lines[1].id)
+            a_saved_entry(id=entries[1].id)
             prune_all()
 
             assert "their ids are below the first valid id" in verified()
 
-    def test_that_somebody_takes_back_out_of_the_trail_is_missed(self) -> None:
+    def test_deleting_the_prune_entry_is_detected(self) -> None:
         with undone():
-            three_sealed_lines()
+            three_sealed_entries()
             prune_all()
-            as_owner(TRAIL, f"DELETE FROM {TRAIL}")  # noqa: S608
+            as_owner(AUDIT_TABLE, f"DELETE FROM {AUDIT_TABLE}")  # noqa: S608
 
             assert "there are 0" in verified()

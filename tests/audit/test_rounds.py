@@ -1,4 +1,4 @@
-"""The trail, compared with its chain in rounds that nobody has to think of."""
+"""Periodic verification of the audit log against its chain."""
 
 from __future__ import annotations
 
@@ -14,57 +14,57 @@ from audit.models import Link, Verification
 from audit.rounds import go_on_verifying
 from audit.tasks import verify
 from audit.verify import is_whole, whole_at
-from tests.audit.forgeries import change, prune_all, take_away, three_sealed_lines
+from tests.audit.forgeries import change, delete_an_entry, prune_all, three_sealed_entries
 from tests.audit.rules import undone
 from tests.audit.test_handover import rewrite_history
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
-def a_day_passes() -> datetime | None:
-    """Let the next round be due; returns since when nothing is known of the trail then."""
+def advance_one_day() -> datetime | None:
+    """Make the next verification due, and return the time of the last successful one."""
     day = timedelta(days=1)
     Verification.objects.get_or_create(id=1)
     Verification.objects.update(began_at=F("began_at") - day, whole_at=F("whole_at") - day)
     return whole_at()
 
 
-class TestARound:
-    def test_says_when_the_whole_trail_was_as_sealed(self) -> None:
+class TestPeriodicVerification:
+    def test_records_when_the_log_was_last_intact(self) -> None:
         with undone():
-            three_sealed_lines()
-            before = a_day_passes()
+            three_sealed_entries()
+            before = advance_one_day()
             verify()
 
             after = whole_at()
-            verify()  # has nothing to do for a day
+            verify()  # not due again for a day
 
             assert before is not None
             assert after is not None
             assert after > before
             assert (whole_at(), is_whole()) == (after, True)
 
-    @pytest.mark.parametrize("forgery", [change, take_away])
-    def test_tells_a_line_that_was_changed_until_somebody_puts_it_back(self, forgery) -> None:  # type: ignore[no-untyped-def]
+    @pytest.mark.parametrize("forgery", [change, delete_an_entry])
+    def test_keeps_reporting_a_tampered_entry(self, forgery) -> None:  # type: ignore[no-untyped-def]
         with undone():
-            lines = three_sealed_lines()
-            three_sealed_lines()
-            before = a_day_passes()
-            forgery(lines)
+            entries = three_sealed_entries()
+            three_sealed_entries()
+            before = advance_one_day()
+            forgery(entries)
 
             for _ in range(2):
                 verify()
                 assert (whole_at(), is_whole()) == (before, False)
 
-    @pytest.mark.parametrize(("most_links", "minutes"), [(1000, 0), (1, 10)])
-    def test_goes_on_where_it_had_done_enough(
-        self, monkeypatch: pytest.MonkeyPatch, most_links: int, minutes: int
+    @pytest.mark.parametrize(("max_links", "minutes"), [(1000, 0), (1, 10)])
+    def test_resumes_after_reaching_its_batch_or_time_limit(
+        self, monkeypatch: pytest.MonkeyPatch, max_links: int, minutes: int
     ) -> None:
-        monkeypatch.setattr("audit.rounds.MOST_LINKS", most_links)
+        monkeypatch.setattr("audit.rounds.MOST_LINKS", max_links)
         with undone():
             for _ in range(3):
-                three_sealed_lines()
-            before = a_day_passes()
+                three_sealed_entries()
+            before = advance_one_day()
             steps = 0
             while whole_at() == before:
                 go_on_verifying(at_most=timedelta(minutes=minutes))
@@ -74,25 +74,23 @@ class TestARound:
             assert is_whole()
 
     @pytest.mark.fast
-    def test_misses_no_lines_that_were_pruned(self) -> None:
+    def test_accepts_pruned_entries(self) -> None:
         with undone():
-            three_sealed_lines()
+            three_sealed_entries()
             prune_all()
-            three_sealed_lines()
-            a_day_passes()
+            three_sealed_entries()
+            advance_one_day()
             verify()
 
             assert is_whole()
 
-    def test_tells_a_chain_that_was_made_anew(
-        self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
-        """All that is in the database fits then."""
+    def test_detects_a_rebuilt_chain(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+        """The database is consistent, so only the exported digests reveal the change."""
         file = tmp_path / "digests"
         file.touch()
         monkeypatch.setattr(settings, "SARVEX_DIGESTS_TO", str(file))
         with undone():
-            three_sealed_lines()
+            three_sealed_entries()
             hand_over(str(file))
             verify()
             before = is_whole()

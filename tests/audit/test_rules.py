@@ -1,4 +1,4 @@
-"""The trail's rules, each broken once with the rule and once without it."""
+"""The audit log's constraints and triggers, each tested with and without the rule."""
 
 from __future__ import annotations
 
@@ -8,54 +8,54 @@ import pytest
 from django.utils import timezone
 
 from audit.models import Link
-from tests.audit.lines import Phase, a_written_line, days_ago, open_the_prune_door
+from tests.audit.lines import Phase, a_saved_entry, days_ago, set_prune_cutoff
 from tests.audit.rules import Violation, refused_by, refused_without, rules_of, sql
 
 APPEND_ONLY = "audit_trail_is_append_only"
 TRUNCATED = "audit_trail_is_never_truncated"
 
 
-def two_lines_for_one_phase() -> None:
-    first = a_written_line()
-    a_written_line(mutation_id=first.mutation_id)
+def two_entries_for_one_phase() -> None:
+    first = a_saved_entry()
+    a_saved_entry(mutation_id=first.mutation_id)
 
 
 def a_change() -> None:
-    line = a_written_line()
-    sql("UPDATE audit_mutationattempt SET actor = 'nobody' WHERE id = %s", line.id)
+    entry = a_saved_entry()
+    sql("UPDATE audit_mutationattempt SET actor = 'nobody' WHERE id = %s", entry.id)
 
 
-def a_change_through_the_door() -> None:
-    line = a_written_line(recorded_at=days_ago(100))
-    open_the_prune_door(days_ago(90))
-    sql("UPDATE audit_mutationattempt SET actor = 'nobody' WHERE id = %s", line.id)
+def a_change_while_pruning() -> None:
+    entry = a_saved_entry(recorded_at=days_ago(100))
+    set_prune_cutoff(days_ago(90))
+    sql("UPDATE audit_mutationattempt SET actor = 'nobody' WHERE id = %s", entry.id)
 
 
 def a_deletion() -> None:
-    line = a_written_line(recorded_at=days_ago(10_000))
-    sql("DELETE FROM audit_mutationattempt WHERE id = %s", line.id)
+    entry = a_saved_entry(recorded_at=days_ago(10_000))
+    sql("DELETE FROM audit_mutationattempt WHERE id = %s", entry.id)
 
 
-def a_deletion_of_a_young_line_through_the_door() -> None:
-    line = a_written_line(recorded_at=days_ago(89))
-    open_the_prune_door(days_ago(90))
-    sql("DELETE FROM audit_mutationattempt WHERE id = %s", line.id)
+def a_recent_deletion_while_pruning() -> None:
+    entry = a_saved_entry(recorded_at=days_ago(89))
+    set_prune_cutoff(days_ago(90))
+    sql("DELETE FROM audit_mutationattempt WHERE id = %s", entry.id)
 
 
-def a_deletion_through_a_door_closed_again() -> None:
-    line = a_written_line(recorded_at=days_ago(100))
-    open_the_prune_door(None)
-    sql("DELETE FROM audit_mutationattempt WHERE id = %s", line.id)
+def a_deletion_with_an_empty_cutoff() -> None:
+    entry = a_saved_entry(recorded_at=days_ago(100))
+    set_prune_cutoff(None)
+    sql("DELETE FROM audit_mutationattempt WHERE id = %s", entry.id)
 
 
-def a_truncation_through_the_door() -> None:
-    a_written_line(recorded_at=days_ago(100))
-    open_the_prune_door(timezone.now())
+def a_truncation_while_pruning() -> None:
+    a_saved_entry(recorded_at=days_ago(100))
+    set_prune_cutoff(timezone.now())
     sql("TRUNCATE audit_mutationattempt")
 
 
-def a_link(number: int = 10**9, **facts: Any) -> Link:
-    """Write a link far behind the chain's end."""
+def a_link(number: int = 10**9, **fields: Any) -> Link:
+    """Save a link whose number is far beyond the end of the chain."""
     link = Link(
         **{
             "number": number,
@@ -68,7 +68,7 @@ def a_link(number: int = 10**9, **facts: Any) -> Link:
             "digest": "d" * 64,
             "key_id": "k" * 8,
             "signature": "s" * 64,
-            **facts,
+            **fields,
         }
     )
     link.save(force_insert=True)
@@ -104,41 +104,41 @@ VIOLATIONS = [
         "seals_are_never_truncated", "TRUNCATE", lambda: sql("TRUNCATE audit_seal"), "seals_stand"
     ),
     Violation("one_link_after_each", "a fork", two_links_after_one),
-    Violation("links_hold_lines", "an end before its beginning", lambda: a_link(last_id=0)),
-    Violation("links_hold_lines", "a link over nothing", lambda: a_link(line_count=0)),
+    Violation("links_hold_lines", "a reversed id range", lambda: a_link(last_id=0)),
+    Violation("links_hold_lines", "an empty link", lambda: a_link(line_count=0)),
     Violation("links_stand", "a change", a_changed_link),
     Violation("links_stand", "a deletion", a_deleted_link),
     Violation("links_are_never_truncated", "a truncation", truncated_links, says="links_stand"),
-    Violation("one_line_per_attempt_and_phase", "a second line", two_lines_for_one_phase),
+    Violation("one_line_per_attempt_and_phase", "a second entry", two_entries_for_one_phase),
     Violation(
         "completed_lines_say_when",
-        "an end without a time",
-        lambda: a_written_line(phase=Phase.COMPLETED, completed_at=None),
+        "completed without completed_at",
+        lambda: a_saved_entry(phase=Phase.COMPLETED, completed_at=None),
     ),
     Violation(
         "completed_lines_say_when",
-        "a time without an end",
-        lambda: a_written_line(phase=Phase.UNRESOLVED, completed_at=timezone.now()),
+        "unresolved with completed_at",
+        lambda: a_saved_entry(phase=Phase.UNRESOLVED, completed_at=timezone.now()),
     ),
     Violation(APPEND_ONLY, "a change", a_change),
-    Violation(APPEND_ONLY, "a change of an old line", a_change_through_the_door),
+    Violation(APPEND_ONLY, "a change of an old entry", a_change_while_pruning),
     Violation(APPEND_ONLY, "a deletion", a_deletion),
-    Violation(APPEND_ONLY, "a prune of young lines", a_deletion_of_a_young_line_through_the_door),
-    Violation(APPEND_ONLY, "a prune of nothing", a_deletion_through_a_door_closed_again),
+    Violation(APPEND_ONLY, "a prune of recent entries", a_recent_deletion_while_pruning),
+    Violation(APPEND_ONLY, "a prune without a cutoff", a_deletion_with_an_empty_cutoff),
     Violation(TRUNCATED, "TRUNCATE", lambda: sql("TRUNCATE audit_mutationattempt"), APPEND_ONLY),
-    Violation(TRUNCATED, "TRUNCATE in a prune", a_truncation_through_the_door, APPEND_ONLY),
+    Violation(TRUNCATED, "TRUNCATE in a prune", a_truncation_while_pruning, APPEND_ONLY),
 ]
 
 
-class TestRulesOfTheTrail:
+class TestAuditRules:
     @pytest.mark.parametrize("violation", VIOLATIONS, ids=str)
-    def test_refuse_what_breaks_them(self, violation: Violation) -> None:
+    def test_reject_each_violation(self, violation: Violation) -> None:
         assert refused_by(violation.breaks) == (violation.says or violation.rule)
 
     @pytest.mark.slow
     @pytest.mark.parametrize("violation", VIOLATIONS, ids=str)
-    def test_are_all_that_refuses_it(self, violation: Violation) -> None:
+    def test_violation_passes_without_its_rule(self, violation: Violation) -> None:
         assert refused_without(violation) == ""
 
-    def test_are_all_tried_here(self) -> None:
+    def test_every_rule_has_a_violation(self) -> None:
         assert {violation.rule for violation in VIOLATIONS} == rules_of("audit")

@@ -1,4 +1,4 @@
-"""The trail: what it takes, what it keeps, and how it is read."""
+"""Writing, reading and deleting audit entries."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from audit.models import MutationAttempt
 from audit.queries import attempts
 from audit.record import RecordedOutsideTransaction, new_mutation_id, record
 from orders.models import Merchant
-from tests.audit.lines import Phase, a_line, a_written_line, days_ago, open_the_prune_door
+from tests.audit.lines import Phase, a_saved_entry, an_audit_entry, days_ago, set_prune_cutoff
 from tests.audit.rules import sql, undone
 
 pytestmark = pytest.mark.slow
@@ -25,132 +25,131 @@ WHERE contype = 'f' AND 'audit_mutationattempt'::regclass IN (conrelid, confreli
 
 @pytest.fixture
 def acme() -> str:
-    """An id that only this test's lines have; the trail itself knows no merchants."""
+    """A unique merchant id. The audit log needs no merchant row."""
     return f"acme-{secrets.token_hex(4)}"
 
 
 @pytest.fixture
 def rival() -> str:
-    """Another one."""
     return f"rival-{secrets.token_hex(4)}"
 
 
-def write(*lines: MutationAttempt) -> None:
-    """Record lines in a transaction of their own."""
+def write(*entries: MutationAttempt) -> None:
+    """Record entries in a separate transaction."""
     with transaction.atomic():
-        record(lines)
+        record(entries)
 
 
 class TestRecord:
-    def test_writes_all_lines_with_one_statement(self, acme: str) -> None:
-        with transaction.atomic(), CaptureQueriesContext(connection) as asked:
-            record([a_line(merchant_id=acme) for _ in range(5)])
+    def test_writes_all_entries_with_one_statement(self, acme: str) -> None:
+        with transaction.atomic(), CaptureQueriesContext(connection) as queries:
+            record([an_audit_entry(merchant_id=acme) for _ in range(5)])
 
-        assert len(asked) == 1
+        assert len(queries) == 1
         assert attempts(merchant_id=acme).count() == 5
 
-    def test_refuses_to_write_apart_from_the_effect(self, acme: str) -> None:
+    def test_requires_a_transaction(self, acme: str) -> None:
         with pytest.raises(RecordedOutsideTransaction):
-            record([a_line(merchant_id=acme)])
+            record([an_audit_entry(merchant_id=acme)])
 
         assert not attempts(merchant_id=acme).exists()
 
-    def test_takes_its_lines_back_with_the_effect(self, acme: str) -> None:
+    def test_rolls_back_with_the_transaction(self, acme: str) -> None:
         with undone():
-            record([a_line(merchant_id=acme)])
+            record([an_audit_entry(merchant_id=acme)])
 
         assert not attempts(merchant_id=acme).exists()
 
 
 class TestMutationIds:
-    def test_sort_as_they_were_made(self) -> None:
-        made = [new_mutation_id() for _ in range(2000)]
+    def test_sort_in_creation_order(self) -> None:
+        ids = [new_mutation_id() for _ in range(2000)]
 
-        assert made == sorted(set(made))
+        assert ids == sorted(set(ids))
 
     def test_fit_their_column(self) -> None:
         assert len(new_mutation_id()) <= 40
 
 
 class TestAttempts:
-    def test_are_told_by_their_newest_line(self, acme: str) -> None:
+    def test_are_represented_by_their_latest_entry(self, acme: str) -> None:
         first, second, third = (new_mutation_id() for _ in range(3))
         write(
-            a_line(merchant_id=acme, mutation_id=first),
-            a_line(merchant_id=acme, mutation_id=second),
-            a_line(merchant_id=acme, mutation_id=third),
+            an_audit_entry(merchant_id=acme, mutation_id=first),
+            an_audit_entry(merchant_id=acme, mutation_id=second),
+            an_audit_entry(merchant_id=acme, mutation_id=third),
         )
-        write(a_line(merchant_id=acme, mutation_id=second, phase=Phase.UNRESOLVED))
-        write(a_line(merchant_id=acme, mutation_id=third, phase=Phase.UNRESOLVED))
-        write(a_line(merchant_id=acme, mutation_id=third, phase=Phase.COMPLETED))
+        write(an_audit_entry(merchant_id=acme, mutation_id=second, phase=Phase.UNRESOLVED))
+        write(an_audit_entry(merchant_id=acme, mutation_id=third, phase=Phase.UNRESOLVED))
+        write(an_audit_entry(merchant_id=acme, mutation_id=third, phase=Phase.COMPLETED))
 
-        told = [(line.mutation_id, line.phase) for line in attempts(merchant_id=acme)]
+        phases = [(entry.mutation_id, entry.phase) for entry in attempts(merchant_id=acme)]
 
-        assert told == [
+        assert phases == [
             (first, Phase.ATTEMPTED),
             (second, Phase.UNRESOLVED),
             (third, Phase.COMPLETED),
         ]
 
-    def test_need_no_unresolved_line_to_be_completed(self, acme: str) -> None:
+    def test_can_complete_without_an_unresolved_entry(self, acme: str) -> None:
         mutation = new_mutation_id()
         write(
-            a_line(merchant_id=acme, mutation_id=mutation, phase=Phase.COMPLETED),
-            a_line(merchant_id=acme, mutation_id=mutation),
+            an_audit_entry(merchant_id=acme, mutation_id=mutation, phase=Phase.COMPLETED),
+            an_audit_entry(merchant_id=acme, mutation_id=mutation),
         )
 
-        assert [line.phase for line in attempts(merchant_id=acme)] == [Phase.COMPLETED]
+        assert [entry.phase for entry in attempts(merchant_id=acme)] == [Phase.COMPLETED]
 
-    def test_stand_in_the_order_of_their_beginning(self, acme: str) -> None:
+    def test_are_ordered_by_start(self, acme: str) -> None:
         earlier, later = new_mutation_id(), new_mutation_id()
-        write(a_line(merchant_id=acme, mutation_id=later, phase=Phase.COMPLETED))
-        write(a_line(merchant_id=acme, mutation_id=earlier, phase=Phase.COMPLETED))
+        write(an_audit_entry(merchant_id=acme, mutation_id=later, phase=Phase.COMPLETED))
+        write(an_audit_entry(merchant_id=acme, mutation_id=earlier, phase=Phase.COMPLETED))
 
-        assert [line.mutation_id for line in attempts(merchant_id=acme)] == [earlier, later]
+        assert [entry.mutation_id for entry in attempts(merchant_id=acme)] == [earlier, later]
 
-    def test_show_nothing_of_another_merchant(self, acme: str, rival: str) -> None:
-        write(a_line(merchant_id=acme), a_line(merchant_id=rival))
+    def test_exclude_other_merchants(self, acme: str, rival: str) -> None:
+        write(an_audit_entry(merchant_id=acme), an_audit_entry(merchant_id=rival))
 
-        assert [line.merchant_id for line in attempts(merchant_id=acme)] == [acme]
-        assert [line.merchant_id for line in attempts(merchant_id=rival)] == [rival]
+        assert [entry.merchant_id for entry in attempts(merchant_id=acme)] == [acme]
+        assert [entry.merchant_id for entry in attempts(merchant_id=rival)] == [rival]
         assert not attempts(merchant_id="").filter(merchant_id__in=[acme, rival]).exists()
 
 
-class TestLines:
-    def test_refer_to_nothing_that_could_take_them_along(self) -> None:
+class TestEntries:
+    def test_have_no_foreign_keys(self) -> None:
         with connection.cursor() as cursor:
             cursor.execute(FOREIGN_KEYS)
 
             assert cursor.fetchall() == []
 
-    def test_outlive_what_they_name(self, acme: str) -> None:
+    def test_survive_deletion_of_their_merchant(self, acme: str) -> None:
         with undone():
             Merchant(id=acme, name="Acme", currency="usd").save(force_insert=True)
-            line = a_written_line(merchant_id=acme, checkout_session_id="cs_1", order_id="1")
+            entry = a_saved_entry(merchant_id=acme, checkout_session_id="cs_1", order_id="1")
             assert sql("DELETE FROM orders_merchant WHERE id = %s", acme) == 1
 
-            assert attempts(merchant_id=acme).get() == line
+            assert attempts(merchant_id=acme).get() == entry
 
 
-class TestPruneDoor:
-    def test_lets_old_lines_go(self, acme: str) -> None:
+class TestPruneCutoff:
+    def test_allows_deleting_older_entries(self, acme: str) -> None:
         with undone():
-            a_written_line(merchant_id=acme, recorded_at=days_ago(91))
-            young = a_written_line(merchant_id=acme, recorded_at=days_ago(1))
-            open_the_prune_door(days_ago(90))
+            a_saved_entry(merchant_id=acme, recorded_at=days_ago(91))
+            recent = a_saved_entry(merchant_id=acme, recorded_at=days_ago(1))
+            set_prune_cutoff(days_ago(90))
 
-            gone = sql(
+            deleted = sql(
                 "DELETE FROM audit_mutationattempt WHERE merchant_id = %s AND recorded_at < %s",
                 acme,
                 days_ago(90),
             )
 
-            assert gone == 1
-            assert list(attempts(merchant_id=acme)) == [young]
+            assert deleted == 1
+            assert list(attempts(merchant_id=acme)) == [recent]
 
-    def test_closes_with_the_transaction(self, acme: str) -> None:
+    def test_resets_when_the_transaction_ends(self, acme: str) -> None:
         with undone():
-            open_the_prune_door(days_ago(0))
+            set_prune_cutoff(days_ago(0))
 
         with connection.cursor() as cursor:
             cursor.execute("SELECT current_setting('sarvex.prune_audit_before', true)")

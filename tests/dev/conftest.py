@@ -1,4 +1,4 @@
-"""Homes of their own for the tests of the development servers."""
+"""Temporary SARVEX_HOME folders for the tests of the development servers."""
 
 from __future__ import annotations
 
@@ -19,41 +19,40 @@ from tests.own_postgres import own_postgres
 
 @contextmanager
 def short_folder() -> Iterator[Path]:
-    """Make a short folder that every user can reach; pytest's own are closed to others."""
-    made = Path(tempfile.mkdtemp(prefix="sarvex-"))
-    made.chmod(0o755)
-    yield made
-    shutil.rmtree(made)
+    """Create a world-readable folder with a short path. pytest's folders are private."""
+    root = Path(tempfile.mkdtemp(prefix="sarvex-"))
+    root.chmod(0o755)
+    yield root
+    shutil.rmtree(root)
 
 
 @pytest.fixture
 def folder() -> Iterator[Path]:
-    """Make a folder for the test alone."""
-    with short_folder() as made:
-        yield made
+    with short_folder() as root:
+        yield root
 
 
 @pytest.fixture
 def home(folder: Path) -> Iterator[Path]:
-    """A SARVEX_HOME whose servers are stopped after the test, whatever became of it."""
+    """A SARVEX_HOME whose servers are stopped after the test, even if it fails."""
     path = folder / "home"
     yield path
-    clear_away(path)
+    clean_up_home(path)
 
 
 @pytest.fixture(scope="package")
 def empty_cluster():
-    with short_folder() as made:
-        servers.start(made / "home", kept=False, redis=False)
-        servers.stop(made / "home")
-        (made / "home/ports.json").unlink()  # each copy chooses its own
-        yield made / "home"
-        clear_away(made / "home")
+    with short_folder() as root:
+        servers.start(root / "home", kept=False, redis=False)
+        servers.stop(root / "home")
+        (root / "home/ports.json").unlink()  # each copy chooses its own
+        yield root / "home"
+        clean_up_home(root / "home")
 
 
 @pytest.fixture
 def initialised(home, empty_cluster):
-    """Spare the test's home its `initdb`."""
+    """Copy an initialised cluster into the home, to skip `initdb`."""
     copy_home(empty_cluster, home)
 
 
@@ -63,16 +62,16 @@ def migrated(database: str) -> Iterator[Path]:
 
     `tests/wheel` starts in an empty home.
     """
-    with short_folder() as made:
-        home = made / "home"
+    with short_folder() as root:
+        home = root / "home"
         with own_database(f"{database}_empty"), own_postgres(home):
             pass  # leaves a stopped server with a copy of that database
         yield home
-        clear_away(home)
+        clean_up_home(home)
 
 
-def clear_away(home: Path) -> None:
-    """Stop the servers of a home and remove what they keep outside of it."""
+def clean_up_home(home: Path) -> None:
+    """Stop a home's servers and delete the files that they keep outside it."""
     places = places_of(home)
     servers.stop(home)
     for outside in (places.root, places.sockets):

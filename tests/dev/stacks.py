@@ -1,4 +1,4 @@
-"""A whole stack as a person starts it; stand-in processes where the real ones do not matter."""
+"""Run the development stack, with stub processes where the real ones do not matter."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from sarvex.dev import liveness, ports, servers
 from sarvex.dev.supervisor import MARK
 from tests.patience import PATIENCE
 
-# Ready at once on PORT; everything else that a web process does is tested elsewhere.
+# A stub that is ready on PORT immediately. The real web process is tested elsewhere.
 WEB = """
 import http.server, os
 class Ready(http.server.BaseHTTPRequestHandler):
@@ -25,7 +25,7 @@ class Ready(http.server.BaseHTTPRequestHandler):
 http.server.HTTPServer.allow_reuse_port = True
 http.server.HTTPServer(("127.0.0.1", int(os.environ["PORT"])), Ready).serve_forever()
 """
-# A worker with a child in a session of its own, which no signal to the worker's group reaches.
+# A worker whose child has its own session, so signals to the worker's group miss the child.
 WORKER = """
 import subprocess, sys, time
 subprocess.Popen([sys.executable, "-c", "import time; time.sleep(600)"], start_new_session=True)
@@ -41,14 +41,14 @@ def environment_for(home):
 
 
 class RunningStack:
-    """One `python -m sarvex.dev.run`, and what it has printed so far."""
+    """A `python -m sarvex.dev.run` process and its output."""
 
     def __init__(
         self,
         home: Path,
         *,
         procfile: Path | None = None,
-        under: Sequence[str] = (),  # the words of a program that starts it
+        under: Sequence[str] = (),  # a wrapper command that starts the stack
         installed: Path | None = None,  # a `sarvex` command, run beside `home` with only PORT set
         verbose: bool = False,
         **environment: str,
@@ -57,14 +57,14 @@ class RunningStack:
         home.mkdir(parents=True, exist_ok=True)
         self.port = environment.get("PORT") or str(ports.port_for(home, "test-web"))
         outer = environment_for(home)
-        words: list[str | Path] = [*under, sys.executable, "-m", "sarvex.dev.run"]
+        command: list[str | Path] = [*under, sys.executable, "-m", "sarvex.dev.run"]
         if installed:
-            words, outer = [installed, "run"], {"PATH": os.defpath}
+            command, outer = [installed, "run"], {"PATH": os.defpath}
         if verbose:
-            words.append("--verbose")
+            command.append("--verbose")
         self.url = f"http://127.0.0.1:{self.port}"
         self.process = subprocess.Popen(
-            [*words, "--procfile", procfile] if procfile else words,
+            [*command, "--procfile", procfile] if procfile else command,
             cwd=home.parent if installed else servers.CHECKOUT,
             env=outer | {"PORT": self.port} | environment,
             stdin=subprocess.DEVNULL,
@@ -83,7 +83,7 @@ class RunningStack:
 
     @property
     def printed(self) -> str:
-        """All that was printed so far."""
+        """The output so far."""
         return "\n".join(self.lines)
 
     @property
@@ -105,7 +105,6 @@ class RunningStack:
         raise AssertionError(f"no line with {part!r}:\n{self.printed}")
 
     def await_ready(self) -> RunningStack:
-        """Wait for the line that says ready."""
         assert self.await_line("ready http") == f"ready http://127.0.0.1:{self.port}"
         return self
 
@@ -116,7 +115,7 @@ class RunningStack:
         return self.wait()
 
     def wait(self) -> int:
-        """Wait for its end and return the exit code."""
+        """Wait for the stack to exit, and return its exit code."""
         code = self.process.wait(PATIENCE)
         self._reader.join(PATIENCE)
         assert self.process.stdout is not None
@@ -124,7 +123,7 @@ class RunningStack:
         return code
 
     def processes(self) -> list[int]:
-        """Everything that this stack started and that still lives, the servers apart."""
+        """The stack's live processes, except PostgreSQL and Valkey."""
         return liveness.marked(MARK, str(self.home))
 
     def pid_of(self, program: str) -> int:
@@ -138,8 +137,7 @@ class RunningStack:
         return named[0]
 
 
-def stand_in_procfile(folder: Path) -> Path:
-    """Write a Procfile of stand-in processes."""
+def stub_procfile(folder: Path) -> Path:
     for name, program in (("web", WEB), ("worker", WORKER)):
         (folder / f"stand_in_{name}.py").write_text(program)
     path = folder / "Procfile"

@@ -80,13 +80,13 @@ LINES = (
 PAGE = r"(?m)^ +\d+ +\d+  (/.+)$"
 
 
-def bench(home: Path, *words: str) -> str:
-    """Run the benchmark to its end, and return what it printed."""
+def bench(home: Path, *arguments: str) -> str:
+    """Run the benchmark and return its output."""
     others = {"DATABASE_URL", "REDIS_URL", "STRIPE_API_BASE", "DJANGO_SETTINGS_MODULE"}
     others.add("SARVEX_REDIS_TIMEOUT")  # the benchmark has a Redis that hangs
     environment = {name: value for name, value in os.environ.items() if name not in others}
-    done = subprocess.run(
-        [sys.executable, "-m", "sarvex.dev.bench", *words],
+    result = subprocess.run(
+        [sys.executable, "-m", "sarvex.dev.bench", *arguments],
         cwd=CHECKOUT,
         env={**environment, "SARVEX_HOME": str(home)},
         stdin=subprocess.DEVNULL,
@@ -94,8 +94,8 @@ def bench(home: Path, *words: str) -> str:
         text=True,
         check=False,
     )
-    assert done.returncode == 0, done.stdout + done.stderr
-    return done.stdout
+    assert result.returncode == 0, result.stdout + result.stderr
+    return result.stdout
 
 
 def completions(*milliseconds: int) -> Result:
@@ -120,7 +120,7 @@ class TestTargets:
             ([(303, 330)], 3, "1.0% (3 ms) and 10.0% (30 ms)", "missed (3 errors)"),
         ],
     )
-    def test_judge_both_latencies_by_the_median_round(self, rounds_ms, errors, measured, verdict):
+    def test_use_the_median_round_for_both_latencies(self, rounds_ms, errors, measured, verdict):
         latency = Latency(40, [completions(p50, p50, p99) for p50, p99 in rounds_ms], errors)
         purchases = Measurements(COSTS, {AGENT: latency, MERCHANT: latency})
 
@@ -144,7 +144,7 @@ class TestTargets:
             ("451 MiB (490129ab: 857 MiB)", "missed"),
         ]
 
-    def test_say_what_is_not_measured_without_the_git_history(self, tmp_path, monkeypatch):
+    def test_report_unmeasured_targets_without_the_git_history(self, tmp_path, monkeypatch):
         monkeypatch.setenv("GIT_DIR", str(tmp_path / "none"))
         figures = Figures(
             purchases=Measurements(COSTS, {}, {"web": 400}), listing=OrderList(100, 50.0)
@@ -180,8 +180,16 @@ class TestBench:
         printed = bench(tmp_path, "--pages", "100", "--tiny", "--keep")
         again = bench(tmp_path, "--pages", "100", "--tiny", "--keep", "--only", "^/orders/team")
 
-        one, many = (set(re.findall(PAGE, part)) for part in printed.split("merchants: 5\n"))
-        assert one > {*MERCHANT_PAGES, *STAFF_PAGES, "/orders/setup", "/orders/{order}", "/admin/"}
-        assert many == {page for page in one if page.startswith("/admin/")}
+        one_merchant, five_merchants = (
+            set(re.findall(PAGE, part)) for part in printed.split("merchants: 5\n")
+        )
+        assert one_merchant > {
+            *MERCHANT_PAGES,
+            *STAFF_PAGES,
+            "/orders/setup",
+            "/orders/{order}",
+            "/admin/",
+        }
+        assert five_merchants == {page for page in one_merchant if page.startswith("/admin/")}
         assert "reusing 100 purchases" in again
         assert re.findall(PAGE, again)[0] == "/orders/team"

@@ -12,12 +12,12 @@ from tests.dev.test_make import program
 from tests.patience import PATIENCE
 
 SCRIPT = CHECKOUT / "sarvex/dev/chromium.sh"
-# What the script itself needs of a machine.
+# The programs that the script itself calls.
 NEEDED = ("sh", "mkdir", "cat", "chmod")
 
 
-def machine(folder: Path, **programs: str) -> Path:
-    """Return a PATH of our own, with these shell programs and hardly any other."""
+def path_with(folder: Path, **programs: str) -> Path:
+    """Return a PATH folder with only these shell scripts and the `NEEDED` programs."""
     path = folder / "programs"
     path.mkdir()
     for name in NEEDED:
@@ -29,8 +29,8 @@ def machine(folder: Path, **programs: str) -> Path:
     return path
 
 
-def have_chromium(folder: Path, path: Path, **env: str) -> tuple[int, str]:
-    """Do what `make test-system` does before its tests."""
+def run_script(folder: Path, path: Path, **env: str) -> tuple[int, str]:
+    """Run chromium.sh, and return its exit code and output."""
     result = subprocess.run(
         ["/bin/sh", str(SCRIPT)],
         cwd=folder,
@@ -44,39 +44,39 @@ def have_chromium(folder: Path, path: Path, **env: str) -> tuple[int, str]:
     return result.returncode, result.stdout
 
 
-class TestABrowser:
-    def test_that_is_there_is_taken(self, folder: Path) -> None:
-        assert have_chromium(folder, machine(folder, chromium="exit 0")) == (0, "")
+class TestChromiumScript:
+    def test_uses_an_installed_browser(self, folder: Path) -> None:
+        assert run_script(folder, path_with(folder, chromium="exit 0")) == (0, "")
 
-    def test_that_is_named_is_taken(self, folder: Path) -> None:
-        named = program(folder / "my-browser", "exit 0")
-        assert have_chromium(folder, machine(folder), CHROMIUM=named) == (0, "")
+    def test_uses_the_browser_in_the_chromium_variable(self, folder: Path) -> None:
+        browser = program(folder / "my-browser", "exit 0")
+        assert run_script(folder, path_with(folder), CHROMIUM=browser) == (0, "")
 
-    def test_that_is_named_and_not_there_is_said(self, folder: Path) -> None:
-        told = have_chromium(folder, machine(folder, chromium="exit 0"), CHROMIUM="/no/such")
-        assert told == (1, "sarvex: CHROMIUM names no program: /no/such\n")
+    def test_reports_a_missing_configured_browser(self, folder: Path) -> None:
+        result = run_script(folder, path_with(folder, chromium="exit 0"), CHROMIUM="/no/such")
+        assert result == (1, "sarvex: CHROMIUM names no program: /no/such\n")
 
-    def test_is_installed_by_root(self, folder: Path) -> None:
+    def test_installs_the_browser_as_root(self, folder: Path) -> None:
         path = folder / "programs"
         install = (
             f'case "$*" in *install*) printf "#!/bin/sh\\n" >{path}/chromium;'
             f" chmod +x {path}/chromium ;; esac"
         )
-        machine(folder, id="echo 0", apt_get=install)
+        path_with(folder, id="echo 0", apt_get=install)
 
-        code, printed = have_chromium(folder, path)
+        code, printed = run_script(folder, path)
 
         assert code == 0
         assert "installing Chromium" in printed
         assert os.access(path / "chromium", os.X_OK)
 
-    def test_that_cannot_be_installed_is_said_in_one_line(self, folder: Path) -> None:
-        path = machine(folder, id="echo 1000", apt_get="exit 100")
-        code, printed = have_chromium(folder, path)
+    def test_reports_a_failed_installation_in_one_line(self, folder: Path) -> None:
+        path = path_with(folder, id="echo 1000", apt_get="exit 100")
+        code, printed = run_script(folder, path)
         assert (code, printed.count("\n")) == (1, 1)
         assert "apt-get install chromium" in printed
 
         program(path / "id", "echo 0")
-        code, printed = have_chromium(folder, path)
+        code, printed = run_script(folder, path)
         assert code == 1
         assert printed.splitlines()[-1].startswith("sarvex: installing Chromium failed: see ")

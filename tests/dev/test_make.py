@@ -1,4 +1,4 @@
-"""The Makefile's own part: an environment with the locked requirements, or one clear line."""
+"""`make` installs the locked requirements, or fails with a one-line error."""
 
 from __future__ import annotations
 
@@ -19,23 +19,23 @@ from tests.patience import PATIENCE
 
 @pytest.fixture
 def checkout(folder: Path) -> Path:
-    """A checkout in which nothing was installed yet."""
-    return lay_out(folder)
+    """A checkout without a virtual environment."""
+    return create_checkout(folder)
 
 
 @pytest.fixture(scope="class")
 def installed() -> Iterator[Path]:
-    """A checkout whose environment was made; a test that changes its locks has them installed."""
-    with tempfile.TemporaryDirectory(prefix="sarvex-") as made:
-        checkout = lay_out(Path(made))
+    """A checkout with a virtual environment. A test that changes its locks must install them."""
+    with tempfile.TemporaryDirectory(prefix="sarvex-") as root:
+        checkout = create_checkout(Path(root))
         code, printed = venv(checkout)
         assert code == 0, printed
         assert "creating .venv" in printed
         yield checkout
 
 
-def lay_out(folder: Path) -> Path:
-    """Copy what `make` needs of a checkout; its locks name nothing."""
+def create_checkout(folder: Path) -> Path:
+    """Create a minimal checkout with empty lock files."""
     (folder / "sarvex/dev").mkdir(parents=True)
     shutil.copy(CHECKOUT / "sarvex/dev/venv.sh", folder / "sarvex/dev")
     (folder / "requirements").mkdir()
@@ -45,7 +45,7 @@ def lay_out(folder: Path) -> Path:
 
 
 def venv(checkout: Path, *, python: str = sys.executable, kind: str = "run") -> tuple[int, str]:
-    """Do what `make run` does first."""
+    """Run venv.sh, the first step of `make run`."""
     result = subprocess.run(
         ["sh", "sarvex/dev/venv.sh", python, kind],
         cwd=checkout,
@@ -60,26 +60,26 @@ def venv(checkout: Path, *, python: str = sys.executable, kind: str = "run") -> 
 
 
 def program(path: Path, text: str) -> str:
-    """Write a shell program."""
+    """Write an executable shell script."""
     path.write_text(f"#!/bin/sh\n{text}\n")
     path.chmod(0o755)
     return str(path)
 
 
 class TestMake:
-    def test_helps_with_one_line_for_each_command(self) -> None:
+    def test_help_lists_every_target(self) -> None:
         lines = subprocess.check_output(["make", "help"], cwd=CHECKOUT, text=True).splitlines()
 
-        named = [line.split()[1] for line in lines]
+        targets = [line.split()[1] for line in lines]
         makefile = (CHECKOUT / "Makefile").read_text("utf-8")
-        assert named == re.findall(r"^([a-z-]+):", makefile, re.MULTILINE)
+        assert targets == re.findall(r"^([a-z-]+):", makefile, re.MULTILINE)
         assert all(re.fullmatch(r"  make [\w-]+ +[A-Z].+", line) for line in lines)
 
     def test_says_which_python_is_needed(self, checkout: Path) -> None:
         old = program(checkout / "old", "echo 3.9")
 
-        refusal = f"sarvex: {old} is Python 3.9; Sarvex needs 3.11 to 3.14"
-        assert venv(checkout, python=old) == (1, f"{refusal}: make PYTHON=python3.11 ...\n")
+        error = f"sarvex: {old} is Python 3.9; Sarvex needs 3.11 to 3.14"
+        assert venv(checkout, python=old) == (1, f"{error}: make PYTHON=python3.11 ...\n")
         code, printed = venv(checkout, python="no-such-python")
         assert (code, printed.count("\n")) == (1, 1)
         assert "no-such-python not found" in printed
@@ -94,21 +94,21 @@ class TestMake:
 
 
 class TestVenv:
-    def test_is_made_once_and_found_good(self, installed: Path) -> None:
+    def test_is_created_once_and_reused(self, installed: Path) -> None:
         assert venv(installed) == (0, "")
         python = installed / ".venv/bin/python"
-        words: list[str | Path] = [python, "-c", "import sarvex; print(*sarvex.__path__)"]
-        where = subprocess.check_output(words, cwd="/", text=True)
-        assert where == f"{installed.resolve()}/sarvex\n"
+        command: list[str | Path] = [python, "-c", "import sarvex; print(*sarvex.__path__)"]
+        package_path = subprocess.check_output(command, cwd="/", text=True)
+        assert package_path == f"{installed.resolve()}/sarvex\n"
 
     @pytest.mark.full_proof
-    def test_is_brought_up_to_date_when_the_lock_changes(self, installed: Path) -> None:
+    def test_is_updated_when_the_lock_changes(self, installed: Path) -> None:
         (installed / "requirements/run.txt").write_text("# something else is needed\n")
 
         assert "installing the locked requirements" in venv(installed)[1]
         assert venv(installed) == (0, "")
 
-    def test_is_made_anew_when_the_upgrade_of_pip_was_interrupted(self, installed):
+    def test_is_recreated_after_an_interrupted_pip_upgrade(self, installed):
         pip_lock = installed / "requirements/pip.txt"
         pip_lock.write_text("no-hash-given==1.0\n")
         assert venv(installed)[0] == 1
@@ -119,7 +119,7 @@ class TestVenv:
 
         assert code == 0, printed
 
-    def test_is_never_believed_after_an_install_that_failed(self, installed: Path) -> None:
+    def test_retries_a_failed_install(self, installed: Path) -> None:
         (installed / "requirements/run.txt").write_text("no-hash-given==1.0\n")
         for _ in range(2):
             code, printed = venv(installed)
@@ -130,9 +130,7 @@ class TestVenv:
         assert venv(installed)[0] == 0
 
     @pytest.mark.full_proof
-    def test_is_not_held_up_by_the_lock_of_an_install_that_was_killed(
-        self, installed: Path
-    ) -> None:
+    def test_ignores_the_lock_of_a_killed_install(self, installed: Path) -> None:
         dead = subprocess.Popen(["true"])
         dead.wait()
         (installed / ".sarvex/venv.lock").mkdir(parents=True)
@@ -143,15 +141,15 @@ class TestVenv:
         assert not (installed / ".sarvex/venv.lock").exists()
 
     @pytest.mark.full_proof
-    def test_for_tests_serves_running_too(self, installed: Path) -> None:
+    def test_test_requirements_also_satisfy_run(self, installed: Path) -> None:
         (installed / "requirements/test.txt").write_text("# new tests\n")
 
         assert venv(installed, kind="test")[0] == 0
         assert venv(installed, kind="run") == (0, "")
 
     @pytest.mark.full_proof
-    def test_is_made_anew_when_its_making_was_interrupted(self, checkout: Path) -> None:
-        (checkout / ".venv/bin").mkdir(parents=True)  # begun, and the power went
+    def test_is_recreated_if_its_creation_was_interrupted(self, checkout: Path) -> None:
+        (checkout / ".venv/bin").mkdir(parents=True)  # half created, as after a power cut
         (checkout / ".venv/bin/python").touch()
 
         code, printed = venv(checkout)

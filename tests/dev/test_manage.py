@@ -1,4 +1,4 @@
-"""`manage.py` without servers: what needs none works, what needs one says so in a line."""
+"""`manage.py` works without servers where it can, and otherwise fails with a one-line error."""
 
 from __future__ import annotations
 
@@ -13,15 +13,15 @@ import pytest
 from sarvex.dev import postgres, servers
 from sarvex.dev.places import places_of
 from sarvex.dev.procfile import DEVELOPMENT
-from tests.dev.conftest import clear_away, copy_home, short_folder
-from tests.dev.stacks import RunningStack, environment_for, stand_in_procfile
+from tests.dev.conftest import clean_up_home, copy_home, short_folder
+from tests.dev.stacks import RunningStack, environment_for, stub_procfile
 from tests.patience import PATIENCE
 
 
-def manage(home: Path, *words: str, **environment: str) -> subprocess.CompletedProcess[str]:
-    """Run a command with a home of its own and none of the tests' servers."""
+def manage(home: Path, *arguments: str, **environment: str) -> subprocess.CompletedProcess[str]:
+    """Run a command in a separate home, without the test suite's servers."""
     return subprocess.run(
-        [sys.executable, "manage.py", *words],
+        [sys.executable, "manage.py", *arguments],
         cwd=servers.CHECKOUT,
         env=environment_for(home) | environment,
         capture_output=True,
@@ -32,13 +32,13 @@ def manage(home: Path, *words: str, **environment: str) -> subprocess.CompletedP
 
 
 class TestManage:
-    @pytest.mark.parametrize("words", [("help",), ("check",), ("create_merchant", "--help")])
-    def test_needs_no_server_for_what_needs_none(self, home: Path, words: tuple[str, ...]) -> None:
-        result = manage(home, *words)
+    @pytest.mark.parametrize("arguments", [("help",), ("check",), ("create_merchant", "--help")])
+    def test_help_and_check_need_no_server(self, home: Path, arguments: tuple[str, ...]) -> None:
+        result = manage(home, *arguments)
 
         assert result.returncode == 0, result.stderr
 
-    def test_needs_nothing_of_what_only_make_run_installs(self, home: Path) -> None:
+    def test_does_not_import_development_modules(self, home: Path) -> None:
         program = (
             "import sys; print([name for name in sys.modules if name.startswith('sarvex.dev')])"
         )
@@ -55,18 +55,18 @@ class TestManage:
         assert result.stderr == line
 
     @pytest.mark.usefixtures("initialised")
-    def test_says_the_same_after_they_were_killed(self, home: Path) -> None:
-        found = servers.start(home, kept=True)
+    def test_reports_killed_servers_as_not_running(self, home: Path) -> None:
+        endpoints = servers.start(home, kept=True)
         postgres.stop(places_of(home))
 
         result = manage(home, "migrate")
 
         assert (result.returncode, result.stderr.count("\n")) == (1, 1), result.stderr
         assert "is not running" in result.stderr
-        assert found.database_url.split("@")[0] not in result.stderr  # it holds the password
+        assert endpoints.database_url.split("@")[0] not in result.stderr  # it holds the password
 
     @pytest.mark.usefixtures("initialised")
-    def test_finds_the_servers_of_its_home_by_itself(self, home: Path) -> None:
+    def test_finds_the_servers_of_its_home(self, home: Path) -> None:
         servers.start(home, kept=True)
 
         result = manage(home, "migrate", "--plan")
@@ -82,7 +82,7 @@ class TestManage:
         assert (result.returncode, result.stderr.count("\n")) == (1, 1), result.stderr
         assert "SARVEX_HOME" in result.stderr
 
-    def test_names_a_database_of_the_environment_that_is_out_of_reach(self, home: Path) -> None:
+    def test_reports_an_unreachable_database_url(self, home: Path) -> None:
         url = "postgresql://somebody:hidden@127.0.0.1:1/shop"
 
         result = manage(home, "migrate", DATABASE_URL=url)
@@ -102,7 +102,7 @@ class TestManage:
             ("DEBUG", "perhaps"),
         ],
     )
-    def test_names_the_setting_that_is_wrong(self, home: Path, name: str, value: str) -> None:
+    def test_names_an_invalid_setting(self, home: Path, name: str, value: str) -> None:
         result = manage(home, "migrate", **{name: value})
 
         assert (result.returncode, result.stderr.count("\n")) == (1, 1), result.stderr
@@ -112,29 +112,31 @@ class TestManage:
 
 @pytest.fixture(scope="module")
 def stack(migrated: Path) -> Iterator[RunningStack]:
-    """Run a stack with the real sandbox Stripe and a stand-in for everything else."""
-    with short_folder() as made:
-        procfile = stand_in_procfile(made)
+    """Run a stack with the real Stripe simulator and stubs for the other processes."""
+    with short_folder() as root:
+        procfile = stub_procfile(root)
         lines = DEVELOPMENT.read_text().splitlines()
         sandbox = next(line for line in lines if line.startswith("sandbox:"))
         procfile.write_text(f"{procfile.read_text()}{sandbox}\n")
-        copy_home(migrated, made / "home")
-        running = RunningStack(made / "home", procfile=procfile, DEMO="0")
+        copy_home(migrated, root / "home")
+        running = RunningStack(root / "home", procfile=procfile, DEMO="0")
         yield running.await_ready()
         running.end()
-        clear_away(running.home)
+        clean_up_home(running.home)
 
 
 def stripe_of(home: Path, **environment: str) -> str:
-    """Return the address that a command would reach Stripe at; empty for Stripe's own."""
-    told = manage(home, "diffsettings", **environment)
-    assert told.returncode == 0, told.stderr
-    line = next(one for one in told.stdout.splitlines() if one.startswith("STRIPE_API_BASE"))
+    """Return the STRIPE_API_BASE that a command would use. Empty means the real Stripe."""
+    result = manage(home, "diffsettings", **environment)
+    assert result.returncode == 0, result.stderr
+    line = next(
+        setting for setting in result.stdout.splitlines() if setting.startswith("STRIPE_API_BASE")
+    )
     return line.split(" = ")[1].split()[0].strip("'")
 
 
 class TestACommandBesideMakeRun:
-    def test_asks_the_sandbox(self, stack: RunningStack) -> None:
+    def test_uses_the_simulator(self, stack: RunningStack) -> None:
         merchant = ("create_merchant", "acme", "--name", "Acme", "--currency", "usd")
         manage(stack.home, *merchant, "--stripe-secret-key", "sk_test_acme")
 
@@ -143,8 +145,10 @@ class TestACommandBesideMakeRun:
         assert result.returncode == 0, result.stderr
         assert result.stdout.startswith("0 payments read")
 
-    def test_asks_the_sandbox_about_nothing_else(self, stack: RunningStack) -> None:
-        """The last test of the stack: it is killed here."""
+    def test_uses_the_simulator_only_by_default_for_the_running_stack(
+        self, stack: RunningStack
+    ) -> None:
+        """Must run last, because it kills the shared stack."""
         other, elsewhere = "postgresql://sarvex@127.0.0.1:1/shop", "http://127.0.0.1:9"
         servers.start(stack.home, kept=True)  # they outlive the stack
         assert stripe_of(stack.home).startswith("http://127.0.0.1:")

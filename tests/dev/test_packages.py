@@ -9,13 +9,13 @@ from pathlib import Path
 import pytest
 
 from sarvex.dev.servers import CHECKOUT
-from tests.dev.test_chromium import machine
+from tests.dev.test_chromium import path_with
 
 SCRIPT = (CHECKOUT / "sarvex/dev/package.sh").read_text("utf-8")
 
 
-def have(program: str, folder: Path, path: Path) -> tuple[int, str]:
-    """Do what `make test-system` does before its tests, on a machine whose /usr/sbin is empty."""
+def run_script(program: str, folder: Path, path: Path) -> tuple[int, str]:
+    """Run package.sh as on a machine whose /usr/sbin is empty."""
     result = subprocess.run(
         ["/bin/sh", "-c", SCRIPT.replace("/usr/sbin", "/nowhere"), "package.sh", program],
         cwd=folder,
@@ -29,21 +29,21 @@ def have(program: str, folder: Path, path: Path) -> tuple[int, str]:
 
 
 @pytest.mark.parametrize("program", ["pgbouncer", "prometheus"])
-class TestAProgram:
-    def test_that_is_there_is_taken(self, folder: Path, program: str) -> None:
-        assert have(program, folder, machine(folder, **{program: "exit 0"})) == (0, "")
+class TestPackageScript:
+    def test_uses_an_installed_program(self, folder: Path, program: str) -> None:
+        assert run_script(program, folder, path_with(folder, **{program: "exit 0"})) == (0, "")
 
-    def test_that_cannot_be_installed_is_said_in_one_line(self, folder: Path, program: str) -> None:
-        path = machine(folder, id="echo 1000", apt_get="exit 100")
+    def test_reports_a_failed_installation_in_one_line(self, folder: Path, program: str) -> None:
+        path = path_with(folder, id="echo 1000", apt_get="exit 100")
 
-        code, printed = have(program, folder, path)
+        code, printed = run_script(program, folder, path)
 
         assert (code, printed.count("\n")) == (1, 1)
         assert f"apt-get install {program}" in printed
 
 
 def test_installs_the_named_packages_without_starting_services(folder):
-    path = machine(folder, id="echo 0", apt_get='sbin/policy-rc.d; echo "$? $*"')
+    path = path_with(folder, id="echo 0", apt_get='sbin/policy-rc.d; echo "$? $*"')
     (folder / "sbin").mkdir()
     script = SCRIPT.replace("/usr/sbin", "sbin")
     (folder / "sbin" / "rm").symlink_to(shutil.which("rm"))

@@ -1,4 +1,4 @@
-"""`python -m sarvex.dev.run`, which is what `make run` calls: everything up, everything down."""
+"""Startup, supervision and shutdown of `python -m sarvex.dev.run`, which `make run` calls."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ from pathlib import Path
 import pytest
 
 from sarvex.dev import demo, endpoints, liveness, servers
-from tests.dev.conftest import clear_away, copy_home, short_folder
-from tests.dev.stacks import RunningStack, stand_in_procfile
-from tests.dev.test_servers import ask, listening, ping
+from tests.dev.conftest import clean_up_home, copy_home, short_folder
+from tests.dev.stacks import RunningStack, stub_procfile
+from tests.dev.test_servers import listening, ping, query
 
 Start = Callable[..., RunningStack]
 
@@ -24,18 +24,18 @@ Start = Callable[..., RunningStack]
 @pytest.fixture(scope="module")
 def serving(migrated: Path) -> Iterator[RunningStack]:
     """Run one stack for the tests that leave it running."""
-    with short_folder() as made:
-        copy_home(migrated, made / "home")
-        stack = RunningStack(made / "home", procfile=stand_in_procfile(made), DEMO="0")
+    with short_folder() as root:
+        copy_home(migrated, root / "home")
+        stack = RunningStack(root / "home", procfile=stub_procfile(root), DEMO="0")
         yield stack.await_ready()
         assert stack.end() == 0, stack.printed
-        clear_away(stack.home)
+        clean_up_home(stack.home)
 
 
 @pytest.fixture
 def start(folder: Path, migrated: Path) -> Iterator[Start]:
-    """Start stacks of stand-in processes that end with the test."""
-    procfile = stand_in_procfile(folder)
+    """Yield a function that starts stacks of stub processes, and stop them after the test."""
+    procfile = stub_procfile(folder)
     started: list[RunningStack] = []
 
     def run(name: str = "home", *, under: Sequence[str] = (), **environment) -> RunningStack:
@@ -51,14 +51,14 @@ def start(folder: Path, migrated: Path) -> Iterator[Start]:
         if stack.process.poll() is None:
             stack.end()
     for home in {stack.home for stack in started}:
-        clear_away(home)
+        clean_up_home(home)
 
 
-def eventually(holds: Callable[[], object], what: str) -> None:
-    """Wait until something holds."""
+def eventually(condition: Callable[[], object], description: str) -> None:
+    """Wait until the condition is true."""
     deadline = time.monotonic() + 30
-    while not holds():
-        assert time.monotonic() < deadline, what
+    while not condition():
+        assert time.monotonic() < deadline, description
         time.sleep(0.02)
 
 
@@ -73,7 +73,7 @@ class TestRun:
         assert "the demo merchant is gone" in stack.printed
         assert demo.read(home) is None
 
-    def test_serves_until_told_to_end_and_leaves_only_other_stacks(self, serving, start):
+    def test_serves_until_stopped_and_leaves_other_stacks_running(self, serving, start):
         stack = start(verbose=True).await_ready()
         others = serving.processes()
         known = endpoints.read(stack.home)
@@ -88,10 +88,10 @@ class TestRun:
         assert not any(map(liveness.lives, (known.postgres_pid, known.valkey_pid)))
         assert endpoints.read(stack.home) is None
         assert serving.processes() == others
-        assert (ask(serving.home, "select 1"), ping(serving.home)) == (1, True)
+        assert (query(serving.home, "select 1"), ping(serving.home)) == (1, True)
         assert "sarvex: checking the settings" in set(stack.lines) - set(serving.lines)
 
-    def test_ends_with_0_on_ctrl_c_also_before_it_is_ready(self, start: Start) -> None:
+    def test_exits_with_0_on_ctrl_c_even_during_startup(self, start: Start) -> None:
         stack = start()
         stack.await_line("starting PostgreSQL")
 
@@ -100,7 +100,7 @@ class TestRun:
         assert stack.processes() == []
         assert endpoints.read(stack.home) is None
 
-    def test_starts_a_crashed_process_again_and_says_so(self, serving: RunningStack) -> None:
+    def test_restarts_and_reports_a_crashed_process(self, serving: RunningStack) -> None:
         stack = serving
         before = stack.pid_of("stand_in_worker")
 
@@ -109,10 +109,10 @@ class TestRun:
         line = stack.await_line("worker ended")
         assert line == "sarvex: worker ended (killed by SIGKILL); it starts again in 0.5 s"
         assert stack.await_line("    worker: working")
-        eventually(lambda: before not in stack.processes(), "it is gone")
-        eventually(lambda: len(stack.processes()) >= 3, "it is back")
+        eventually(lambda: before not in stack.processes(), "the worker has exited")
+        eventually(lambda: len(stack.processes()) >= 3, "the worker has restarted")
 
-    def test_starts_its_servers_again_when_they_die(self, serving: RunningStack) -> None:
+    def test_restarts_its_servers_when_they_die(self, serving: RunningStack) -> None:
         stack = serving
         known = endpoints.read(stack.home)
         assert known is not None
@@ -123,7 +123,7 @@ class TestRun:
         stack.await_line("Valkey ended; starting it again")
         stack.await_line("PostgreSQL ended; starting it again")
         eventually(lambda: endpoints.read(stack.home) != known, "new processes are known")
-        assert (ask(stack.home, "select 1"), ping(stack.home)) == (1, True)
+        assert (query(stack.home, "select 1"), ping(stack.home)) == (1, True)
         assert listening(stack.home).database_url == known.database_url
 
     @pytest.mark.full_proof
@@ -138,7 +138,7 @@ class TestRun:
         assert second.processes() == []
 
     @pytest.mark.full_proof
-    def test_ends_when_the_process_that_started_it_is_killed(self, start: Start) -> None:
+    def test_exits_when_its_parent_is_killed(self, start: Start) -> None:
         program = "import subprocess, sys; subprocess.run(sys.argv[1:])"
         stack = start(under=(sys.executable, "-c", program)).await_ready()
 
@@ -147,7 +147,7 @@ class TestRun:
         eventually(lambda: stack.processes() == [], "every process has ended")
         eventually(lambda: endpoints.read(stack.home) is None, "the servers have ended")
 
-    def test_refuses_a_home_that_is_served(self, serving: RunningStack) -> None:
+    def test_refuses_a_home_in_use(self, serving: RunningStack) -> None:
         second = RunningStack(serving.home, DEMO="0")
 
         assert second.wait() == 1
@@ -179,7 +179,7 @@ class TestRun:
             ("DATABASE_URL", "mysql://localhost/sarvex"),
         ],
     )
-    def test_names_the_setting_that_is_wrong(self, home, name, value):
+    def test_names_an_invalid_setting(self, home, name, value):
         stack = RunningStack(home, **{name: value})
 
         assert stack.wait() == 1
@@ -211,10 +211,10 @@ class TestRun:
 
         assert endpoints.read(stack.home) is None
         assert stack.end() == 0
-        assert ask(home, "select count(*) from django_migrations") != 0
+        assert query(home, "select count(*) from django_migrations") != 0
 
     @pytest.mark.full_proof
-    def test_leaves_servers_running_that_somebody_wanted_to_stay(
+    def test_leaves_separately_started_servers_running(
         self, start: Start, migrated: Path, folder: Path
     ) -> None:
         copy_home(migrated, folder / "home")
@@ -223,4 +223,4 @@ class TestRun:
 
         assert stack.end() == 0
         assert endpoints.read(stack.home) == before
-        assert ask(stack.home, "select 1") == 1
+        assert query(stack.home, "select 1") == 1

@@ -11,7 +11,7 @@ from tests.idempotency.shelf import wipe
 
 @pytest.fixture
 def server() -> Iterator[redis.Redis]:
-    """The real server, its shelf empty, asked past Sarvex."""
+    """A direct connection to Redis, with the replay cache emptied."""
     client = redis.Redis.from_url(settings.REDIS_URL, protocol=2)
     wipe(client)
     yield client

@@ -1,4 +1,4 @@
-"""Claims, records and events, as tests speak of them."""
+"""Factories for idempotency claims, records and outbox events."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ from idempotency.responses import Answer, Claim
 from idempotency.rows import remembered, write
 
 DAY = timedelta(days=1)
-MANY = 50  # callers at once
+MANY = 50  # concurrent callers
 State = IdempotencyRecord.State
 
 
-def a_claim(**facts: Any) -> Claim:
-    """Return a claim of a key that no other test has."""
+def a_claim(**fields: Any) -> Claim:
+    """Return a claim with a unique key."""
     return Claim(
         **{
             "merchant": "acme",
@@ -34,13 +34,13 @@ def a_claim(**facts: Any) -> Claim:
             "route": "complete_checkout",
             "subject": "cs_1",
             "request_id": "req_1",
-            **facts,
+            **fields,
         }
     )
 
 
-def an_answer(**facts: Any) -> Answer:
-    """Return a final answer that lasts a day."""
+def a_response(**fields: Any) -> Answer:
+    """Return a final response that expires in a day."""
     return Answer(
         **{
             "status": 200,
@@ -48,60 +48,62 @@ def an_answer(**facts: Any) -> Answer:
             "headers": {"Content-Type": "application/json"},
             "final": True,
             "expires_at": timezone.now() + DAY,
-            **facts,
+            **fields,
         }
     )
 
 
 def claimed(claim: Claim, *, operation_id: str = "op_1") -> ClaimedKey:
-    """Claim a key for good, in a transaction of its own."""
+    """Claim a key and commit."""
     with transaction.atomic(durable=True):
         return claim_key(claim, operation_id=operation_id)
 
 
 def locked(record_id: int) -> IdempotencyRecord:
-    """Return a key as whoever settles it has it."""
+    """Lock and return a record, ready for `write`."""
     return remembered(IdempotencyRecord.objects.select_for_update().get(id=record_id))
 
 
 def release(record_id: int) -> bool:
-    """Say that nothing happened under a key; whether that changed anything."""
-    return _becomes(claims.released, record_id)
+    """Release a key, and return whether its state changed."""
+    return _transition(claims.released, record_id)
 
 
 def leave_unresolved(record_id: int) -> bool:
-    """Say that nobody works on a key any longer; whether that changed anything."""
-    return _becomes(claims.unresolved, record_id)
+    """Mark a key as unresolved, and return whether its state changed."""
+    return _transition(claims.unresolved, record_id)
 
 
-def _becomes(other: Callable[[IdempotencyRecord], IdempotencyRecord], record_id: int) -> bool:
+def _transition(change: Callable[[IdempotencyRecord], IdempotencyRecord], record_id: int) -> bool:
     with transaction.atomic():
         key = locked(record_id)
         before = key.state
-        write([other(key)])
+        write([change(key)])
     return key.state != before
 
 
-def answer_key(record_id: int, answer: Answer, *, result_id: str, window: timedelta) -> Answer:
-    """Give a key its final answer."""
+def store_response(
+    record_id: int, response: Answer, *, result_id: str, window: timedelta
+) -> Answer:
+    """Store a key's final response."""
     with transaction.atomic():
-        key = claims.answered(locked(record_id), answer, result_id, window)
+        key = claims.answered(locked(record_id), response, result_id, window)
         write([key])
-    return replace(answer, final=True, expires_at=key.expires_at)
+    return replace(response, final=True, expires_at=key.expires_at)
 
 
-def answered(claim: Claim, answer: Answer | None = None) -> Answer:
-    """Claim a key and give it its answer for a day."""
-    standing = claimed(claim)
-    return answer_key(standing.record_id, answer or an_answer(), result_id="order_1", window=DAY)
+def claim_and_store(claim: Claim, response: Answer | None = None) -> Answer:
+    """Claim a key and store a response that expires in a day."""
+    key = claimed(claim)
+    return store_response(key.record_id, response or a_response(), result_id="order_1", window=DAY)
 
 
-def let_answers_age(by: timedelta, **whose: str) -> None:
-    """Make answers older than they are, which a rule forbids everybody."""
+def let_answers_age(by: timedelta, **filters: str) -> None:
+    """Backdate stored responses, bypassing the trigger that makes them immutable."""
     table, rule = IdempotencyRecord._meta.db_table, "stored_answers_stand"
     with transaction.atomic(), connection.cursor() as cursor:
         cursor.execute(f"ALTER TABLE {table} DISABLE TRIGGER {rule}")
-        IdempotencyRecord.objects.filter(state=State.ANSWERED, **whose).update(
+        IdempotencyRecord.objects.filter(state=State.ANSWERED, **filters).update(
             first_seen_at=F("first_seen_at") - by,
             answered_at=F("answered_at") - by,
             expires_at=F("expires_at") - by,
@@ -109,17 +111,17 @@ def let_answers_age(by: timedelta, **whose: str) -> None:
         cursor.execute(f"ALTER TABLE {table} ENABLE TRIGGER {rule}")
 
 
-def a_record(**facts: Any) -> IdempotencyRecord:
-    """Write a record; an answered one has an answer unless it says otherwise."""
+def a_record(**fields: Any) -> IdempotencyRecord:
+    """Save a record. In the `ANSWERED` state it gets a default response."""
     now = timezone.now()
-    facts.setdefault("state", State.OPEN)
-    if facts["state"] == State.ANSWERED:
-        facts = {
+    fields.setdefault("state", State.OPEN)
+    if fields["state"] == State.ANSWERED:
+        fields = {
             "answer_status": 200,
             "answered_at": now,
             "expires_at": now + DAY,
             "answer_body": b"{}",
-            **facts,
+            **fields,
         }
     record = IdempotencyRecord(
         **{
@@ -132,15 +134,15 @@ def a_record(**facts: Any) -> IdempotencyRecord:
             "subject": "cs_1",
             "request_id": "req_1",
             "first_seen_at": now,
-            **facts,
+            **fields,
         }
     )
     record.save(force_insert=True)
     return record
 
 
-def an_event(**facts: Any) -> OutboxEvent:
-    """Return an unwritten event to which nobody subscribes, due in a year."""
+def an_event(**fields: Any) -> OutboxEvent:
+    """Return an unsaved event that has no subscriber and is due in a year."""
     return OutboxEvent(
         **{
             "event_id": new_event_id(),
@@ -150,24 +152,23 @@ def an_event(**facts: Any) -> OutboxEvent:
             "sequence": 1,
             "payload": {},
             "due_at": timezone.now() + timedelta(days=365),
-            **facts,
+            **fields,
         }
     )
 
 
-def a_written_event(**facts: Any) -> OutboxEvent:
-    """Write an event and return it."""
-    event = an_event(**facts)
+def a_written_event(**fields: Any) -> OutboxEvent:
+    event = an_event(**fields)
     event.save(force_insert=True)
     return event
 
 
-def lives_of(claim: Claim) -> list[tuple[int, str]]:
+def generations_of(claim: Claim) -> list[tuple[int, str]]:
     """Return the generation and state of every record of a key."""
     records = IdempotencyRecord.objects.filter(merchant=claim.merchant, key=claim.key)
     return list(records.order_by("generation").values_list("generation", "state"))
 
 
-def about(claim: Claim, subject: str, **facts: str) -> Claim:
-    """Return another request under the same key: about a subject, with a fingerprint of its own."""
-    return replace(claim, subject=subject, fingerprint=subject.ljust(64, "-"), **facts)
+def with_subject(claim: Claim, subject: str, **fields: str) -> Claim:
+    """Return a claim with the same key, but a different subject and fingerprint."""
+    return replace(claim, subject=subject, fingerprint=subject.ljust(64, "-"), **fields)

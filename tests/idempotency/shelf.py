@@ -1,4 +1,4 @@
-"""The shelf of answers, as tests fill it, search it and look into it."""
+"""Read and write the replay cache in tests."""
 
 from __future__ import annotations
 
@@ -8,43 +8,42 @@ import redis
 
 from idempotency import replay_cache, timeline
 from idempotency.responses import Answer, Claim
-from tests.idempotency.rows import DAY, an_answer
+from tests.idempotency.rows import DAY, a_response
 
 NOON = datetime(2026, 1, 2, 12, tzinfo=UTC)
-LASTING = an_answer(expires_at=NOON + DAY)
-SHELF = "sarvex:replay:*"
+RESPONSE = a_response(expires_at=NOON + DAY)
+KEY_PATTERN = "sarvex:replay:*"
 
 
 def wipe(server: redis.Redis) -> None:
-    """Empty the shelf."""
+    """Empty the replay cache."""
     for name in entries(server):
         server.delete(name)
 
 
 def entries(server: redis.Redis) -> list[bytes]:
-    """Return the names of what is on the shelf."""
-    return list(server.scan_iter(match=SHELF, count=1000))
+    """Return the cache's Redis keys."""
+    return list(server.scan_iter(match=KEY_PATTERN, count=1000))
 
 
-def keep(claim: Claim, answer: Answer = LASTING, *, now: datetime = NOON) -> None:
-    """Put an answer on the shelf, having looked there first as every request does."""
+def keep(claim: Claim, response: Answer = RESPONSE, *, now: datetime = NOON) -> None:
+    """Cache a response after reading the timeline, as every request does."""
     timeline.timeline()
-    put(claim, answer, now=now)
+    put(claim, response, now=now)
 
 
-def put(claim: Claim, answer: Answer = LASTING, *, now: datetime = NOON) -> None:
-    """Put an answer on the shelf."""
+def put(claim: Claim, response: Answer = RESPONSE, *, now: datetime = NOON) -> None:
+    """Cache a response without reading the timeline first."""
     replay_cache.keep(
         merchant=claim.merchant,
         key=claim.key,
         fingerprint=claim.fingerprint,
-        answer=answer,
+        answer=response,
         now=now,
     )
 
 
 def find(claim: Claim, *, fingerprint: str = "", now: datetime = NOON) -> Answer | None:
-    """Look on the shelf."""
     return replay_cache.find(
         merchant=claim.merchant,
         key=claim.key,
@@ -54,7 +53,7 @@ def find(claim: Claim, *, fingerprint: str = "", now: datetime = NOON) -> Answer
 
 
 def entry_of(server: redis.Redis, claim: Claim) -> tuple[bytes, bytes]:
-    """Keep an answer and return the name and the content of its entry."""
+    """Cache a response, and return its Redis key and value."""
     before = set(entries(server))
     keep(claim)
     [name] = set(entries(server)) - before

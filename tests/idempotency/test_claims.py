@@ -1,4 +1,4 @@
-"""Claims: a key gets its meaning once, however many ask for it."""
+"""An idempotency key is bound to one request, however many callers claim it."""
 
 from __future__ import annotations
 
@@ -17,47 +17,47 @@ from tests.idempotency.rows import (
     DAY,
     MANY,
     a_claim,
-    about,
-    an_answer,
-    answer_key,
-    answered,
+    a_response,
+    claim_and_store,
     claimed,
+    generations_of,
     let_answers_age,
-    lives_of,
+    store_response,
+    with_subject,
 )
 from tests.patience import PATIENCE
 from tests.threads import Threads, at_once
 
 pytestmark = pytest.mark.slow
 
-WAITERS_FOR_US = """
+BLOCKED_SESSIONS = """
 SELECT count(*) FROM pg_locks WHERE NOT granted AND pg_backend_pid() = ANY(pg_blocking_pids(pid))
 """
 
 
-def wait_until_somebody_waits() -> None:
-    """Return when another claim waits for this transaction's end, as PostgreSQL tells."""
+def wait_for_blocked_session() -> None:
+    """Wait until another session is blocked by this transaction."""
     with connection.cursor() as cursor:
         while True:
-            cursor.execute(WAITERS_FOR_US)
+            cursor.execute(BLOCKED_SESSIONS)
             if cursor.fetchone() != (0,):
                 return
 
 
 class TestFreshClaim:
-    def test_gives_the_key_its_meaning(self) -> None:
+    def test_binds_the_key_to_the_request(self) -> None:
         claim = a_claim(traceparent="00-1", subject="cs_9")
-        standing = claimed(claim, operation_id="op_9")
+        result = claimed(claim, operation_id="op_9")
 
-        assert (standing.fresh, standing.generation, standing.state) == (True, 0, "open")
-        assert (standing.operation_id, standing.first_seen_at) == ("op_9", standing.told_at)
-        assert standing.answer is None
-        record = IdempotencyRecord.objects.get(id=standing.record_id)
-        for fact in ("merchant", "key", "actor", "fingerprint", "route", "subject", "request_id"):
-            assert getattr(record, fact) == getattr(claim, fact)
+        assert (result.fresh, result.generation, result.state) == (True, 0, "open")
+        assert (result.operation_id, result.first_seen_at) == ("op_9", result.told_at)
+        assert result.answer is None
+        record = IdempotencyRecord.objects.get(id=result.record_id)
+        for field in ("merchant", "key", "actor", "fingerprint", "route", "subject", "request_id"):
+            assert getattr(record, field) == getattr(claim, field)
         assert record.traceparent == "00-1"
 
-    def test_is_taken_back_with_its_transaction(self) -> None:
+    def test_rolls_back_with_its_transaction(self) -> None:
         claim = a_claim()
         with undone():
             claim_key(claim, operation_id="op_1")
@@ -66,12 +66,12 @@ class TestFreshClaim:
         assert claimed(claim).fresh
 
     def test_costs_one_statement(self) -> None:
-        with undone(), CaptureQueriesContext(connection) as asked:
+        with undone(), CaptureQueriesContext(connection) as queries:
             claim_key(a_claim(), operation_id="op_1")
 
-        assert len(asked) == 1
+        assert len(queries) == 1
 
-    def test_of_another_merchant_or_key_stands_for_itself(self) -> None:
+    def test_is_independent_of_other_merchants_and_keys(self) -> None:
         claim = a_claim()
 
         assert claimed(claim).fresh
@@ -80,7 +80,7 @@ class TestFreshClaim:
         assert claimed(a_claim(key=claim.key.upper())).fresh
 
     @pytest.mark.parametrize("key", ["k" * 255, "a:b", "%s", "'; --", "\\", "{}", "~!@#$%^&*()"])
-    def test_takes_any_visible_key(self, key: str) -> None:
+    def test_accepts_any_printable_key(self, key: str) -> None:
         claim = a_claim(merchant=a_claim().key, key=key)
 
         assert claimed(claim).fresh
@@ -89,7 +89,7 @@ class TestFreshClaim:
 
 class TestSecondClaim:
     @pytest.mark.parametrize("fingerprint", ["f" * 64, "0" * 64])
-    def test_is_told_what_the_key_means(self, fingerprint: str) -> None:
+    def test_returns_the_existing_record(self, fingerprint: str) -> None:
         claim = a_claim()
         first = claimed(claim, operation_id="op_1")
         other = a_claim(key=claim.key, fingerprint=fingerprint, actor="agent:other")
@@ -100,23 +100,23 @@ class TestSecondClaim:
         assert (second.fingerprint, second.operation_id) == (claim.fingerprint, "op_1")
         assert second.first_seen_at == first.first_seen_at
 
-    def test_is_told_the_answer(self) -> None:
+    def test_returns_the_stored_response(self) -> None:
         claim = a_claim()
         before = claimed(claim).told_at
-        answer = answered(claim)
-        standing = claimed(claim)
-        told = standing.answer
+        response = claim_and_store(claim)
+        result = claimed(claim)
+        replay = result.answer
 
-        assert told is not None
-        assert (told.status, told.body, told.headers) == (
-            answer.status,
-            answer.body,
-            answer.headers,
+        assert replay is not None
+        assert (replay.status, replay.body, replay.headers) == (
+            response.status,
+            response.body,
+            response.headers,
         )
-        assert (told.final, told.replayed) == (True, True)
-        assert told.expires_at == answer.expires_at
-        assert answer.expires_at is not None
-        assert before + DAY < answer.expires_at < standing.told_at + DAY
+        assert (replay.final, replay.replayed) == (True, True)
+        assert replay.expires_at == response.expires_at
+        assert response.expires_at is not None
+        assert before + DAY < response.expires_at < result.told_at + DAY
 
     def test_changes_nothing(self) -> None:
         claim = a_claim()
@@ -131,77 +131,77 @@ class TestSecondClaim:
         with Threads(1) as threads:
             with transaction.atomic():
                 first = claim_key(claim, operation_id="op_1")
-                other = threads.submit(claimed_apart, claim)
-                wait_until_somebody_waits()
+                other = threads.submit(claim_again, claim)
+                wait_for_blocked_session()
             second = other.result()
 
         assert not second.fresh
         assert second.record_id == first.record_id
 
-    def test_takes_the_firsts_place_when_that_is_rolled_back(self) -> None:
+    def test_succeeds_if_the_first_rolls_back(self) -> None:
         claim = a_claim()
         with Threads(1) as threads:
             with undone():
                 first = claim_key(claim, operation_id="op_1")
-                other = threads.submit(claimed_apart, claim)
-                wait_until_somebody_waits()
+                other = threads.submit(claim_again, claim)
+                wait_for_blocked_session()
             second = other.result()
 
         assert second.fresh
         assert second.record_id != first.record_id
-        assert lives_of(claim) == [(0, "open")]
+        assert generations_of(claim) == [(0, "open")]
 
 
-def claimed_apart(claim: Claim) -> ClaimedKey:
-    """Claim from another thread, and give its connection back."""
+def claim_again(claim: Claim) -> ClaimedKey:
+    """Claim the key for a second operation."""
     return claimed(claim, operation_id="op_2")
 
 
-class TestFiftyClaimsAtOnce:
+class TestFiftyConcurrentClaims:
     @pytest.mark.parametrize("_round", range(10))
-    def test_make_one_key(self, _round: int) -> None:
+    def test_create_one_record(self, _round: int) -> None:
         claim = a_claim()
-        standings = at_once(
+        results = at_once(
             *(partial(claimed, claim, operation_id=f"op_{number}") for number in range(MANY))
         )
 
-        [fresh] = [standing for standing in standings if standing.fresh]
-        assert len(standings) == MANY
-        assert {one.record_id for one in standings} == {fresh.record_id}
-        assert {one.operation_id for one in standings} == {fresh.operation_id}
-        assert lives_of(claim) == [(0, "open")]
+        [fresh] = [result for result in results if result.fresh]
+        assert len(results) == MANY
+        assert {other.record_id for other in results} == {fresh.record_id}
+        assert {other.operation_id for other in results} == {fresh.operation_id}
+        assert generations_of(claim) == [(0, "open")]
 
     @pytest.mark.parametrize("_round", range(5))
-    def test_begin_one_next_generation(self, _round: int) -> None:
+    def test_start_one_new_generation(self, _round: int) -> None:
         claim = a_claim()
-        answered(claim)
+        claim_and_store(claim)
         let_answers_age(DAY, key=claim.key)
-        standings = at_once(*[partial(claimed, about(claim, "cs_2"))] * MANY)
+        results = at_once(*[partial(claimed, with_subject(claim, "cs_2"))] * MANY)
 
-        assert [standing.fresh for standing in standings].count(True) == 1
-        assert {standing.generation for standing in standings} == {1}
-        assert lives_of(claim) == [(0, "answered"), (1, "open")]
+        assert [result.fresh for result in results].count(True) == 1
+        assert {result.generation for result in results} == {1}
+        assert generations_of(claim) == [(0, "answered"), (1, "open")]
 
     def test_of_fifty_keys_are_all_fresh(self) -> None:
         claims = [a_claim() for _ in range(MANY)]
-        standings = at_once(*(partial(claimed, claim) for claim in claims))
+        results = at_once(*(partial(claimed, claim) for claim in claims))
 
-        assert all(standing.fresh for standing in standings)
+        assert all(result.fresh for result in results)
 
     @pytest.mark.parametrize("_round", range(5))
-    def test_replay_what_the_one_of_them_answered(self, _round: int) -> None:
+    def test_replay_the_winners_response(self, _round: int) -> None:
         claim = a_claim()
         written = Event()
 
-        def claim_and_answer() -> Answer | None:
-            standing = claimed(claim)
-            if standing.fresh:
-                answer_key(standing.record_id, an_answer(), result_id="", window=DAY)
+        def claim_and_replay() -> Answer | None:
+            result = claimed(claim)
+            if result.fresh:
+                store_response(result.record_id, a_response(), result_id="", window=DAY)
                 written.set()
             written.wait(PATIENCE)
             return claimed(claim).answer
 
-        answers = at_once(*[claim_and_answer] * MANY)
+        responses = at_once(*[claim_and_replay] * MANY)
 
-        assert {answer.body for answer in answers if answer} == {an_answer().body}
-        assert None not in answers
+        assert {response.body for response in responses if response} == {a_response().body}
+        assert None not in responses

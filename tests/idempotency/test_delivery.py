@@ -1,4 +1,4 @@
-"""Whose event is delivered next."""
+"""How the outbox selects the next event to deliver."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
 def add_a_column() -> None:
-    """Change the outbox as a migration may."""
+    """Alter the outbox table, as a migration might."""
     with connection.cursor() as cursor:
         cursor.execute("ALTER TABLE idempotency_outboxevent ADD COLUMN of_tomorrow integer")
 
 
-class TestAMerchantWhoseEventsTakeLong:
-    def test_leaves_the_next_turn_to_others(self, monkeypatch: pytest.MonkeyPatch) -> None:
+class TestSlowMerchant:
+    def test_does_not_starve_other_merchants(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(delivery, "_turns", Turns(slow=0.0))
         long_ago = timezone.now() - timedelta(hours=1)
         for number, merchant in enumerate(("busy", "busy", "busy", "quiet")):
@@ -40,12 +40,12 @@ class TestAMerchantWhoseEventsTakeLong:
         assert served == ["busy", "quiet", "busy", "busy"]
 
 
-class TestAnEventThatIsDue:
-    def test_is_found_without_reading_what_waits_for_its_number(self) -> None:
-        """Otherwise money waits for as long as nobody sends webhooks."""
+class TestDueEvent:
+    def test_is_claimed_without_scanning_unnumbered_merchant_events(self) -> None:
+        """Otherwise a webhook backlog would delay payments."""
         now = timezone.now()
-        late = [an_event(topic="sync.order.updated", due_at=now) for _ in range(2000)]
-        OutboxEvent.objects.bulk_create(late)
+        backlog = [an_event(topic="sync.order.updated", due_at=now) for _ in range(2000)]
+        OutboxEvent.objects.bulk_create(backlog)
         sql("ANALYZE idempotency_outboxevent")
         due = a_written_event(due_at=now)
 
@@ -58,8 +58,8 @@ class TestAnEventThatIsDue:
         assert count < 10
 
 
-class TestAWorkerThatKeepsItsStatements:
-    def test_goes_on_while_a_migration_adds_a_column(self) -> None:
+class TestPreparedStatements:
+    def test_survive_a_migration_that_adds_a_column(self) -> None:
         for _ in range(8):
             a_written_event(due_at=timezone.now() - timedelta(hours=1))
         assert all(claim_one() for _ in range(7))  # by then the statement is prepared

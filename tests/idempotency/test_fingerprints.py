@@ -1,4 +1,4 @@
-"""Fingerprints: what makes two requests the same request."""
+"""Request fingerprints, which decide whether a request is a retry."""
 
 from __future__ import annotations
 
@@ -26,8 +26,8 @@ VALUES = st.recursive(
 )
 
 
-def print_of(body: Any, **facts: Any) -> str:
-    """Return the fingerprint of one request, with changes."""
+def fingerprint_of(body: Any, **overrides: Any) -> str:
+    """Return the fingerprint of a default request with this body and these overrides."""
     return fingerprint(
         **{
             "method": "POST",
@@ -35,99 +35,98 @@ def print_of(body: Any, **facts: Any) -> str:
             "path": {"checkout_id": "cs_1"},
             "actor": "agent:bot",
             "body": body,
-            **facts,
+            **overrides,
         }
     )
 
 
 def shuffled(value: Any, random: Random) -> Any:
-    """Return an equal value whose objects have their members in another order."""
+    """Return an equal value with its object keys shuffled."""
     if isinstance(value, list):
-        return [shuffled(one, random) for one in value]
+        return [shuffled(child, random) for child in value]
     if isinstance(value, dict):
-        members = [(name, shuffled(one, random)) for name, one in value.items()]
-        random.shuffle(members)
-        return dict(members)
+        fields = [(name, shuffled(child, random)) for name, child in value.items()]
+        random.shuffle(fields)
+        return dict(fields)
     return value
 
 
-def places(value: Any, way: tuple[Any, ...] = ()) -> list[tuple[Any, ...]]:
-    """Return the way to every value inside a value, and to itself."""
+def paths(value: Any, path: tuple[Any, ...] = ()) -> list[tuple[Any, ...]]:
+    """Return the path of a value and of every value nested in it."""
     inner: Iterable[tuple[Any, Any]] = ()
     if isinstance(value, dict | list):
         inner = value.items() if isinstance(value, dict) else enumerate(value)
-    return [way, *(found for name, one in inner for found in places(one, (*way, name)))]
+    return [path, *(found for name, child in inner for found in paths(child, (*path, name)))]
 
 
-def replaced(value: Any, way: tuple[Any, ...], new: Any) -> Any:
-    """Return the value with another one put in at a place."""
-    if not way:
+def replaced(value: Any, path: tuple[Any, ...], new: Any) -> Any:
+    """Return a copy with the value at `path` replaced."""
+    if not path:
         return new
     copy = value.copy()
-    copy[way[0]] = replaced(copy[way[0]], way[1:], new)
+    copy[path[0]] = replaced(copy[path[0]], path[1:], new)
     return copy
 
 
-def at(value: Any, way: tuple[Any, ...]) -> Any:
-    """Return what stands at a place."""
-    for name in way:
+def value_at(value: Any, path: tuple[Any, ...]) -> Any:
+    for name in path:
         value = value[name]
     return value
 
 
-def is_same(one: Any, other: Any) -> bool:
-    """Whether two values are one JSON value; `True` is not 1."""
-    return json.dumps(one, sort_keys=True) == json.dumps(other, sort_keys=True)
+def is_same(value: Any, other: Any) -> bool:
+    """Compare as JSON, in which `True` differs from 1."""
+    return json.dumps(value, sort_keys=True) == json.dumps(other, sort_keys=True)
 
 
 class TestFingerprint:
     def test_is_a_digest_in_hex(self) -> None:
-        assert len(print_of(PAYMENT)) == 64
-        assert int(print_of(PAYMENT), 16) >= 0
+        assert len(fingerprint_of(PAYMENT)) == 64
+        assert int(fingerprint_of(PAYMENT), 16) >= 0
 
-    def test_stays_what_it_is_from_release_to_release(self) -> None:
+    def test_is_stable_across_releases(self) -> None:
         # Stored fingerprints are compared with those of a later release.
-        spelt = (
+        serialised = (
             '["POST","complete_checkout",{"checkout_id":"cs_1"},"agent:bot",'
             '{"a":"é","b":[1,true,null]}]'
         )
 
-        told = print_of({"b": [1, True, None], "a": "é"})
+        digest = fingerprint_of({"b": [1, True, None], "a": "é"})
 
-        assert told == sha256(spelt.encode()).hexdigest()
+        assert digest == sha256(serialised.encode()).hexdigest()
 
     @pytest.mark.slow
     @given(body=VALUES, random=st.randoms(use_true_random=False))
-    def test_does_not_depend_on_the_order_of_members(self, body: Any, random: Random) -> None:
-        assert print_of(shuffled(body, random)) == print_of(body)
+    def test_ignores_key_order(self, body: Any, random: Random) -> None:
+        assert fingerprint_of(shuffled(body, random)) == fingerprint_of(body)
 
     @pytest.mark.slow
     @given(body=VALUES, ascii_only=st.booleans(), indent=st.sampled_from([None, 0, 3]))
     def test_does_not_depend_on_white_space_and_escapes(
         self, body: Any, ascii_only: bool, indent: int | None
     ) -> None:
-        spelt = json.dumps(body, ensure_ascii=ascii_only, indent=indent)
+        serialised = json.dumps(body, ensure_ascii=ascii_only, indent=indent)
 
-        assert print_of(json.loads(spelt)) == print_of(body)
+        assert fingerprint_of(json.loads(serialised)) == fingerprint_of(body)
 
-    def test_does_not_depend_on_which_escape_a_sender_likes(self) -> None:
+    def test_ignores_the_escape_style(self) -> None:
         spellings = [
             r'{"a\/b": "\u00e9\ud83d\ude00"}',
             '{ "a/b" :\n"é😀" }',
             r'{"\u0061/b":"é\uD83D\uDE00"}',
         ]
 
-        assert len({print_of(json.loads(spelling)) for spelling in spellings}) == 1
+        assert len({fingerprint_of(json.loads(spelling)) for spelling in spellings}) == 1
 
     @pytest.mark.slow
     @given(body=VALUES, data=st.data())
     @example(body={"a": 1}, data=None)
     def test_changes_with_any_value(self, body: Any, data: st.DataObject | None) -> None:
-        way = data.draw(st.sampled_from(places(body))) if data else ("a",)
+        path = data.draw(st.sampled_from(paths(body))) if data else ("a",)
         new = data.draw(VALUES) if data else True
-        same = is_same(at(body, way), new)
+        same = is_same(value_at(body, path), new)
 
-        assert (print_of(replaced(body, way, new)) == print_of(body)) == same
+        assert (fingerprint_of(replaced(body, path, new)) == fingerprint_of(body)) == same
 
     @pytest.mark.slow
     @given(items=st.lists(LEAVES, min_size=2, max_size=5), random=st.randoms(use_true_random=False))
@@ -135,7 +134,7 @@ class TestFingerprint:
         other = items.copy()
         random.shuffle(other)
 
-        assert (print_of(other) == print_of(items)) == is_same(other, items)
+        assert (fingerprint_of(other) == fingerprint_of(items)) == is_same(other, items)
 
     @pytest.mark.parametrize(
         "change",
@@ -150,11 +149,11 @@ class TestFingerprint:
         ],
         ids=str,
     )
-    def test_changes_with_who_asks_for_what(self, change: dict[str, Any]) -> None:
-        assert print_of(PAYMENT, **change) != print_of(PAYMENT)
+    def test_changes_with_method_route_path_and_actor(self, change: dict[str, Any]) -> None:
+        assert fingerprint_of(PAYMENT, **change) != fingerprint_of(PAYMENT)
 
     @pytest.mark.parametrize(
-        ("one", "other"),
+        ("value", "other"),
         [
             ({}, None),
             ({}, []),
@@ -172,19 +171,19 @@ class TestFingerprint:
         ],
         ids=str,
     )
-    def test_tells_apart_what_looks_alike(self, one: Any, other: Any) -> None:
-        assert print_of(one) != print_of(other)
+    def test_distinguishes_similar_values(self, value: Any, other: Any) -> None:
+        assert fingerprint_of(value) != fingerprint_of(other)
 
-    def test_takes_two_unicode_normal_forms_for_two_texts(self) -> None:
+    def test_distinguishes_unicode_normal_forms(self) -> None:
         composed, decomposed = (unicodedata.normalize(form, "Zoë") for form in ("NFC", "NFD"))
 
-        assert print_of({"name": composed}) != print_of({"name": decomposed})
+        assert fingerprint_of({"name": composed}) != fingerprint_of({"name": decomposed})
 
-    def test_takes_two_spellings_of_one_number_for_one(self) -> None:
+    def test_ignores_number_notation(self) -> None:
         spellings = ["3500", "3500.0", "35e2", "3.5E+3"]
 
-        assert len({print_of(json.loads(spelling)) for spelling in spellings}) == 1
-        assert print_of(-0.0) == print_of(0)
+        assert len({fingerprint_of(json.loads(spelling)) for spelling in spellings}) == 1
+        assert fingerprint_of(-0.0) == fingerprint_of(0)
 
     @pytest.mark.parametrize(
         "body",
@@ -200,21 +199,21 @@ class TestFingerprint:
         ],
         ids=str,
     )
-    def test_refuses_what_readers_of_json_disagree_about(self, body: Any) -> None:
+    def test_rejects_values_that_json_parsers_read_differently(self, body: Any) -> None:
         with pytest.raises(Uncanonical):
-            print_of(body)
+            fingerprint_of(body)
 
-    def test_refuses_what_is_nested_too_deep_to_be_spelt(self) -> None:
+    def test_rejects_excessive_nesting(self) -> None:
         deep: Any = 1
         for _ in range(100_000):
             deep = [deep]
 
         with pytest.raises(Uncanonical):
-            print_of(deep)
+            fingerprint_of(deep)
 
     @pytest.mark.parametrize("number", [2**53 - 1, -(2**53) + 1])
-    def test_takes_the_largest_safe_integers(self, number: int) -> None:
-        assert print_of(number) != print_of(number // 2)
+    def test_accepts_the_largest_safe_integers(self, number: int) -> None:
+        assert fingerprint_of(number) != fingerprint_of(number // 2)
 
 
 @pytest.mark.slow
@@ -225,4 +224,4 @@ class TestFingerprint:
 def test_is_the_digest_of_the_reference_canonical_form(body: Any) -> None:
     request = ["POST", "complete_checkout", {"checkout_id": "cs_1"}, "agent:bot", body]
 
-    assert print_of(body) == sha256(rfc8785.dumps(request)).hexdigest()
+    assert fingerprint_of(body) == sha256(rfc8785.dumps(request)).hexdigest()

@@ -1,4 +1,4 @@
-"""The outbox: events stand or fall with what they announce."""
+"""Outbox events commit or roll back with the change that they describe."""
 
 from __future__ import annotations
 
@@ -16,50 +16,50 @@ from tests.idempotency.rows import an_event
 
 @pytest.fixture
 def subject() -> str:
-    """Something that only this test announces."""
+    """A unique event subject."""
     return secrets.token_hex(8)
 
 
-def announced(subject: str) -> list[int]:
-    """Return the numbers of the events about a subject."""
+def sequences(subject: str) -> list[int]:
+    """Return the sequence numbers of a subject's events."""
     events = OutboxEvent.objects.filter(subject=subject).order_by("sequence")
     return list(events.values_list("sequence", flat=True))
 
 
 class TestPublish:
-    def test_refuses_to_part_the_event_from_the_fact(self, subject: str) -> None:
+    def test_requires_a_transaction(self, subject: str) -> None:
         with pytest.raises(WrittenOutsideTransaction):
             write([an_event(subject=subject)])
 
-        assert announced(subject) == []
+        assert sequences(subject) == []
 
-    def test_stands_with_the_fact(self, subject: str) -> None:
+    def test_commits_with_the_transaction(self, subject: str) -> None:
         with transaction.atomic():
             write([an_event(subject=subject, sequence=number) for number in (1, 2, 3)])
 
-        assert announced(subject) == [1, 2, 3]
+        assert sequences(subject) == [1, 2, 3]
 
-    def test_falls_with_the_fact(self, subject: str) -> None:
+    def test_rolls_back_with_the_transaction(self, subject: str) -> None:
         with undone():
             write([an_event(subject=subject)])
 
-        assert announced(subject) == []
+        assert sequences(subject) == []
 
     def test_writes_all_events_with_one_statement(self, subject: str) -> None:
-        with transaction.atomic(), CaptureQueriesContext(connection) as asked:
+        with transaction.atomic(), CaptureQueriesContext(connection) as queries:
             write([an_event(subject=subject, sequence=number) for number in range(1, 6)])
 
-        assert len(asked) == 1
+        assert len(queries) == 1
 
-    def test_of_nothing_is_nothing(self) -> None:
-        with transaction.atomic(), CaptureQueriesContext(connection) as asked:
+    def test_runs_no_query_without_events(self) -> None:
+        with transaction.atomic(), CaptureQueriesContext(connection) as queries:
             write([])
 
-        assert len(asked) == 0
+        assert len(queries) == 0
 
 
 class TestEventIds:
-    def test_sort_as_they_were_made(self) -> None:
-        made = [new_event_id() for _ in range(2000)]
+    def test_sort_in_creation_order(self) -> None:
+        ids = [new_event_id() for _ in range(2000)]
 
-        assert made == sorted(set(made))
+        assert ids == sorted(set(ids))

@@ -72,7 +72,7 @@ def test_a_batch_of_rate_allowance(acme, refreshes):
     assert (waits, len(calls)) == ([0] * THREADS, 1)
 
 
-def test_a_refresh_that_hangs_holds_up_nobody_for_long(monkeypatch):
+def test_a_hung_refresh_blocks_others_only_briefly(monkeypatch):
     monkeypatch.setattr(refresh_lock, "MAX_WAIT", 0.01)
     lock = Lock()
 

@@ -1,4 +1,4 @@
-"""The shelf of answers: right or empty."""
+"""The replay cache returns the correct response or a miss."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ from hypothesis import strategies as st
 from idempotency import replay_cache
 from idempotency.responses import Answer
 from tests.databases import take_over
-from tests.idempotency.rows import DAY, a_claim, an_answer
-from tests.idempotency.shelf import LASTING, NOON, entries, entry_of, find, keep, put, wipe
+from tests.idempotency.rows import DAY, a_claim, a_response
+from tests.idempotency.shelf import NOON, RESPONSE, entries, entry_of, find, keep, put, wipe
 
 pytestmark = pytest.mark.slow
 
-MOMENT = timedelta(microseconds=1)
+MICROSECOND = timedelta(microseconds=1)
 
 
 class TestForget:
@@ -29,8 +29,8 @@ class TestForget:
     ) -> None:
         claim, other = a_claim(), a_claim()
         names = []
-        for history in ("00000009", "0000000A", "0000000B"):
-            monkeypatch.setattr("idempotency.timeline._cached", (history, float("inf")))
+        for timeline_id in ("00000009", "0000000A", "0000000B"):
+            monkeypatch.setattr("idempotency.timeline._cached", (timeline_id, float("inf")))
             names.append(entry_of(server, claim)[0])
         keep(other)
 
@@ -39,52 +39,56 @@ class TestForget:
         assert find(other) is not None
 
 
-class TestShelf:
-    def test_gives_an_equal_request_its_answer(self) -> None:
+class TestReplayCache:
+    def test_returns_the_response_to_a_retry(self) -> None:
         claim = a_claim()
         keep(claim)
-        answer = find(claim)
+        response = find(claim)
 
-        assert answer is not None
-        assert (answer.status, answer.body, answer.headers) == (200, LASTING.body, LASTING.headers)
-        assert (answer.final, answer.replayed, answer.expires_at) == (True, True, NOON + DAY)
+        assert response is not None
+        assert (response.status, response.body, response.headers) == (
+            200,
+            RESPONSE.body,
+            RESPONSE.headers,
+        )
+        assert (response.final, response.replayed, response.expires_at) == (True, True, NOON + DAY)
 
     @given(
         status=st.sampled_from([200, 201, 402, 409]),
         body=st.binary(max_size=300),
         headers=st.dictionaries(st.text("aZ-", min_size=1), st.text("é\n:\"'", max_size=9)),
     )
-    def test_gives_it_byte_for_byte(
+    def test_preserves_the_exact_bytes(
         self, status: int, body: bytes, headers: dict[str, str]
     ) -> None:
         claim = a_claim()
-        keep(claim, an_answer(status=status, body=body, headers=headers, expires_at=NOON + DAY))
-        answer = find(claim)
+        keep(claim, a_response(status=status, body=body, headers=headers, expires_at=NOON + DAY))
+        response = find(claim)
 
-        assert answer is not None
-        assert (answer.status, answer.body, answer.headers) == (status, body, headers)
+        assert response is not None
+        assert (response.status, response.body, response.headers) == (status, body, headers)
 
-    def test_gives_another_fingerprint_nothing(self) -> None:
+    def test_misses_for_another_fingerprint(self) -> None:
         claim = a_claim()
         keep(claim)
 
         assert find(claim, fingerprint="0" * 64) is None
 
-    def test_gives_another_merchant_or_key_nothing(self) -> None:
+    def test_misses_for_another_merchant_or_key(self) -> None:
         claim = a_claim()
         keep(claim)
 
         assert find(a_claim(merchant="rival", key=claim.key)) is None
         assert find(a_claim(key=claim.key + "x")) is None
 
-    def test_keeps_two_databases_apart(self, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_isolates_databases(self, monkeypatch: pytest.MonkeyPatch) -> None:
         claim = a_claim()
         keep(claim)
         monkeypatch.setitem(connection.settings_dict, "NAME", "another")
 
         assert find(claim) is None
 
-    def test_has_nothing_that_was_committed_before_another_server_took_over(self) -> None:
+    def test_misses_for_a_response_committed_before_a_failover(self) -> None:
         claim = a_claim()
         assert find(claim) is None
         take_over()
@@ -93,40 +97,42 @@ class TestShelf:
         assert find(claim) is None
 
     @pytest.mark.fast
-    def test_holds_an_answer_to_the_last_microsecond(self) -> None:
+    def test_keeps_a_response_until_its_exact_expiry(self) -> None:
         claim = a_claim()
         keep(claim)
 
-        assert find(claim, now=NOON + DAY - MOMENT) is not None
+        assert find(claim, now=NOON + DAY - MICROSECOND) is not None
         assert find(claim, now=NOON + DAY) is None
 
-    def test_lets_an_answer_go_with_its_window(self, server: redis.Redis) -> None:
+    def test_sets_a_ttl_within_the_replay_window(self, server: redis.Redis) -> None:
         name, _ = entry_of(server, a_claim())
 
         assert 0 < server.pttl(name) <= DAY.total_seconds() * 1000
 
     @pytest.mark.fast
     @pytest.mark.parametrize(
-        "answer",
+        "response",
         [
-            an_answer(final=False),
-            an_answer(final=False, status=202),
-            an_answer(expires_at=None),
-            an_answer(expires_at=NOON),
-            an_answer(expires_at=NOON - DAY),
+            a_response(final=False),
+            a_response(final=False, status=202),
+            a_response(expires_at=None),
+            a_response(expires_at=NOON),
+            a_response(expires_at=NOON - DAY),
         ],
         ids=["not final", "unknown", "without a window", "window closed", "window long closed"],
     )
-    def test_takes_no_other_answer(self, server: redis.Redis, answer: Answer) -> None:
+    def test_stores_only_final_unexpired_responses(
+        self, server: redis.Redis, response: Answer
+    ) -> None:
         claim = a_claim()
-        keep(claim, answer)
+        keep(claim, response)
 
         assert find(claim) is None
         assert entries(server) == []
 
     @pytest.mark.fast
-    def test_takes_an_answer_in_the_last_moment_of_its_window(self) -> None:
-        keep(a_claim(), now=NOON + DAY - MOMENT)
+    def test_accepts_a_response_just_before_it_expires(self) -> None:
+        keep(a_claim(), now=NOON + DAY - MICROSECOND)
 
         assert replay_cache.is_up()
 
@@ -141,7 +147,7 @@ class TestShelf:
 
 
 class TestEntry:
-    def test_reads_as_missing_wherever_one_bit_is_wrong(self, server: redis.Redis) -> None:
+    def test_is_a_miss_if_any_byte_is_corrupt(self, server: redis.Redis) -> None:
         claim = a_claim()
         name, entry = entry_of(server, claim)
         for position in range(len(entry)):
@@ -153,7 +159,7 @@ class TestEntry:
         server.set(name, entry)
         assert find(claim) is not None
 
-    def test_reads_as_missing_wherever_it_is_cut(self, server: redis.Redis) -> None:
+    def test_is_a_miss_if_truncated_or_extended(self, server: redis.Redis) -> None:
         claim = a_claim()
         name, entry = entry_of(server, claim)
         for length in range(len(entry)):
@@ -163,7 +169,7 @@ class TestEntry:
 
         assert find(claim) is None
 
-    def test_reads_as_missing_under_another_key(self, server: redis.Redis) -> None:
+    def test_is_a_miss_under_another_key(self, server: redis.Redis) -> None:
         claim, other = a_claim(), a_claim()
         _, entry = entry_of(server, claim)
         name, _ = entry_of(server, other)
@@ -172,18 +178,16 @@ class TestEntry:
         assert find(other) is None
         assert find(claim) is not None
 
-    @pytest.mark.parametrize("seal", [b"\0" * 32, b"", b"f" * 32])
-    def test_reads_as_missing_when_somebody_else_made_it(
-        self, server: redis.Redis, seal: bytes
-    ) -> None:
+    @pytest.mark.parametrize("signature", [b"\0" * 32, b"", b"f" * 32])
+    def test_is_a_miss_if_forged(self, server: redis.Redis, signature: bytes) -> None:
         claim = a_claim()
         name, entry = entry_of(server, claim)
-        server.set(name, seal + entry[32:].replace(b"200", b"402"))
+        server.set(name, signature + entry[32:].replace(b"200", b"402"))
 
         assert find(claim) is None
 
     @pytest.mark.fast
-    def test_reads_as_missing_when_another_secret_sealed_it(
+    def test_is_a_miss_if_signed_with_another_secret(
         self, server: redis.Redis, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         claim = a_claim()
@@ -193,7 +197,7 @@ class TestEntry:
         assert find(claim) is None
 
     @pytest.mark.fast
-    def test_is_read_when_a_former_secret_sealed_it(
+    def test_is_valid_if_signed_with_a_fallback_secret(
         self, server: redis.Redis, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         claim = a_claim()
@@ -203,7 +207,7 @@ class TestEntry:
 
         assert find(claim) is not None
 
-    def test_reads_as_missing_when_it_is_no_text(self, server: redis.Redis) -> None:
+    def test_is_a_miss_if_not_a_string(self, server: redis.Redis) -> None:
         claim = a_claim()
         name, _ = entry_of(server, claim)
         server.delete(name)

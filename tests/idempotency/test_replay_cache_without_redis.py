@@ -1,4 +1,4 @@
-"""The shelf of answers is never in the way: Redis hangs, is stopped, or is something else."""
+"""The replay cache degrades to a miss when Redis hangs, is down or sends invalid replies."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from django.conf import settings
 from idempotency import redis_commands, replay_cache
 from idempotency.redis_client import redis_client
 from tests.idempotency.rows import a_claim
-from tests.idempotency.shelf import LASTING, find, keep
+from tests.idempotency.shelf import RESPONSE, find, keep
 from tests.patience import PATIENCE
 
 pytestmark = pytest.mark.slow
@@ -24,49 +24,48 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture
 def redis_at(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[[str], None]]:
-    """Have Sarvex look for Redis elsewhere until the test ends; a rest takes an hour.
+    """Yield a function that changes REDIS_URL for this test, with a one-hour failure backoff.
 
-    Only the real server is waited for as long as the settings say: nobody else will answer.
+    Only the real server gets the configured timeout, since no other will respond.
     """
     timeouts = {settings.REDIS_URL: settings.SARVEX_REDIS_TIMEOUT}
 
-    def look_at(url: str) -> None:
+    def use_url(url: str) -> None:
         timeout = timeouts.get(url, timedelta(milliseconds=50))
         monkeypatch.setattr(settings, "SARVEX_REDIS_TIMEOUT", timeout)
         monkeypatch.setattr(settings, "REDIS_URL", url)
         monkeypatch.setattr(settings, "SARVEX_REDIS_REST", timedelta(hours=1))
         redis_client.cache_clear()
 
-    yield look_at
+    yield use_url
     redis_client.cache_clear()
     replay_cache.wake_up()
 
 
 class Port:
-    """A port of this machine that takes connections and never answers; it counts them."""
+    """A loopback port that accepts and counts connections but never responds."""
 
     def __init__(self) -> None:
         self._listener = socket.create_server(("127.0.0.1", 0), backlog=100)
         self._listener.setblocking(False)
-        self._taken: list[socket.socket] = []
+        self._accepted: list[socket.socket] = []
 
     @property
     def url(self) -> str:
-        """Where Redis would be, if it were there."""
         return f"redis://127.0.0.1:{self._listener.getsockname()[1]}/0"
 
     def connections(self) -> int:
-        """Return how many connections were made so far; the kernel makes them without us."""
+        """Return the number of connections so far, including those in the kernel's backlog."""
         while True:
             try:
-                self._taken.append(self._listener.accept()[0])
+                self._accepted.append(self._listener.accept()[0])
             except BlockingIOError:
-                return len(self._taken)
+                return len(self._accepted)
 
     def close(self) -> None:
-        """From now on the port refuses."""
-        for one in [*self._taken, self._listener]:
-            one.close()
+        """Close all connections and refuse new ones."""
+        for sock in [*self._accepted, self._listener]:
+            sock.close()
 
 
 @pytest.fixture
@@ -77,7 +76,7 @@ def silent_port() -> Iterator[Port]:
 
 
 class TestHungRedis:
-    def test_costs_one_connection_and_is_then_left_alone(
+    def test_is_skipped_after_one_failed_connection(
         self, silent_port: Port, redis_at: Callable[[str], None]
     ) -> None:
         redis_at(silent_port.url)
@@ -89,7 +88,7 @@ class TestHungRedis:
 
         assert silent_port.connections() == 1
 
-    def test_is_asked_again_after_its_rest(
+    def test_is_retried_after_the_backoff(
         self, silent_port: Port, redis_at: Callable[[str], None]
     ) -> None:
         redis_at(silent_port.url)
@@ -99,7 +98,7 @@ class TestHungRedis:
 
         assert silent_port.connections() == 3
 
-    def test_is_found_again_when_it_is_back(
+    def test_is_used_again_after_it_recovers(
         self, silent_port: Port, redis_at: Callable[[str], None]
     ) -> None:
         real, claim = settings.REDIS_URL, a_claim()
@@ -114,9 +113,7 @@ class TestHungRedis:
 
 
 class TestStoppedRedis:
-    def test_is_nothing_to_wait_for(
-        self, silent_port: Port, redis_at: Callable[[str], None]
-    ) -> None:
+    def test_is_a_miss(self, silent_port: Port, redis_at: Callable[[str], None]) -> None:
         url = silent_port.url
         silent_port.close()
         redis_at(url)
@@ -125,12 +122,12 @@ class TestStoppedRedis:
         keep(a_claim())
         assert not replay_cache.is_up()
 
-    def test_may_cut_an_open_connection(self, server: redis.Redis) -> None:
+    def test_closed_connection_is_reopened(self, server: redis.Redis) -> None:
         claim = a_claim()
         keep(claim)
         server.client_kill_filter(_id=str(redis_commands.execute(b"CLIENT", b"ID")))
 
-        assert find(claim) == replace(LASTING, replayed=True)
+        assert find(claim) == replace(RESPONSE, replayed=True)
 
     def test_leaves_no_late_reply_for_the_next_command(
         self, redis_at: Callable[[str], None]
@@ -144,25 +141,25 @@ class TestStoppedRedis:
         assert redis_commands.execute(b"ECHO", b"next") == b"next"
 
 
-class TestStrangerOnThePort:
+class TestInvalidReply:
     @pytest.mark.parametrize(
-        "says", [b"HTTP/1.1 400 Bad Request\r\n\r\n", b"$-2\r\n", b"*1\r\n", b"\0" * 64, b""]
+        "reply", [b"HTTP/1.1 400 Bad Request\r\n\r\n", b"$-2\r\n", b"*1\r\n", b"\0" * 64, b""]
     )
-    def test_is_not_believed(self, says: bytes, redis_at: Callable[[str], None]) -> None:
+    def test_is_a_miss(self, reply: bytes, redis_at: Callable[[str], None]) -> None:
         with socket.create_server(("127.0.0.1", 0)) as listener:
 
-            def answer_everything() -> None:
-                with listener.accept()[0] as one:
-                    one.sendall(says)
-                    one.shutdown(socket.SHUT_WR)
-                    while one.recv(4096):
+            def respond() -> None:
+                with listener.accept()[0] as sock:
+                    sock.sendall(reply)
+                    sock.shutdown(socket.SHUT_WR)
+                    while sock.recv(4096):
                         pass
 
-            stranger = Thread(target=answer_everything)
-            stranger.start()
+            thread = Thread(target=respond)
+            thread.start()
             redis_at(f"redis://127.0.0.1:{listener.getsockname()[1]}/0")
 
             assert find(a_claim()) is None
             assert find(a_claim()) is None
             redis_client().close()
-            stranger.join(PATIENCE)
+            thread.join(PATIENCE)

@@ -1,4 +1,4 @@
-"""The states of a key, and its answer: given once, replayed byte for byte."""
+"""A key's states, and its response, which is stored once and replayed byte for byte."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ from tests.idempotency.rows import (
     State,
     a_claim,
     a_record,
-    an_answer,
-    answer_key,
-    answered,
+    a_response,
+    claim_and_store,
     claimed,
     leave_unresolved,
     release,
+    store_response,
 )
 from tests.threads import at_once
 
@@ -37,18 +37,18 @@ class TestStates:
             (State.ANSWERED, False, False),
         ],
     )
-    def test_are_left_from_some_others_only(
+    def test_allow_only_valid_transitions(
         self, state: str, released: bool, unresolved: bool
     ) -> None:
         assert release(a_record(state=state).id) is released
         assert leave_unresolved(a_record(state=state).id) is unresolved
 
-    def test_of_an_unknown_key_are_none(self) -> None:
+    def test_unknown_key_is_not_found(self) -> None:
         claim = a_claim()
 
         assert read_key(merchant=claim.merchant, key=claim.key) is None
 
-    def test_of_another_merchants_key_are_none(self) -> None:
+    def test_another_merchants_key_is_not_found(self) -> None:
         claim = a_claim()
         claimed(claim)
 
@@ -57,13 +57,13 @@ class TestStates:
     def test_are_read_without_a_claim(self) -> None:
         claim = a_claim()
         claimed(claim)
-        standing = read_key(merchant=claim.merchant, key=claim.key)
+        key = read_key(merchant=claim.merchant, key=claim.key)
 
-        assert standing is not None
-        assert not standing.fresh
+        assert key is not None
+        assert not key.fresh
 
 
-class TestAnswer:
+class TestStoredResponse:
     HEADERS = st.dictionaries(
         st.text(st.characters(min_codepoint=0x21, max_codepoint=0x7E), min_size=1, max_size=20),
         st.text(st.characters(min_codepoint=0x20, max_codepoint=0x7E), max_size=40),
@@ -79,61 +79,61 @@ class TestAnswer:
         self, status: int, body: bytes, headers: dict[str, str]
     ) -> None:
         claim = a_claim()
-        answered(claim, an_answer(status=status, body=body, headers=headers))
-        answer = claimed(claim).answer
+        claim_and_store(claim, a_response(status=status, body=body, headers=headers))
+        response = claimed(claim).answer
 
-        assert answer is not None
-        assert (answer.status, answer.body, answer.headers) == (status, body, headers)
+        assert response is not None
+        assert (response.status, response.body, response.headers) == (status, body, headers)
 
-    def test_says_that_it_is_final_and_not_a_replay(self) -> None:
-        answer = answered(a_claim(), an_answer(final=False, expires_at=None))
+    def test_is_final_and_not_marked_as_a_replay(self) -> None:
+        response = claim_and_store(a_claim(), a_response(final=False, expires_at=None))
 
-        assert (answer.final, answer.replayed) == (True, False)
-        assert answer.expires_at is not None
+        assert (response.final, response.replayed) == (True, False)
+        assert response.expires_at is not None
 
-    def test_takes_a_body_as_large_as_a_request_may_be(self) -> None:
+    def test_accepts_a_body_of_the_maximum_request_size(self) -> None:
         claim = a_claim()
         body = bytes(range(256)) * 1024
-        answered(claim, an_answer(body=body))
-        answer = claimed(claim).answer
+        claim_and_store(claim, a_response(body=body))
+        response = claimed(claim).answer
 
-        assert answer is not None
-        assert answer.body == body
+        assert response is not None
+        assert response.body == body
 
     @pytest.mark.parametrize("status", [202, 500, 502, 503, 504])
-    def test_is_never_a_guess(self, status: int) -> None:
+    def test_cannot_be_a_202_or_5xx(self, status: int) -> None:
         claim = a_claim()
 
         with pytest.raises(IntegrityError, match="no_stored_answer_is_a_guess"):
-            answered(claim, an_answer(status=status))
+            claim_and_store(claim, a_response(status=status))
         assert claimed(claim).state == "open"
 
-    def test_is_given_once(self) -> None:
+    def test_cannot_be_overwritten(self) -> None:
         claim = a_claim()
-        answered(claim, an_answer(body=b"first"))
+        claim_and_store(claim, a_response(body=b"first"))
         record_id = claimed(claim).record_id
 
         with pytest.raises(IntegrityError, match="stored_answers_stand"):
-            answer_key(record_id, an_answer(body=b"other"), result_id="", window=DAY)
-        answer = claimed(claim).answer
-        assert answer is not None
-        assert answer.body == b"first"
+            store_response(record_id, a_response(body=b"other"), result_id="", window=DAY)
+        response = claimed(claim).answer
+        assert response is not None
+        assert response.body == b"first"
 
-    def test_is_given_by_one_of_many(self) -> None:
+    def test_is_stored_by_exactly_one_concurrent_caller(self) -> None:
         claim = a_claim()
         record_id = claimed(claim).record_id
 
-        def give(number: int) -> bool:
-            answer = an_answer(body=b"%d" % number)
+        def store(number: int) -> bool:
+            response = a_response(body=b"%d" % number)
             try:
-                answer_key(record_id, answer, result_id="", window=DAY)
+                store_response(record_id, response, result_id="", window=DAY)
             except IntegrityError:
                 return False
             return True
 
-        given_by = at_once(*(partial(give, number) for number in range(10)))
-        told = claimed(claim).answer
+        succeeded = at_once(*(partial(store, number) for number in range(10)))
+        stored = claimed(claim).answer
 
-        assert given_by.count(True) == 1
-        assert told is not None
-        assert told.body == b"%d" % given_by.index(True)
+        assert succeeded.count(True) == 1
+        assert stored is not None
+        assert stored.body == b"%d" % succeeded.index(True)

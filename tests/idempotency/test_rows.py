@@ -1,4 +1,4 @@
-"""Many rows in one statement: all as they were given, or none."""
+"""Atomic writes of several rows in one statement."""
 
 from __future__ import annotations
 
@@ -21,8 +21,8 @@ pytestmark = pytest.mark.slow
 
 
 def event(shop: Shop, **changes: Any) -> OutboxEvent:
-    """Return an event that was not written."""
-    facts: dict[str, Any] = {
+    """Return an unsaved event."""
+    fields: dict[str, Any] = {
         "event_id": new_event_id(),
         "topic": "test",
         "merchant": shop.id,
@@ -31,58 +31,58 @@ def event(shop: Shop, **changes: Any) -> OutboxEvent:
         "payload": {"text": 'it\'s \\ "quoted" ü\u2028', "none": None, "list": [1, 2.5, True]},
         "due_at": later(timedelta(seconds=60)),
     }
-    return OutboxEvent(**{**facts, **changes})
+    return OutboxEvent(**{**fields, **changes})
 
 
 class TestWriting:
     @pytest.mark.fast
     def test_writes_each_row_as_django_would(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout = remembered(CheckoutSession.objects.get(id=acme.checkout()))
-        one, two = (
+        first, second = (
             event(acme),
             event(acme, last_error="a\nb", lease_until=database_now(), attempts=3),
         )
         checkout.begin()
 
         with transaction.atomic():
-            write([one, two, checkout])
+            write([first, second, checkout])
 
-        for written in (one, two):
+        for written in (first, second):
             read = OutboxEvent.objects.get(event_id=written.event_id)
-            left_out = ["id", "created_at"]
-            assert model_to_dict(read, exclude=left_out) == model_to_dict(written, exclude=left_out)
+            excluded = ["id", "created_at"]
+            assert model_to_dict(read, exclude=excluded) == model_to_dict(written, exclude=excluded)
             assert read.due_at - read.created_at == timedelta(seconds=60)
         checkout.refresh_from_db()
         assert checkout.status == "completing"
 
     @pytest.mark.fast
-    def test_writes_nothing_when_a_row_has_gone_another_way(
+    def test_writes_nothing_after_a_concurrent_status_change(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout = remembered(CheckoutSession.objects.get(id=acme.checkout()))
         assert acme.call("POST", f"/checkout/{checkout.id}/cancel", role="merchant").status == 200
-        one = event(acme)
+        row = event(acme)
         checkout.begin()
 
         with pytest.raises(RowLost), transaction.atomic():
-            write([one, checkout])
+            write([row, checkout])
 
-        assert not OutboxEvent.objects.filter(event_id=one.event_id).exists()
+        assert not OutboxEvent.objects.filter(event_id=row.event_id).exists()
         checkout.refresh_from_db()
         assert checkout.status == "canceled"
 
-    def test_writes_nothing_that_a_rule_stands_against(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
-        one = event(acme)
-        same = event(acme, subject=one.subject)
+    def test_writes_nothing_if_a_constraint_fails(self, acme: Shop, stripe: SandboxControl) -> None:
+        first = event(acme)
+        duplicate = event(acme, subject=first.subject)
 
         with pytest.raises(IntegrityError), transaction.atomic():
-            write([one, same])
+            write([first, duplicate])
 
-        assert not OutboxEvent.objects.filter(subject=one.subject).exists()
+        assert not OutboxEvent.objects.filter(subject=first.subject).exists()
 
-    def test_changes_nothing_that_was_not_locked(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_rejects_an_update_of_a_row_that_was_not_locked(
+        self, acme: Shop, stripe: SandboxControl
+    ) -> None:
         checkout = CheckoutSession.objects.get(id=acme.checkout())
         checkout.begin()
 
@@ -90,10 +90,10 @@ class TestWriting:
             write([checkout])
 
 
-class TestAnEventThatIsWritten:
-    @pytest.mark.parametrize(("due_in", "nudges"), [(0, 1), (60, 0)])
-    def test_is_told_to_a_worker_once_it_is_committed_and_due(
-        self, acme: Shop, monkeypatch: pytest.MonkeyPatch, due_in: int, nudges: int
+class TestWrittenEvent:
+    @pytest.mark.parametrize(("due_in", "wake_ups"), [(0, 1), (60, 0)])
+    def test_wakes_a_worker_once_committed_and_due(
+        self, acme: Shop, monkeypatch: pytest.MonkeyPatch, due_in: int, wake_ups: int
     ) -> None:
         sent: list[None] = []
         monkeypatch.setattr(rows, "nudge_later", lambda: sent.append(None))
@@ -102,7 +102,7 @@ class TestAnEventThatIsWritten:
             write([event(acme, due_at=later(timedelta(seconds=due_in)))])
             assert sent == []
 
-        assert len(sent) == nudges
+        assert len(sent) == wake_ups
 
     @pytest.mark.parametrize("topic", ["sync.order.created", "mail.due"])
     def test_wakes_no_worker_if_the_webhook_sender_delivers_it(

@@ -1,4 +1,4 @@
-"""The rules of records and events, each broken once with the rule and once without it."""
+"""Constraints and triggers of idempotency records and events, tested with and without each."""
 
 from __future__ import annotations
 
@@ -13,25 +13,25 @@ from idempotency.models import IdempotencyRecord
 from tests.audit.rules import Violation, refused_by, refused_without, rules_of, sql
 from tests.idempotency.rows import DAY, State, a_record, a_written_event
 
-ANSWERS_STAND = "stored_answers_stand"
-ONE_ANSWER = "only_answered_records_have_an_answer"
+IMMUTABLE_RULE = "stored_answers_stand"
+RESPONSE_STATE_RULE = "only_answered_records_have_an_answer"
 ANSWERED = State.ANSWERED
 UNFINISHED = (State.OPEN, State.UNRESOLVED, State.RELEASED)
-NO_GUESS = "no_stored_answer_is_a_guess"
+FINAL_STATUS_RULE = "no_stored_answer_is_a_guess"
 
 
-def two_lives_of_one_generation() -> None:
+def duplicate_generation() -> None:
     first = a_record(state=ANSWERED)
     a_record(state=ANSWERED, key=first.key)
 
 
-def one_subject_named_twice() -> None:
+def duplicate_subject() -> None:
     first = a_record(state=ANSWERED, bound_to="cs_1")
     a_record(state=ANSWERED, key=first.key, generation=1, bound_to="cs_1")
 
 
 def two_unfinished(state: str) -> Callable[[], None]:
-    """Begin a second life while the first has no answer."""
+    """Return a function that starts a second generation while the first is unfinished."""
 
     def breaks() -> None:
         first = a_record(state=state)
@@ -41,10 +41,10 @@ def two_unfinished(state: str) -> Callable[[], None]:
 
 
 def changed(record: Callable[[], IdempotencyRecord], column: str, value: Any) -> Violation:
-    """Return the violation of changing one column of a record at the database's prompt."""
+    """Return a violation that updates one column of a record in raw SQL."""
     row = record.__name__.replace("_", " ")
     return Violation(
-        ANSWERS_STAND,
+        IMMUTABLE_RULE,
         f"a change of {row}'s {column}",
         lambda: sql(
             f"UPDATE idempotency_idempotencyrecord SET {column} = %s WHERE id = %s",  # noqa: S608
@@ -58,7 +58,7 @@ def an_open_record() -> IdempotencyRecord:
     return a_record()
 
 
-def an_answered_record() -> IdempotencyRecord:
+def a_finished_record() -> IdempotencyRecord:
     return a_record(state=ANSWERED)
 
 
@@ -66,49 +66,51 @@ def an_expired_record() -> IdempotencyRecord:
     return a_record(state=ANSWERED, expires_at=timezone.now() - DAY)
 
 
-def an_answer_taken_back() -> None:
+def remove_response() -> None:
     sql(
         "UPDATE idempotency_idempotencyrecord SET state = 'open', answer_status = NULL,"
         " answered_at = NULL, expires_at = NULL WHERE id = %s",
-        an_answered_record().id,
+        a_finished_record().id,
     )
 
 
-def two_events_of_one_name() -> None:
+def duplicate_event_id() -> None:
     first = a_written_event()
     a_written_event(event_id=first.event_id)
 
 
-def two_events_of_one_number() -> None:
+def duplicate_sequence() -> None:
     first = a_written_event()
     a_written_event(subject=first.subject, sequence=first.sequence)
 
 
 NOW = timezone.now()
-WITHOUT_AN_ANSWER = [
+INCOMPLETE_RESPONSES = [
     Violation(
-        ONE_ANSWER,
-        f"an answer without {column}",
+        RESPONSE_STATE_RULE,
+        f"a response without {column}",
         partial(a_record, state=ANSWERED, **{column: None}),
     )
     for column in ("answer_status", "answered_at", "expires_at")
 ]
 TOO_EARLY = [
     Violation(
-        ONE_ANSWER,
+        RESPONSE_STATE_RULE,
         f"a record {state} with {column}",
         partial(a_record, state=state, **{column: value}),
     )
     for state in UNFINISHED
     for column, value in (("answer_status", 200), ("expires_at", NOW))
 ]
-GUESSES = [
+NON_FINAL_STATUSES = [
     Violation(
-        NO_GUESS, f"a stored {status}", partial(a_record, state=ANSWERED, answer_status=status)
+        FINAL_STATUS_RULE,
+        f"a stored {status}",
+        partial(a_record, state=ANSWERED, answer_status=status),
     )
     for status in (202, 500, 502, 503, 504, 599)
 ]
-OTHER_MEANINGS = [
+CHANGED_REQUESTS = [
     changed(an_open_record, column, value)
     for column, value in (
         ("merchant", "rival"),
@@ -122,7 +124,7 @@ OTHER_MEANINGS = [
     )
 ]
 REWRITTEN = [
-    changed(an_answered_record, column, value)
+    changed(a_finished_record, column, value)
     for column, value in (
         ("answer_status", 402),
         ("answered_at", NOW - DAY),
@@ -134,21 +136,21 @@ REWRITTEN = [
     )
 ]
 VIOLATIONS = [
-    Violation("one_record_per_key_and_generation", "a second", two_lives_of_one_generation),
-    Violation("one_record_per_key_and_subject", "a subject named twice", one_subject_named_twice),
+    Violation("one_record_per_key_and_generation", "a second", duplicate_generation),
+    Violation("one_record_per_key_and_subject", "a subject named twice", duplicate_subject),
     *(
         Violation("one_unfinished_record_per_key", f"a second while {state}", two_unfinished(state))
         for state in UNFINISHED
     ),
-    *WITHOUT_AN_ANSWER,
+    *INCOMPLETE_RESPONSES,
     *TOO_EARLY,
-    *GUESSES,
-    *OTHER_MEANINGS,
+    *NON_FINAL_STATUSES,
+    *CHANGED_REQUESTS,
     *REWRITTEN,
     changed(an_expired_record, "answer_body", b"another"),
-    Violation(ANSWERS_STAND, "an answer taken back", an_answer_taken_back),
-    Violation("one_row_per_event", "a second row", two_events_of_one_name),
-    Violation("one_event_per_subject_and_sequence", "a second event", two_events_of_one_number),
+    Violation(IMMUTABLE_RULE, "a removed response", remove_response),
+    Violation("one_row_per_event", "a second row", duplicate_event_id),
+    Violation("one_event_per_subject_and_sequence", "a second event", duplicate_sequence),
     Violation(
         "delivered_or_parked_not_both",
         "an event that is both",
@@ -162,25 +164,25 @@ VIOLATIONS = [
 ]
 
 
-class TestRulesOfRepetition:
+class TestIdempotencyRules:
     @pytest.mark.parametrize("violation", VIOLATIONS, ids=str)
-    def test_refuse_what_breaks_them(self, violation: Violation) -> None:
+    def test_reject_each_violation(self, violation: Violation) -> None:
         assert refused_by(violation.breaks) == violation.rule
 
     @pytest.mark.slow
     @pytest.mark.parametrize("violation", VIOLATIONS, ids=str)
-    def test_are_all_that_refuses_it(self, violation: Violation) -> None:
+    def test_violation_passes_without_its_rule(self, violation: Violation) -> None:
         assert refused_without(violation) == ""
 
-    def test_are_all_tried_here(self) -> None:
-        # Refuses nothing, but has an update change nothing: tests/orders/webhooks/test_publish.py.
+    def test_every_rule_has_a_violation(self) -> None:
+        # This trigger skips the update without an error. See tests/orders/webhooks/test_publish.py.
         silent = {"only_numbered_events_are_delivered"}
         assert {violation.rule for violation in VIOLATIONS} | silent == rules_of("idempotency")
 
 
-class TestStoredAnswers:
-    def test_may_lose_their_body_after_their_window(self) -> None:
-        def forgotten() -> None:
+class TestStoredResponses:
+    def test_body_can_be_cleared_after_the_window(self) -> None:
+        def clear_body() -> None:
             record = an_expired_record()
             sql(
                 "UPDATE idempotency_idempotencyrecord SET answer_body = NULL WHERE id = %s",
@@ -189,10 +191,10 @@ class TestStoredAnswers:
             record.refresh_from_db()
             assert (record.answer_body, record.answer_status) == (None, 200)
 
-        assert refused_by(forgotten) == ""
+        assert refused_by(clear_body) == ""
 
-    def test_are_given_to_what_is_open_or_unresolved(self) -> None:
-        def given() -> None:
+    def test_can_be_added_to_open_and_unresolved_records(self) -> None:
+        def add_responses() -> None:
             for state in (State.OPEN, State.UNRESOLVED):
                 record = a_record(state=state)
                 sql(
@@ -201,4 +203,4 @@ class TestStoredAnswers:
                     record.id,
                 )
 
-        assert refused_by(given) == ""
+        assert refused_by(add_responses) == ""

@@ -1,4 +1,4 @@
-"""A process that is told to stop does so, however many signals come at once."""
+"""Shutdown signal handlers do not deadlock under a burst of signals."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from tests.patience import PATIENCE
 
 pytestmark = pytest.mark.slow
 
-# Waits as a stack does that serves, and as a sender that has nothing to send, only more often.
+# Waits on the event as the supervisor and an idle webhook sender do, but far more often.
 WAITING = """
 from threading import Event
 from signal import SIGHUP, SIGINT, SIGTERM
@@ -29,8 +29,8 @@ print("ended", flush=True)
 
 
 class TestSignals:
-    def test_may_come_while_another_is_taken(self) -> None:
-        """A handler that waits for what it has interrupted never ends."""
+    def test_can_arrive_while_a_handler_is_running(self) -> None:
+        """A handler would deadlock if it waited for a lock held by the interrupted code."""
         for _ in range(3):
             command = [sys.executable, "-c", WAITING]
             with subprocess.Popen(command, cwd=CHECKOUT, stdout=subprocess.PIPE) as process:

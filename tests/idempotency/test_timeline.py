@@ -1,4 +1,4 @@
-"""The timeline that cached answers belong to: the one that is written, or none."""
+"""Cached responses are scoped to the primary's timeline."""
 
 from __future__ import annotations
 
@@ -14,18 +14,18 @@ SET LOCAL search_path = standby, pg_catalog, public
 
 
 class TestTimeline:
-    def test_is_not_known_of_a_standby_that_may_lack_the_last_commits(self) -> None:
+    def test_is_unknown_on_a_standby_that_may_lag(self) -> None:
         timeline.forget()
-        written = timeline.timeline()
+        on_primary = timeline.timeline()
         try:
             with transaction.atomic(), connection.cursor() as cursor:
                 for statement in STANDBY.split(";"):
                     cursor.execute(statement)
                 timeline.forget()
-                followed = timeline.timeline()
+                on_standby = timeline.timeline()
                 transaction.set_rollback(True)
         finally:
             timeline.forget()
 
-        assert written
-        assert followed == ""
+        assert on_primary
+        assert on_standby == ""

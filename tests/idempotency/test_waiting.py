@@ -1,4 +1,4 @@
-"""Waiting: an equal request gets its owner's answer, and holds nothing while it waits."""
+"""A duplicate request waits for the key owner's response without holding a connection."""
 
 from __future__ import annotations
 
@@ -22,39 +22,38 @@ from tests.audit.rules import sql
 from tests.idempotency.rows import (
     DAY,
     a_claim,
-    an_answer,
-    answer_key,
-    answered,
+    a_response,
+    claim_and_store,
     claimed,
     leave_unresolved,
     release,
+    store_response,
 )
 from tests.patience import PATIENCE
 from tests.threads import Threads
 
-PATIENT = timedelta(seconds=30)
+TIMEOUT = timedelta(seconds=30)
 MANY = 50
 
 
 class Clock:
-    """A clock that goes on only while somebody pauses, and tells what happens meanwhile."""
+    """A fake clock that advances only in `sleep`, and then runs a callback."""
 
-    def __init__(self, meanwhile: Callable[[int], object] = lambda _: None) -> None:
+    def __init__(self, on_sleep: Callable[[int], object] = lambda _: None) -> None:
         self.now = 0.0
         self.pauses: list[float] = []
         self.held: list[bool] = []
-        self._meanwhile = meanwhile
+        self._on_sleep = on_sleep
 
     def monotonic(self) -> float:
-        """Return the seconds so far."""
         return self.now
 
     def sleep(self, seconds: float) -> None:
-        """Let the pause pass; note first whether its sleeper holds a connection."""
+        """Record whether the caller holds a connection, and advance the clock."""
         self.held.append(connection.connection is not None)
         self.pauses.append(seconds)
         self.now += seconds
-        self._meanwhile(len(self.pauses))
+        self._on_sleep(len(self.pauses))
         connection.close()
 
 
@@ -63,19 +62,19 @@ SetClock = Callable[[Callable[[int], object]], Clock]
 
 @pytest.fixture
 def clock(monkeypatch: pytest.MonkeyPatch) -> SetClock:
-    """Have a waiter's pauses pass at once, with something done in each of them."""
+    """Return a function that installs a fake clock with a callback for each sleep."""
 
-    def set_clock(meanwhile: Callable[[int], object]) -> Clock:
-        made = Clock(meanwhile)
-        monkeypatch.setattr(waiting, "time", made)
-        return made
+    def set_clock(on_sleep: Callable[[int], object]) -> Clock:
+        fake_clock = Clock(on_sleep)
+        monkeypatch.setattr(waiting, "time", fake_clock)
+        return fake_clock
 
     return set_clock
 
 
 @pytest.fixture
 def without_redis(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
-    """Leave Redis alone for the test."""
+    """Make Redis unreachable."""
     monkeypatch.setattr(settings, "REDIS_URL", "redis://127.0.0.1:1/0")
     monkeypatch.setattr(settings, "SARVEX_REDIS_REST", timedelta(hours=1))
     redis_client.cache_clear()
@@ -84,76 +83,76 @@ def without_redis(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     replay_cache.wake_up()
 
 
-def give_answer(owned: ClaimedKey) -> Answer:
-    """Answer a key as its owner does."""
-    return answer_key(owned.record_id, an_answer(), result_id="", window=DAY)
+def finish(owned: ClaimedKey) -> Answer:
+    """Store the key's response, as its owner would."""
+    return store_response(owned.record_id, a_response(), result_id="", window=DAY)
 
 
-def after(pause: int, do: Callable[[], object]) -> Callable[[int], object]:
-    """Return what does something in one of the pauses."""
-    return lambda number: do() if number == pause else None
+def after(pause: int, action: Callable[[], object]) -> Callable[[int], object]:
+    """Return a callback that runs `action` during the sleep with this number."""
+    return lambda number: action() if number == pause else None
 
 
 class TestWaiter:
     @pytest.mark.slow
     @pytest.mark.parametrize("pause", [1, 2, 3, 10])
-    def test_gets_the_owners_answer_from_the_database(self, clock: SetClock, pause: int) -> None:
+    def test_gets_the_owners_response_from_the_database(self, clock: SetClock, pause: int) -> None:
         claim = a_claim()
         owned = claimed(claim)
-        clock(after(pause, lambda: give_answer(owned)))
-        answer = wait_for_owner(claim, at_most=PATIENT)
+        clock(after(pause, lambda: finish(owned)))
+        result = wait_for_owner(claim, at_most=TIMEOUT)
 
-        assert isinstance(answer, ClaimedKey)
-        assert answer.answer is not None
-        assert (answer.answer.body, answer.answer.replayed) == (an_answer().body, True)
+        assert isinstance(result, ClaimedKey)
+        assert result.answer is not None
+        assert (result.answer.body, result.answer.replayed) == (a_response().body, True)
 
-    def test_gets_it_from_the_shelf_without_asking_the_database(self, clock: SetClock) -> None:
+    def test_gets_a_response_that_is_only_in_the_cache(self, clock: SetClock) -> None:
         claim = a_claim()
         claimed(claim)
 
-        def shelve() -> None:
+        def cache_response() -> None:
             replay_cache.keep(
                 merchant=claim.merchant,
                 key=claim.key,
                 fingerprint=claim.fingerprint,
-                answer=an_answer(),
+                answer=a_response(),
                 now=timezone.now(),
             )
 
-        clock(after(1, shelve))
-        answer = wait_for_owner(claim, at_most=PATIENT)
+        clock(after(1, cache_response))
+        result = wait_for_owner(claim, at_most=TIMEOUT)
 
-        assert isinstance(answer, Answer)
-        assert answer.body == an_answer().body
+        assert isinstance(result, Answer)
+        assert result.body == a_response().body
 
-    def test_is_told_when_the_owner_released_the_key(self, clock: SetClock) -> None:
+    def test_returns_when_the_owner_releases_the_key(self, clock: SetClock) -> None:
         claim = a_claim()
         owned = claimed(claim)
         clock(after(3, lambda: release(owned.record_id)))
-        answer = wait_for_owner(claim, at_most=PATIENT)
+        result = wait_for_owner(claim, at_most=TIMEOUT)
 
-        assert isinstance(answer, ClaimedKey)
-        assert (answer.state, answer.answer) == ("released", None)
+        assert isinstance(result, ClaimedKey)
+        assert (result.state, result.answer) == ("released", None)
 
-    def test_is_told_when_the_owner_lost_sight_of_it(self, clock: SetClock) -> None:
+    def test_returns_when_the_key_becomes_unresolved(self, clock: SetClock) -> None:
         claim = a_claim()
         owned = claimed(claim)
         clock(after(3, lambda: leave_unresolved(owned.record_id)))
-        answer = wait_for_owner(claim, at_most=PATIENT)
+        result = wait_for_owner(claim, at_most=TIMEOUT)
 
-        assert isinstance(answer, ClaimedKey)
-        assert answer.state == "unresolved"
+        assert isinstance(result, ClaimedKey)
+        assert result.state == "unresolved"
 
-    def test_is_told_of_what_ended_before_it_came(self, clock: SetClock) -> None:
+    def test_finds_a_response_stored_before_it_started(self, clock: SetClock) -> None:
         claim = a_claim()
-        answered(claim)
+        claim_and_store(claim)
         waiter = clock(lambda _: None)
 
-        assert isinstance(wait_for_owner(claim, at_most=PATIENT), ClaimedKey)
+        assert isinstance(wait_for_owner(claim, at_most=TIMEOUT), ClaimedKey)
         assert len(waiter.pauses) == 2
 
     @pytest.mark.slow
-    def test_leaves_when_its_time_is_up(self, clock: SetClock) -> None:
+    def test_returns_none_on_timeout(self, clock: SetClock) -> None:
         claim = a_claim()
         claimed(claim)
         waiter = clock(lambda _: None)
@@ -163,25 +162,25 @@ class TestWaiter:
 
     @pytest.mark.slow
     @pytest.mark.parametrize("milliseconds", [5, 10, 24, 60, 1000])
-    def test_looks_once_more_before_it_leaves(self, clock: SetClock, milliseconds: int) -> None:
+    def test_checks_once_more_before_timing_out(self, clock: SetClock, milliseconds: int) -> None:
         claim = a_claim()
         owned = claimed(claim)
         at_most = timedelta(milliseconds=milliseconds)
         tried = clock(lambda _: None)
         assert wait_for_owner(claim, at_most=at_most) is None
-        clock(after(len(tried.pauses), lambda: give_answer(owned)))
+        clock(after(len(tried.pauses), lambda: finish(owned)))
 
         assert isinstance(wait_for_owner(claim, at_most=at_most), ClaimedKey)
 
-    def test_that_may_not_wait_does_not(self, clock: SetClock) -> None:
+    def test_does_not_wait_with_a_zero_timeout(self, clock: SetClock) -> None:
         claim = a_claim()
-        answered(claim)
+        claim_and_store(claim)
         waiter = clock(lambda _: None)
 
         assert wait_for_owner(claim, at_most=timedelta(0)) is None
         assert waiter.pauses == []
 
-    def test_pauses_longer_and_longer_up_to_a_bound(self, clock: SetClock) -> None:
+    def test_backs_off_up_to_a_maximum(self, clock: SetClock) -> None:
         claim = a_claim()
         claimed(claim)
         waiter = clock(lambda _: None)
@@ -191,7 +190,7 @@ class TestWaiter:
             assert longer == pytest.approx(min(shorter * GROWTH, LONGEST_PAUSE))
         assert len(waiter.pauses) < 70
 
-    def test_holds_no_connection_in_any_pause(self, clock: SetClock) -> None:
+    def test_holds_no_connection_while_sleeping(self, clock: SetClock) -> None:
         claim = a_claim()
         claimed(claim)
         waiter = clock(lambda _: None)
@@ -204,61 +203,63 @@ class TestWaiter:
     def test_needs_no_redis(self, clock: SetClock) -> None:
         claim = a_claim()
         owned = claimed(claim)
-        clock(after(4, lambda: give_answer(owned)))
+        clock(after(4, lambda: finish(owned)))
 
-        assert isinstance(wait_for_owner(claim, at_most=PATIENT), ClaimedKey)
+        assert isinstance(wait_for_owner(claim, at_most=TIMEOUT), ClaimedKey)
 
-    def test_is_told_when_the_key_is_gone(self, clock: SetClock) -> None:
+    def test_returns_when_the_record_is_deleted(self, clock: SetClock) -> None:
         claim = a_claim()
         owned = claimed(claim)
-        forget = "DELETE FROM idempotency_idempotencyrecord WHERE id = %s"
-        waiter = clock(after(3, lambda: sql(forget, owned.record_id)))
+        delete = "DELETE FROM idempotency_idempotencyrecord WHERE id = %s"
+        waiter = clock(after(3, lambda: sql(delete, owned.record_id)))
 
-        assert wait_for_owner(claim, at_most=PATIENT) is None
+        assert wait_for_owner(claim, at_most=TIMEOUT) is None
         assert len(waiter.pauses) == 4
 
 
 @pytest.mark.slow
 class TestFiftyWaiters:
     def start(self, threads: Threads, claim: Claim) -> list[Future[ClaimedKey | Answer | None]]:
-        """Have fifty threads wait, and return when all of them have begun."""
-        begun = Barrier(MANY + 1)
+        """Start fifty waiting threads, and return once all are running."""
+        started = Barrier(MANY + 1)
 
         def wait() -> ClaimedKey | Answer | None:
-            begun.wait(PATIENCE)
-            return wait_for_owner(claim, at_most=PATIENT)
+            started.wait(PATIENCE)
+            return wait_for_owner(claim, at_most=TIMEOUT)
 
         waiters = [threads.submit(wait) for _ in range(MANY)]
-        begun.wait(PATIENCE)
+        started.wait(PATIENCE)
         return waiters
 
-    def test_all_get_the_answer(self) -> None:
+    def test_all_get_the_response(self) -> None:
         claim = a_claim()
         owned = claimed(claim)
         with Threads(MANY) as threads:
             waiters = self.start(threads, claim)
-            give_answer(owned)
+            finish(owned)
             results = [waiter.result(PATIENCE) for waiter in waiters]
 
-        answers = [one.answer if isinstance(one, ClaimedKey) else one for one in results]
-        assert {answer.body for answer in answers if answer} == {an_answer().body}
-        assert None not in answers
+        responses = [
+            result.answer if isinstance(result, ClaimedKey) else result for result in results
+        ]
+        assert {response.body for response in responses if response} == {a_response().body}
+        assert None not in responses
 
     @pytest.mark.usefixtures("without_redis")
-    def test_leave_room_for_everybody_else(self) -> None:
+    def test_do_not_exhaust_the_connection_pool(self) -> None:
         claim = a_claim()
         owned = claimed(claim)
-        most = settings.DATABASES["default"]["OPTIONS"]["pool"]["max_size"]
-        assert most < MANY
+        pool_size = settings.DATABASES["default"]["OPTIONS"]["pool"]["max_size"]
+        assert pool_size < MANY
         with Threads(MANY) as threads:
             waiters = self.start(threads, claim)
             for _ in range(100):
                 connection.close()
                 assert claimed(a_claim()).fresh
             assert not any(waiter.done() for waiter in waiters)
-            give_answer(owned)
+            finish(owned)
             results = [waiter.result(PATIENCE) for waiter in waiters]
 
-        assert all(isinstance(one, ClaimedKey) and one.answer for one in results)
+        assert all(isinstance(result, ClaimedKey) and result.answer for result in results)
         connection.close()
         assert IdempotencyRecord.objects.filter(key=claim.key).count() == 1

@@ -1,4 +1,4 @@
-"""Notes that are written a moment later: all of them, in order, once, and nobody waits."""
+"""Buffered rows are written once and in order, without blocking the caller."""
 
 from __future__ import annotations
 
@@ -27,11 +27,11 @@ from tests.patience import PATIENCE
 pytestmark = pytest.mark.slow
 
 LAST = -1
-Note = TypeVar("Note")
+Row = TypeVar("Row")
 
 
-class Paper:
-    """Where notes are written, and what became of them."""
+class Sink:
+    """Records the batches that it receives, and the threads that write them."""
 
     def __init__(self, before: Callable[[int], object] = lambda _: None) -> None:
         self.batches: list[list[int]] = []
@@ -40,23 +40,23 @@ class Paper:
         self.complete = Event()
         self._before = before
 
-    def write(self, notes: Sequence[int]) -> None:
-        """Write a batch down, unless what comes before it fails."""
+    def write(self, rows: Sequence[int]) -> None:
+        """Record a batch, unless the `before` hook raises."""
         self.tries += 1
         self._before(self.tries)
         self.writers.add(get_ident())
-        self.batches.append(list(notes))
-        if LAST in notes:
+        self.batches.append(list(rows))
+        if LAST in rows:
             self.complete.set()
 
     @property
-    def notes(self) -> list[int]:
+    def rows(self) -> list[int]:
         """Everything that was written, in order."""
-        return [note for batch in self.batches for note in batch]
+        return [row for batch in self.batches for row in batch]
 
 
-def fail_at_first(error: Exception) -> Callable[[int], None]:
-    """Return what fails the first of several tries."""
+def fail_once(error: Exception) -> Callable[[int], None]:
+    """Return a hook that fails only the first attempt."""
 
     def before(number: int) -> None:
         if number == 1:
@@ -65,70 +65,68 @@ def fail_at_first(error: Exception) -> Callable[[int], None]:
     return before
 
 
-class Quiet(LaterWriter[Note]):
-    """A writer that writes when it is told to, and has no thread."""
+class ManualWriter(LaterWriter[Row]):
+    """A writer without a thread, which writes only on `write_out`."""
 
     def _ensure_thread(self) -> None:
         pass
 
 
 class TestLaterWriter:
-    def test_writes_in_a_thread_of_its_own(self) -> None:
-        paper = Paper()
-        LaterWriter("paper", paper.write).add(LAST)
+    def test_writes_in_a_background_thread(self) -> None:
+        sink = Sink()
+        LaterWriter("paper", sink.write).add(LAST)
 
-        assert paper.complete.wait(PATIENCE)
-        assert paper.writers != {get_ident()}
+        assert sink.complete.wait(PATIENCE)
+        assert sink.writers != {get_ident()}
 
     def test_keeps_the_order_in_batches_of_bounded_size(self) -> None:
-        enough = Event()
-        paper = Paper(lambda _: enough.wait(PATIENCE))
-        writer = LaterWriter("paper", paper.write)
+        may_write = Event()
+        sink = Sink(lambda _: may_write.wait(PATIENCE))
+        writer = LaterWriter("paper", sink.write)
         expected = [*range(3 * BATCH), LAST]
-        for note in expected:
-            writer.add(note)
-        enough.set()
+        for row in expected:
+            writer.add(row)
+        may_write.set()
 
-        assert paper.complete.wait(PATIENCE)
-        assert paper.notes == expected
-        assert max(map(len, paper.batches)) == BATCH
+        assert sink.complete.wait(PATIENCE)
+        assert sink.rows == expected
+        assert max(map(len, sink.batches)) == BATCH
 
     @pytest.mark.fast
     @pytest.mark.parametrize("error", [OperationalError("away"), InterfaceError("closed")])
-    def test_keeps_what_could_not_be_written(self, error: Exception) -> None:
-        paper = Paper(fail_at_first(error))
-        writer = Quiet("paper", paper.write)
+    def test_keeps_rows_after_a_connection_error(self, error: Exception) -> None:
+        sink = Sink(fail_once(error))
+        writer = ManualWriter("paper", sink.write)
         expected = list(range(2 * BATCH + 1))
-        for note in expected:
-            writer.add(note)
+        for row in expected:
+            writer.add(row)
         writer.write_out()
-        assert paper.notes == []
+        assert sink.rows == []
         writer.write_out()
 
-        assert paper.notes == expected
+        assert sink.rows == expected
 
-    def test_retries_without_waiting_for_another_note(
-        self, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
+    def test_retries_without_waiting_for_another_row(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(write_buffer, "RETRY_AFTER", 0.01)
-        paper = Paper(fail_at_first(OperationalError("away")))
-        LaterWriter("paper", paper.write).add(LAST)
+        sink = Sink(fail_once(OperationalError("away")))
+        LaterWriter("paper", sink.write).add(LAST)
 
-        assert paper.complete.wait(PATIENCE)
+        assert sink.complete.wait(PATIENCE)
 
     @pytest.mark.fast
-    def test_lets_go_of_what_the_database_refuses_for_ever(self) -> None:
-        paper = Paper(fail_at_first(DataError("too long")))
-        writer = Quiet("paper", paper.write)
-        for note in range(BATCH + 1):
-            writer.add(note)
+    def test_drops_a_batch_after_a_permanent_error(self) -> None:
+        sink = Sink(fail_once(DataError("too long")))
+        writer = ManualWriter("paper", sink.write)
+        for row in range(BATCH + 1):
+            writer.add(row)
 
         writer.write_out()
 
-        assert paper.notes == [BATCH]
+        assert sink.rows == [BATCH]
 
     @pytest.mark.fast
-    def test_goes_on_after_a_mistake_of_ours(self) -> None:
+    def test_continues_after_an_unexpected_exception(self) -> None:
         failed = Event()
 
         def before(number: int) -> None:
@@ -136,39 +134,37 @@ class TestLaterWriter:
                 failed.set()
                 raise ValueError("no note at all")
 
-        paper = Paper(before)
-        writer = LaterWriter("paper", paper.write)
+        sink = Sink(before)
+        writer = LaterWriter("paper", sink.write)
         writer.add(1)
         assert failed.wait(PATIENCE)
         writer.add(LAST)
 
-        assert paper.complete.wait(PATIENCE)
+        assert sink.complete.wait(PATIENCE)
 
     @pytest.mark.fast
-    def test_lets_the_oldest_go_when_there_are_too_many(
-        self, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
+    def test_drops_the_oldest_rows_when_full(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(write_buffer, "MOST_KEPT", 3)
-        begun, enough = Event(), Event()
+        started, may_write = Event(), Event()
 
         def before(_: int) -> None:
-            begun.set()
-            enough.wait(PATIENCE)
+            started.set()
+            may_write.wait(PATIENCE)
 
-        paper = Paper(before)
-        writer = LaterWriter("paper", paper.write)
+        sink = Sink(before)
+        writer = LaterWriter("paper", sink.write)
         writer.add(0)
-        assert begun.wait(PATIENCE)
-        for note in [1, 2, 3, 4, 5, LAST]:
-            writer.add(note)
-        enough.set()
+        assert started.wait(PATIENCE)
+        for row in [1, 2, 3, 4, 5, LAST]:
+            writer.add(row)
+        may_write.set()
 
-        assert paper.complete.wait(PATIENCE)
-        assert paper.notes == [0, 4, 5, LAST]
+        assert sink.complete.wait(PATIENCE)
+        assert sink.rows == [0, 4, 5, LAST]
 
 
-def an_arrival(outcome: str, key: str) -> Arrival:
-    """Return an unwritten arrival."""
+def a_logged_request(outcome: str, key: str) -> Arrival:
+    """Return an unsaved request log row."""
     return Arrival(
         merchant="acme",
         key=key,
@@ -181,34 +177,34 @@ def an_arrival(outcome: str, key: str) -> Arrival:
 
 
 def outcomes(key: str) -> list[str]:
-    """Return how the arrivals for a key were answered, in the order of their rows."""
-    arrived = Arrival.objects.filter(key=key).order_by("id")
-    return list(arrived.values_list("outcome", flat=True))
+    """Return the outcomes of a key's logged requests, in insertion order."""
+    logged = Arrival.objects.filter(key=key).order_by("id")
+    return list(logged.values_list("outcome", flat=True))
 
 
-class TestDatabaseAwayAndBack:
+class TestDatabaseOutage:
     @pytest.mark.fast
-    def test_costs_no_note_when_the_table_is_locked(self, database: str) -> None:
+    def test_loses_no_row_when_the_table_is_locked(self, database: str) -> None:
         key = a_claim().key
-        writer = Quiet("arrivals", Arrival.objects.bulk_create)
-        writer.add(an_arrival("first", key))
+        writer = ManualWriter("arrivals", Arrival.objects.bulk_create)
+        writer.add(a_logged_request("first", key))
         sql("SET lock_timeout = '1ms'")
         with psycopg.connect(database_url_of(database)) as other:
             other.execute("LOCK TABLE idempotency_arrival IN ACCESS EXCLUSIVE MODE")
             writer.write_out()
-            writer.add(an_arrival("second", key))
+            writer.add(a_logged_request("second", key))
             writer.write_out()
         sql("RESET lock_timeout")
-        writer.add(an_arrival("third", key))
+        writer.add(a_logged_request("third", key))
         writer.write_out()
         writer.write_out()
 
         assert outcomes(key) == ["first", "second", "third"]
 
-    def test_costs_no_note_when_the_connection_is_cut(self, database: str) -> None:
+    def test_loses_no_row_when_the_connection_drops(self, database: str) -> None:
         key = a_claim().key
-        writer = Quiet("arrivals", Arrival.objects.bulk_create)
-        writer.add(an_arrival("first", key))
+        writer = ManualWriter("arrivals", Arrival.objects.bulk_create)
+        writer.add(a_logged_request("first", key))
         with connection.cursor() as cursor:
             cursor.execute("SELECT pg_backend_pid()")
             pid = cursor.fetchone()
@@ -216,22 +212,22 @@ class TestDatabaseAwayAndBack:
             other.execute("SELECT pg_terminate_backend(%s, 10000)", pid)
         writer.write_out()
         connection.close()
-        writer.add(an_arrival("second", key))
+        writer.add(a_logged_request("second", key))
         writer.write_out()
 
         assert outcomes(key) == ["first", "second"]
 
 
-class TestArrivals:
-    def test_say_who_asked_for_what_and_how_it_was_answered(self) -> None:
+class TestLoggedRequests:
+    def test_record_the_request_and_its_outcome(self) -> None:
         claim = a_claim(traceparent="00-1")
         request_log.remember(claim, "replayed", now=arrived_at())
         request_log.flush_and_wait()
-        arrived = Arrival.objects.get(key=claim.key)
+        logged = Arrival.objects.get(key=claim.key)
 
-        for fact in ("merchant", "subject", "actor", "request_id", "traceparent", "fingerprint"):
-            assert getattr(arrived, fact) == getattr(claim, fact)
-        assert (arrived.outcome, arrived.arrived_at) == ("replayed", arrived_at())
+        for field in ("merchant", "subject", "actor", "request_id", "traceparent", "fingerprint"):
+            assert getattr(logged, field) == getattr(claim, field)
+        assert (logged.outcome, logged.arrived_at) == ("replayed", arrived_at())
 
     def test_are_written_outside_the_callers_transaction(self) -> None:
         claim = a_claim()
@@ -244,11 +240,11 @@ class TestArrivals:
 
 
 def arrived_at() -> Any:
-    """Return a time as the database gives it back."""
+    """Return a fixed timestamp as the database would."""
     return Arrival._meta.get_field("arrived_at").to_python("2026-01-02T12:00:00.123456+00:00")
 
 
-LEAVE = """
+EXIT = """
 import sys
 import django
 django.setup()
@@ -276,7 +272,7 @@ writer.add("child\\n" if child == 0 else "parent\\n")
 if child:
     _, ended = os.waitpid(child, 0)
     sys.exit(os.waitstatus_to_exitcode(ended))
-# A child that ends without saying goodbye: only its own thread can have written its note.
+# The child skips exit handlers, so only its own thread can have written its row.
 patience = time.monotonic() + 50
 while b"child" not in open(sys.argv[1], "rb").read():
     if time.monotonic() > patience:
@@ -286,7 +282,7 @@ os._exit(0)
 
 
 def run(script: str, argument: str, database: str) -> int:
-    """Run a script as a process of its own that uses the test's database; return how it ended."""
+    """Run a script in a subprocess against the test database, and return its exit code."""
     process = subprocess.run(
         [sys.executable, "-c", script, argument],
         cwd=CHECKOUT,
@@ -304,14 +300,14 @@ def run(script: str, argument: str, database: str) -> int:
 
 
 class TestProcess:
-    def test_writes_what_it_noted_before_it_ends(self, database: str) -> None:
+    def test_flushes_its_buffer_on_exit(self, database: str) -> None:
         key = f"key-{secrets.token_hex(8)}"
 
-        assert run(LEAVE, key, database) == 3
+        assert run(EXIT, key, database) == 3
         assert outcomes(key) == [f"note {number}" for number in range(700)]
 
-    def test_that_was_forked_writes_its_own_notes(self, database: str, tmp_path: Path) -> None:
-        paper = tmp_path / "paper"
+    def test_forked_child_writes_its_own_rows(self, database: str, tmp_path: Path) -> None:
+        file = tmp_path / "paper"
 
-        assert run(FORK, str(paper), database) == 0
-        assert sorted(paper.read_text().splitlines()) == ["before", "child", "parent"]
+        assert run(FORK, str(file), database) == 0
+        assert sorted(file.read_text().splitlines()) == ["before", "child", "parent"]

@@ -1,4 +1,4 @@
-"""An installation of its own, as operators run it: web server, worker and beat."""
+"""A separate installation with a web server, a worker and beat."""
 
 from __future__ import annotations
 
@@ -24,13 +24,12 @@ CELERY = [str(Path(sys.executable).parent / "celery"), "-A", "sarvex", "--skip-c
 
 @dataclass(frozen=True)
 class Installation:
-    """Where it is reached, and its home."""
+    """A running installation's URL and home folder."""
 
     url: str
     home: Path
 
     def scrape(self) -> Scrape:
-        """Return its metrics."""
         return scrape(self.url)
 
 
@@ -38,7 +37,6 @@ class Installation:
 def installation(
     stripe_url: str, tmp_path_factory: pytest.TempPathFactory, worker_id: str
 ) -> Iterator[Installation]:
-    """Run one for a module."""
     folder = tmp_path_factory.mktemp("installation")
     with installed(folder, name=f"sarvex_installation_{worker_id}", stripe=stripe_url) as found:
         yield found
@@ -46,7 +44,7 @@ def installation(
 
 @contextmanager
 def installed(folder: Path, *, name: str, stripe: str, **env: str) -> Iterator[Installation]:
-    """Run one, with a database and a Redis that nobody else uses."""
+    """Run an installation with its own database and Redis."""
     home = Path(os.environ["SARVEX_HOME"]) / name
     home.mkdir(exist_ok=True)
     with ExitStack() as stack:

@@ -1,4 +1,4 @@
-"""A scrape of `/metrics`, and what it says."""
+"""Fetch and parse `/metrics`."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ TOKEN = "a-token-for-scrapers"
 
 @dataclass(frozen=True)
 class Scrape:
-    """All series of one moment."""
+    """The samples of one scrape."""
 
     text: str
 
@@ -31,7 +31,7 @@ class Scrape:
 
 
 def scrape(url: str, token: str = TOKEN) -> Scrape:
-    """Ask a web server for its metrics, as Prometheus does."""
+    """Fetch a web server's metrics, as Prometheus does."""
     response = requests.get(
         f"{url}/metrics", headers={"Authorization": f"Bearer {token}"}, timeout=PATIENCE
     )

@@ -1,4 +1,4 @@
-"""`docs/alerts.yml`: every rule fires for the reason that it names, and no other does."""
+"""Each rule in `docs/alerts.yml` fires for its own cause, and no other rule fires with it."""
 
 from __future__ import annotations
 
@@ -29,9 +29,9 @@ AUTHORIZATIONS = "sarvex_card_authorization_duration_seconds"
 DENIALS = 'sarvex_mandate_denials_total{code="mandate_limit_exceeded"}'
 COMPLETE = 'method="POST",route="complete"'
 
-# Series as promtool spells them, one sample a minute: `0+60x240` begins at 0 and adds 60 each time.
+# Series in promtool's notation, one sample a minute: `0+60x240` starts at 0 and adds 60 each time.
 NEVER, NOW, BUSY = "0x240", "0+60x240", "0+100x240"
-CALM = {
+HEALTHY = {
     **{f'sarvex_queue_length{{queue="{queue}"}}': NEVER for queue in QUEUES},
     **{f'sarvex_queue_oldest_age_seconds{{queue="{queue}"}}': NEVER for queue in QUEUES},
     **{f'sarvex_findings_open{{kind="{kind}"}}': NEVER for kind in KINDS},
@@ -44,7 +44,7 @@ CALM = {
     "sarvex_audit_verified_age_seconds": "90000x240",
     "sarvex_database_up": "1x240",
     "sarvex_redis_up": "1x240",
-    # One more than orders: a process was killed last week while it counted.
+    # One more than orders: a process was killed between the two increments last week.
     "sarvex_charges_succeeded_total": "1+100x240",
     "sarvex_orders_created_total": BUSY,
     f'{REQUESTS}{{{COMPLETE},status="200",idempotency="first"}}': BUSY,
@@ -54,13 +54,13 @@ CALM = {
     # Many buyers authenticate, and a payment has been processing for hours.
     f'{CALLS}{{handler="stripe",verb="charge",outcome="pending"}}': "0+50x240",
     'sarvex_queue_oldest_age_seconds{queue="waiting_for_provider"}': "9000x240",
-    # One that waits for its bank.
+    # A refund that is pending at the bank.
     f'{CALLS}{{handler="sleepy",verb="look_up_refund",outcome="unknown"}}': "0+1x240",
     'sarvex_findings_open{kind="likely_duplicate"}': "40x240",
     DENIALS: "0+2x240",
     f"{AUTHORIZATIONS}_count": BUSY,
     f'{AUTHORIZATIONS}_bucket{{le="1.0"}}': BUSY,
-    # Of a host that was not scraped for an hour, with the mistakes of last week.
+    # A host that was not scraped for an hour, and whose counter includes last week's errors.
     'sarvex_redis_up{instance="back"}': "1x120 _x110 1x10",
     f'{REQUESTS}{{instance="back",status="500"}}': "9x120 _x110 9x10",
 }
@@ -81,8 +81,8 @@ def stopped(*tasks: str) -> dict[str, str]:
     return {f'sarvex_task_last_success_timestamp_seconds{{task="{task}"}}': NEVER for task in tasks}
 
 
-# What is different from a calm night, and what then fires.
-REASONS: list[tuple[str, dict[str, str]]] = [
+# Changes to the healthy baseline, and the alert that each must fire.
+CAUSES: list[tuple[str, dict[str, str]]] = [
     ("SarvexChargeWithoutOrder", found("charge_without_order")),
     ("SarvexChargeWithoutOrder", {"sarvex_orders_created_total": "0+100x210 20999+100x30"}),
     ("SarvexChargedTwice", found("two_orders_for_one_key")),
@@ -133,7 +133,7 @@ REASONS: list[tuple[str, dict[str, str]]] = [
     ("SarvexBeatGone", {"sarvex_beat_last_run_timestamp_seconds": NEVER, **stopped(*TASKS)}),
     ("SarvexDatabaseDown", {"sarvex_database_up": "0x240"}),
     ("SarvexRedisDown", {"sarvex_redis_up": "0x240"}),
-    ("SarvexSilent", dict.fromkeys(CALM, "")),
+    ("SarvexSilent", dict.fromkeys(HEALTHY, "")),
     ("SarvexOrderPaidTwice", found("two_payments_for_one_order")),
     ("SarvexAcceptedNotSent", waits("accepted_operations", 90)),
     ("SarvexDeliveriesParked", waits("parked_outbox", 90)),
@@ -171,12 +171,12 @@ REASONS: list[tuple[str, dict[str, str]]] = [
 ]
 
 
-# Which take longer than four hours to fire.
+# Alerts that take longer than four hours to fire.
 DAYS = {"SarvexNotPruned": 4}
 
 
 def differences(folder: Path, series: dict[str, str], *, firing: tuple[str, ...]) -> str:
-    """Say after four hours of these series which alerts fire, where it is not these; else ""."""
+    """Return promtool's report if the firing alerts differ from `firing`, or else ""."""
     hours = max([4, *(24 * DAYS.get(alert, 0) for alert in firing)])
     series = {name: values.replace("x240", f"x{60 * hours}") for name, values in series.items()}
     file = folder / "test.yml"
@@ -203,22 +203,22 @@ def differences(folder: Path, series: dict[str, str], *, firing: tuple[str, ...]
 
 
 class TestAnAlert:
-    @pytest.mark.parametrize(("alert", "changes"), REASONS)
-    def test_fires_alone_for_its_reason(
+    @pytest.mark.parametrize(("alert", "changes"), CAUSES)
+    def test_fires_alone_for_its_cause(
         self, tmp_path: Path, alert: str, changes: dict[str, str]
     ) -> None:
-        series = {name: values for name, values in {**CALM, **changes}.items() if values}
+        series = {name: values for name, values in {**HEALTHY, **changes}.items() if values}
 
         assert differences(tmp_path, series, firing=(alert,)) == ""
 
-    def test_has_a_reason_here(self) -> None:
-        assert {alert for alert, _ in REASONS} == set(ALERTS)
+    def test_has_a_test_case(self) -> None:
+        assert {alert for alert, _ in CAUSES} == set(ALERTS)
 
-    def test_tells_of_every_kind_of_finding(self) -> None:
-        named = {name for _, changes in REASONS for name, values in changes.items() if values}
+    def test_covers_every_kind_of_finding(self) -> None:
+        named = {name for _, changes in CAUSES for name, values in changes.items() if values}
 
         # Operations of unknown outcome have an alert of their own, which does not wait for a run.
-        # A busy shop always has likely duplicates, and nobody is woken for them.
+        # A busy shop always has likely duplicates, so they raise no alert.
         silent = {INDETERMINATE, LIKELY_DUPLICATE}
         assert {kind for kind in KINDS if not found(kind).keys() <= named} == silent
 
@@ -229,5 +229,5 @@ class TestAnAlert:
         assert heading in anchors(CHECKOUT / page)
 
 
-def test_nothing_fires_in_a_calm_night(tmp_path: Path) -> None:
-    assert differences(tmp_path, CALM, firing=()) == ""
+def test_nothing_fires_on_a_healthy_installation(tmp_path: Path) -> None:
+    assert differences(tmp_path, HEALTHY, firing=()) == ""

@@ -1,4 +1,4 @@
-"""`docs/dashboard.json`: every query shows something once Prometheus has scraped for a while."""
+"""Every query in `docs/dashboard.json` returns data from a real Prometheus."""
 
 from __future__ import annotations
 
@@ -32,19 +32,19 @@ QUERIES = {
 
 
 class Prometheus:
-    """A real one, that has scraped the installation as docs/operators/monitoring.md says."""
+    """A client of a Prometheus server configured as in docs/operators/monitoring.md."""
 
     def __init__(self, url: str) -> None:
         self.url = url
 
     def query(self, expression: str) -> list[Any]:
-        """Return the series that an expression has now."""
+        """Run an instant query and return its series."""
         expression = expression.replace("$__rate_interval", "5m")
-        answer = requests.get(
+        response = requests.get(
             f"{self.url}/api/v1/query", params={"query": expression}, timeout=PATIENCE
         ).json()
-        assert answer["status"] == "success", answer
-        series: list[Any] = answer["data"]["result"]
+        assert response["status"] == "success", response
+        series: list[Any] = response["data"]["result"]
         return series
 
 
@@ -52,7 +52,7 @@ class Prometheus:
 def prometheus(
     installation: Installation, stripe_url: str, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[Prometheus]:
-    """Have it scrape while something is bought."""
+    """Run Prometheus and let it scrape some purchases."""
     folder = tmp_path_factory.mktemp("prometheus")
     target = installation.url.removeprefix("http://")
     (folder / "token").write_text(TOKEN)
@@ -80,15 +80,15 @@ def prometheus(
         f"--web.listen-address=127.0.0.1:{port}",
     ]
     with running(command, url=f"{url}/-/ready", log=folder / "prometheus.log"):
-        found = Prometheus(url)
-        buy_until_seen(found, installation, SandboxControl(stripe_url))
-        yield found
+        client = Prometheus(url)
+        buy_until_seen(client, installation, SandboxControl(stripe_url))
+        yield client
 
 
 def buy_until_seen(
     prometheus: Prometheus, installation: Installation, sandbox: SandboxControl
 ) -> None:
-    """Buy something now and then until a series that began with it shows in a rate, as all do."""
+    """Make purchases until the replay series has a rate, by which time all others do too."""
     shop = open_shop("acme", sandbox=sandbox).at(installation.url)
     card = new_card(shop, max_total=100)
     deadline = time.monotonic() + PATIENCE
@@ -105,18 +105,18 @@ def buy_until_seen(
 
 class TestTheDashboard:
     @pytest.mark.parametrize("title", QUERIES)
-    def test_shows_something(self, prometheus: Prometheus, title: str) -> None:
+    def test_every_query_returns_data(self, prometheus: Prometheus, title: str) -> None:
         assert prometheus.query(QUERIES[title])
 
-    def test_shows_a_difference_of_nothing(self, prometheus: Prometheus) -> None:
+    def test_shows_zero_charges_without_an_order(self, prometheus: Prometheus) -> None:
         (difference,) = prometheus.query(QUERIES["Charges without an order: charges"])
         assert difference["value"][1] == "0"
 
 
 class TestTheAlerts:
-    def test_can_be_evaluated_and_are_silent(self, prometheus: Prometheus) -> None:
+    def test_evaluate_without_firing(self, prometheus: Prometheus) -> None:
         rules = requests.get(f"{prometheus.url}/api/v1/rules", timeout=PATIENCE).json()
-        found = [rule for group in rules["data"]["groups"] for rule in group["rules"]]
+        alerts = [rule for group in rules["data"]["groups"] for rule in group["rules"]]
 
-        assert {rule["health"] for rule in found} == {"ok"}
-        assert [rule["name"] for rule in found if rule["state"] == "firing"] == []
+        assert {rule["health"] for rule in alerts} == {"ok"}
+        assert [rule["name"] for rule in alerts if rule["state"] == "firing"] == []

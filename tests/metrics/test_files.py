@@ -1,4 +1,4 @@
-"""The files in which processes count, and disks that do not take them."""
+"""Per-process metrics files survive a full disk and a power cut."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from pathlib import Path
 from sarvex.dev.servers import CHECKOUT
 
 NAME = "sarvex_http_request_duration_seconds_count"
-# Counts one request of each of so many routes, and prints how many of them `/metrics` tells.
+# Counts one request for each route, and prints the total that `/metrics` would report.
 COUNT = """
 import django
 django.setup()
@@ -25,9 +25,9 @@ print(sum(sample.value for sample in samples if sample.name == "{name}"))
 
 
 def counted(home: Path, *, routes: int, largest_file: str = "unlimited") -> int:
-    """Return how many of the requests were told that a process of its own has counted.
+    """Count requests in a subprocess, and return the reported total.
 
-    `largest_file` is in blocks of 512 bytes: the disk takes no more, as one that is full.
+    `largest_file` simulates a full disk with a file size limit, in blocks of 512 bytes.
     """
     limited = ["sh", "-c", f'ulimit -f {largest_file}; exec "$@"', ""]
     result = subprocess.run(
@@ -46,17 +46,15 @@ class TestAFullDisk:
     def test_lets_processes_start_and_work(self, tmp_path: Path) -> None:
         assert counted(tmp_path, routes=3, largest_file="0") == 0
 
-    def test_keeps_what_there_was_room_for(self, tmp_path: Path) -> None:
+    def test_keeps_the_counts_that_fit(self, tmp_path: Path) -> None:
         counts = counted(tmp_path, routes=100, largest_file="128")
 
         assert 0 < counts < 100
         assert counted(tmp_path, routes=100) == counts + 100
 
 
-class TestAfterABoot:
-    def test_nothing_is_read_that_was_being_written_when_the_power_went(
-        self, tmp_path: Path
-    ) -> None:
+class TestAfterReboot:
+    def test_ignores_corrupt_files_from_the_previous_boot(self, tmp_path: Path) -> None:
         counted(tmp_path, routes=1)
         [folder] = tmp_path.glob("metrics-*")
         (folder / "histogram_ended.db").write_bytes(b"\x00\x20" + bytes(9000))

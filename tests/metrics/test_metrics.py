@@ -1,4 +1,4 @@
-"""`/metrics`: what several processes have counted, and how things stand."""
+"""`/metrics` aggregates counters across processes and reports the installation's state."""
 
 from __future__ import annotations
 
@@ -26,12 +26,11 @@ COMPLETE = "checkout/<checkout:checkout_id>/complete"
 
 @pytest.fixture
 def shop(installation: Installation, stripe: SandboxControl) -> Shop:
-    """Open a merchant of the installation."""
     return open_shop("acme").at(installation.url)
 
 
 class TestProcesses:
-    def test_count_together_by_what_their_answers_meant(
+    def test_aggregate_requests_by_idempotency_outcome(
         self, installation: Installation, shop: Shop
     ) -> None:
         before = installation.scrape()
@@ -78,7 +77,7 @@ class TestProcesses:
         )
         assert after.value("sarvex_charges_succeeded_total") > 1
 
-    def test_count_what_workers_do(self, installation: Installation, shop: Shop) -> None:
+    def test_count_provider_calls_by_workers(self, installation: Installation, shop: Shop) -> None:
         before = installation.scrape().value(CALLS, verb="charge")
 
         shop.complete(shop.checkout(), new_key(), headers={"Prefer": "respond-async"})
@@ -101,27 +100,27 @@ class TestLabels:
         for number in range(5):
             requests.request(f"BREW{number}", f"{installation.url}/pot/{number}", timeout=PATIENCE)
 
-        found = installation.scrape()
+        metrics = installation.scrape()
 
-        assert found.value(REQUESTS, method="other", route="(none)", status=404) == 5
-        assert "BREW" not in found.text
-        assert "/pot" not in found.text
+        assert metrics.value(REQUESTS, method="other", route="(none)", status=404) == 5
+        assert "BREW" not in metrics.text
+        assert "/pot" not in metrics.text
 
 
 class TestTheInstallation:
-    def test_says_who_is_at_work(self, installation: Installation) -> None:
-        def is_at_work() -> bool:
-            found = installation.scrape()
+    def test_reports_the_last_runs_of_tasks_and_beat(self, installation: Installation) -> None:
+        def has_run_recently() -> bool:
+            metrics = installation.scrape()
             tasks = ("idempotency.deliver_due", "orders.reconcile_operations")
             series = "sarvex_task_last_success_timestamp_seconds"
-            seen = [found.value(series, task=task) for task in tasks]
-            seen.append(found.value("sarvex_beat_last_run_timestamp_seconds"))
-            return all(time.time() - at < 60 for at in seen)
+            last_runs = [metrics.value(series, task=task) for task in tasks]
+            last_runs.append(metrics.value("sarvex_beat_last_run_timestamp_seconds"))
+            return all(time.time() - at < 60 for at in last_runs)
 
-        eventually(is_at_work)
+        eventually(has_run_recently)
         assert installation.scrape().value("sarvex_redis_up") == 1
 
-    def test_says_what_waits_and_for_how_long(
+    def test_reports_queue_length_and_age(
         self, installation: Installation, shop: Shop, stripe: SandboxControl
     ) -> None:
         queue = {"queue": "indeterminate_operations"}
@@ -130,27 +129,27 @@ class TestTheInstallation:
         shop.complete(shop.checkout(), new_key(), "pm_sandbox_wrong_amount")
         shop.let_time_pass(4000)
 
-        def is_told() -> bool:
-            found = installation.scrape()
-            is_longer = found.value("sarvex_queue_length", **queue) == before + 1
-            return is_longer and found.value("sarvex_queue_oldest_age_seconds", **queue) > 3600
+        def is_reported() -> bool:
+            metrics = installation.scrape()
+            is_longer = metrics.value("sarvex_queue_length", **queue) == before + 1
+            return is_longer and metrics.value("sarvex_queue_oldest_age_seconds", **queue) > 3600
 
-        eventually(is_told)
+        eventually(is_reported)
         assert installation.scrape().value("sarvex_database_up") == 1
 
 
 class TestAScraper:
     def test_needs_the_token(self, installation: Installation) -> None:
-        refused = [
+        responses = [
             requests.get(f"{installation.url}/metrics", headers=headers, timeout=PATIENCE)
             for headers in ({}, {"Authorization": "Bearer another"})
         ]
-        assert [(one.status_code, one.json()["code"]) for one in refused] == [
+        assert [(response.status_code, response.json()["code"]) for response in responses] == [
             (401, "unauthenticated")
         ] * 2
 
     @pytest.mark.parametrize(("is_development", "status"), [(True, 200), (False, 401)])
-    def test_needs_none_in_development_only(
+    def test_token_is_optional_only_in_development(
         self,
         quiet: Shop,
         monkeypatch: pytest.MonkeyPatch,
@@ -164,17 +163,18 @@ class TestAScraper:
 
 
 def web_workers(installation: Installation) -> list[psutil.Process]:
-    """Return the processes that answer requests."""
+    """Return the web server's worker processes."""
     port = int(installation.url.rpartition(":")[2])
     return [
         child
         for process in psutil.process_iter()
-        if f"{port}" in " ".join(_words(process)) and "granian" in " ".join(_words(process))
+        if f"{port}" in " ".join(_command_line(process))
+        and "granian" in " ".join(_command_line(process))
         for child in process.children()
     ]
 
 
-def _words(process: psutil.Process) -> list[str]:
+def _command_line(process: psutil.Process) -> list[str]:
     try:
         return process.cmdline()
     except psutil.Error:
@@ -182,7 +182,6 @@ def _words(process: psutil.Process) -> list[str]:
 
 
 def is_up(installation: Installation) -> bool:
-    """Whether requests are answered."""
     try:
         return requests.get(f"{installation.url}/healthz", timeout=2).ok
     except requests.RequestException:

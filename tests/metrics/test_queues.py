@@ -1,4 +1,4 @@
-"""Queues that nobody works on here: the tests' own process runs no worker."""
+"""Queue metrics. No worker runs in these tests, so queued work stays queued."""
 
 from __future__ import annotations
 
@@ -15,33 +15,33 @@ from tests.spending_operations import unknown_operation
 
 
 @pytest.fixture
-def waiting(acme: Shop, monkeypatch: pytest.MonkeyPatch) -> Callable[..., list[float]]:
-    """Return what tells how long some queues are now."""
+def queue_lengths(acme: Shop, monkeypatch: pytest.MonkeyPatch) -> Callable[..., list[float]]:
+    """Return a function that reads the current lengths of queues."""
 
     def lengths(*queues: str) -> list[float]:
         monkeypatch.setattr(installation, "_last_read", (-installation.FRESH, []))
-        found = Scrape(acme.get("/metrics").content.decode())
-        return [found.value("sarvex_queue_length", queue=queue) for queue in queues]
+        scrape = Scrape(acme.get("/metrics").content.decode())
+        return [scrape.value("sarvex_queue_length", queue=queue) for queue in queues]
 
     return lengths
 
 
-def test_merchants_events_wait_apart_until_a_process_makes_webhooks_of_them(
-    acme: Shop, stripe: SandboxControl, waiting: Callable[..., list[float]]
+def test_merchant_events_have_their_own_queue_until_published(
+    acme: Shop, stripe: SandboxControl, queue_lengths: Callable[..., list[float]]
 ) -> None:
-    """No webhook is late before. In the outbox is what guards the purchase."""
+    """An unpublished event is not a late webhook. The outbox holds the payment's recovery event."""
     acme.bought()
 
-    assert waiting("merchant_events", "outbox", "webhooks") == [1, 1, 0]
+    assert queue_lengths("merchant_events", "outbox", "webhooks") == [1, 1, 0]
 
 
-def test_refunds_wait_apart_that_only_a_bank_has_to_confirm(
-    acme: Shop, stripe: SandboxControl, waiting: Callable[..., list[float]]
+def test_refunds_pending_at_the_bank_have_their_own_queue(
+    acme: Shop, stripe: SandboxControl, queue_lengths: Callable[..., list[float]]
 ) -> None:
-    """It may take days, and would hide whatever else is not known."""
+    """They can take days, and would hide other operations with unknown outcomes."""
     acme.ask(acme.bought("pm_card_pendingRefund"), "refund")
 
-    assert waiting("refunds_at_banks", "indeterminate_operations") == [1, 0]
+    assert queue_lengths("refunds_at_banks", "indeterminate_operations") == [1, 0]
 
 
 def test_unknown_operations_are_counted_by_type(acme, stripe, monkeypatch):

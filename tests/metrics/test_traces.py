@@ -1,4 +1,4 @@
-"""One trace, from the agent's request through the provider call to the worker that ends it."""
+"""A trace covers the agent's request, the provider call and background work."""
 
 from __future__ import annotations
 
@@ -20,31 +20,30 @@ from tests.patience import PATIENCE
 from tests.shop import Shop, new_key, open_shop
 
 REQUEST = "POST checkout/<checkout:checkout_id>/complete"
-GUARDED = "deliver serving.checkout.order_intent"
+DELIVERY = "deliver serving.checkout.order_intent"
 WEBHOOK = "webhook sync.order.created"
 
 
 @dataclass
 class Collector:
-    """Takes spans over HTTP, as OpenTelemetry's own collector does."""
+    """Receives spans over HTTP, like the OpenTelemetry Collector."""
 
     url: str = ""
     spans: list[Span] = field(default_factory=list)
 
     def trace(self, trace_id: str, *, names: set[str]) -> dict[str, Span]:
-        """Return a trace's spans by name, once all of these have come."""
+        """Wait for the named spans, and return the trace's spans by name."""
         deadline = time.monotonic() + PATIENCE
         while True:
-            found = {span.name: span for span in self.spans if span.trace_id.hex() == trace_id}
-            if names <= found.keys():
-                return found
-            assert time.monotonic() < deadline, sorted(found)
+            spans = {span.name: span for span in self.spans if span.trace_id.hex() == trace_id}
+            if names <= spans.keys():
+                return spans
+            assert time.monotonic() < deadline, sorted(spans)
             time.sleep(0.05)
 
 
 @pytest.fixture(scope="module")
 def collector() -> Iterator[Collector]:
-    """Run one for the module."""
     collector = Collector()
 
     class Receiver(BaseHTTPRequestHandler):
@@ -58,7 +57,7 @@ def collector() -> Iterator[Collector]:
             self.end_headers()
 
         def log_message(self, *_: object) -> None:
-            """Say nothing."""
+            """Suppress the access log."""
 
     with ThreadingHTTPServer(("127.0.0.1", 0), Receiver) as server:
         Thread(target=server.serve_forever, daemon=True).start()
@@ -88,16 +87,15 @@ def traced(
 
 @pytest.fixture
 def shop(traced: Installation, stripe: SandboxControl) -> Shop:
-    """Open a merchant there."""
     return open_shop("acme").at(traced.url)
 
 
 def buy(shop: Shop, **headers: str) -> tuple[str, str]:
-    """Buy something as a step of an agent's own trace, and return the ids of both."""
+    """Make a purchase within an agent's trace, and return the trace id and parent span id."""
     trace_id, span_id = secrets.token_hex(16), secrets.token_hex(8)
     headers["traceparent"] = f"00-{trace_id}-{span_id}-01"
-    answer = shop.complete(shop.checkout(), new_key(), headers=headers)
-    assert answer.status in (200, 202)
+    response = shop.complete(shop.checkout(), new_key(), headers=headers)
+    assert response.status in (200, 202)
     return trace_id, span_id
 
 
@@ -110,15 +108,15 @@ class TestATrace:
         assert spans[REQUEST].parent_span_id.hex() == agent
         assert spans["stripe charge"].parent_span_id == spans[REQUEST].span_id
 
-    def test_goes_on_in_the_worker(self, shop: Shop, collector: Collector) -> None:
+    def test_continues_in_the_worker(self, shop: Shop, collector: Collector) -> None:
         trace_id, agent = buy(shop, Prefer="respond-async")
 
-        spans = collector.trace(trace_id, names={REQUEST, GUARDED, "stripe charge"})
+        spans = collector.trace(trace_id, names={REQUEST, DELIVERY, "stripe charge"})
 
-        assert spans[GUARDED].parent_span_id.hex() == agent
-        assert spans["stripe charge"].parent_span_id == spans[GUARDED].span_id
+        assert spans[DELIVERY].parent_span_id.hex() == agent
+        assert spans["stripe charge"].parent_span_id == spans[DELIVERY].span_id
 
-    def test_ends_in_the_merchants_shop(self, shop: Shop, collector: Collector) -> None:
+    def test_propagates_to_the_merchants_webhook(self, shop: Shop, collector: Collector) -> None:
         with receiver() as server:
             endpoint = {"url": server.url, "events": ["sync.order.created"]}
             path = f"/merchants/{shop.id}/webhook-endpoints"
@@ -127,20 +125,22 @@ class TestATrace:
             spans = collector.trace(trace_id, names={WEBHOOK})
 
             (received,) = server.received
-        step = spans[WEBHOOK]
-        assert step.parent_span_id.hex() == agent
-        assert received.headers["traceparent"] == f"00-{trace_id}-{step.span_id.hex()}-01"
+        span = spans[WEBHOOK]
+        assert span.parent_span_id.hex() == agent
+        assert received.headers["traceparent"] == f"00-{trace_id}-{span.span_id.hex()}-01"
 
-    def test_begins_here_where_the_agent_has_none(self, shop: Shop, collector: Collector) -> None:
+    def test_starts_in_sarvex_without_a_traceparent(self, shop: Shop, collector: Collector) -> None:
         shop.complete(shop.checkout(), new_key(), headers={"Prefer": "respond-async"})
-        (begun,) = {line["traceparent"] for line in shop.mutations(mutation_type="create")}
+        (traceparent,) = {line["traceparent"] for line in shop.mutations(mutation_type="create")}
 
-        spans = collector.trace(begun.split("-")[1], names={REQUEST, GUARDED, "stripe charge"})
+        spans = collector.trace(
+            traceparent.split("-")[1], names={REQUEST, DELIVERY, "stripe charge"}
+        )
 
         assert spans[REQUEST].parent_span_id == b""
-        assert spans[GUARDED].parent_span_id == spans[REQUEST].span_id
+        assert spans[DELIVERY].parent_span_id == spans[REQUEST].span_id
 
-    def test_holds_no_text_of_what_went_wrong(self, shop: Shop, collector: Collector) -> None:
+    def test_contains_no_error_text(self, shop: Shop, collector: Collector) -> None:
         trace_id, _ = buy(shop)
         spans = collector.trace(trace_id, names={REQUEST, "stripe charge"})
 

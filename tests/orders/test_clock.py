@@ -1,4 +1,4 @@
-"""The time at a provider, as a process knows it without asking."""
+"""Estimating a provider's clock between requests."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ HOUR = timedelta(hours=1)
 
 
 def ago(*, running: float, wall: float) -> Stopwatch:
-    """Return a moment that lies so many seconds back by each of this process's clocks."""
+    """Return a reading that is this many seconds old on the monotonic and wall clocks."""
     now = Stopwatch.now()
     return Stopwatch(now.monotonic - running, now.wall - wall)
 
 
 class TestARemoteClock:
-    def test_goes_on_since_its_last_answer(self) -> None:
+    def test_advances_from_the_last_response(self) -> None:
         clock = RemoteClock()
 
         clock.hear(NOON, asked_at=ago(running=60, wall=60))
@@ -31,7 +31,7 @@ class TestARemoteClock:
         assert not clock.is_worth_asking
 
     @pytest.mark.parametrize(("running", "wall"), [(60, 3660), (60, -300), (60, 360)])
-    def test_is_not_known_after_a_clock_here_was_set_or_stood_still(
+    def test_is_unknown_after_a_local_clock_jumps_or_pauses(
         self, running: float, wall: float
     ) -> None:
         clock = RemoteClock()
@@ -42,7 +42,7 @@ class TestARemoteClock:
         assert clock.is_worth_asking
 
     @pytest.mark.parametrize("is_reachable", [True, False])
-    def test_is_not_asked_again_at_once_where_that_was_in_vain(self, is_reachable: bool) -> None:
+    def test_is_not_queried_again_right_after_a_failure(self, is_reachable: bool) -> None:
         clock = RemoteClock()
 
         clock.miss(is_reachable=is_reachable)
@@ -50,12 +50,12 @@ class TestARemoteClock:
         assert not clock.is_worth_asking
         assert clock.is_out_of_reach is not is_reachable
 
-    def test_is_asked_by_whoever_has_not_heard_it(self) -> None:
+    def test_needs_a_query_at_first(self) -> None:
         assert RemoteClock().is_worth_asking
 
 
 class TestSpans:
-    def test_are_searched_once_where_they_overlap(self) -> None:
+    def test_are_merged_where_they_overlap(self) -> None:
         first, second, third = (
             Span(begin=NOON, end=NOON + HOUR),
             Span(begin=NOON + HOUR / 2, end=NOON + 2 * HOUR),
@@ -64,7 +64,7 @@ class TestSpans:
 
         assert joined([third, first, second]) == (third, Span(begin=NOON, end=NOON + 2 * HOUR))
 
-    def test_that_last_until_now_take_in_what_comes_later(self) -> None:
+    def test_open_ended_span_absorbs_later_spans(self) -> None:
         open_end, later = Span(begin=NOON), Span(begin=NOON + HOUR, end=NOON + 2 * HOUR)
 
         assert joined([open_end, later]) == (open_end,)

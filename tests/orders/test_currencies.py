@@ -1,4 +1,4 @@
-"""How amounts are written and read in each currency, and which of them can be moved."""
+"""Formatting, parsing and validation of amounts in each currency."""
 
 from __future__ import annotations
 
@@ -75,7 +75,7 @@ class TestAnAmount:
             ("1,234.500 KWD", "kwd", 1234500),
         ],
     )
-    def test_is_read_into_minor_units(self, text: str, currency: str, amount: int) -> None:
+    def test_is_parsed_into_minor_units(self, text: str, currency: str, amount: int) -> None:
         assert read_amount(text, currency) == amount
 
     @pytest.mark.parametrize(
@@ -101,7 +101,7 @@ class TestAnAmount:
         ["", " ", ".", "1.", ".5", "-1", "+1", "1e3", "0x1", "1_0", "1 0", "1,00,000", "1,234,50",
          "1.234.50", "\u0663", "NaN", "12.3.4", "$5 USD", "9" * 16],
     )  # fmt: skip
-    def test_that_is_no_plain_number_is_refused(self, text: str) -> None:
+    def test_must_be_a_plain_number(self, text: str) -> None:
         with pytest.raises(AmountUnreadable, match="Write the amount in USD"):
             read_amount(text, "usd")
 
@@ -110,7 +110,7 @@ class TestAnAmount:
         with pytest.raises(AmountUnreadable, match="Write the amount in USD, not in"):
             read_amount(text, "usd")
 
-    def test_without_a_currency_is_one_of_each_that_has_such_amounts(self) -> None:
+    def test_without_a_currency_is_parsed_for_each_that_fits(self) -> None:
         amounts = amounts_in("2,500")
 
         assert "usd" in amounts[250000]
@@ -120,7 +120,7 @@ class TestAnAmount:
         assert amounts_in("W-1047") == amounts_in("35 apples") == {}
 
     @given(st.sampled_from(sorted(TABLE)), st.integers(0, 10**10))
-    def test_that_is_shown_is_read_back(self, currency: str, units: int) -> None:
+    def test_survives_formatting_and_parsing(self, currency: str, units: int) -> None:
         row = TABLE[currency]
         amount = units * 10 ** (row.exponent - row.decimals)
 
@@ -128,7 +128,7 @@ class TestAnAmount:
         assert read_amount(format_amount(amount, currency), currency) == amount
 
 
-class TestARefusal:
+class TestAmountValidation:
     @pytest.mark.parametrize(
         ("amount", "currency"),
         [
@@ -142,7 +142,7 @@ class TestARefusal:
             (99, "ugx"),
         ],
     )
-    def test_is_of_what_could_never_be_charged(self, amount: int, currency: str) -> None:
+    def test_rejects_unchargeable_amounts(self, amount: int, currency: str) -> None:
         assert refusal_for(amount, currency, charge=True)
 
     @pytest.mark.parametrize(
@@ -158,7 +158,7 @@ class TestARefusal:
             (1, "xof"),
         ],
     )
-    def test_is_not_of_what_can(self, amount: int, currency: str) -> None:
+    def test_accepts_chargeable_amounts(self, amount: int, currency: str) -> None:
         assert refusal_for(amount, currency, charge=True) is None
 
     @pytest.mark.parametrize(
@@ -174,12 +174,12 @@ class TestARefusal:
             (100, "isk", False),
         ],
     )
-    def test_of_a_price_or_refund_knows_no_smallest_charge(
+    def test_has_no_minimum_charge_for_prices_and_refunds(
         self, amount: int, currency: str, refused: bool
     ) -> None:
         assert bool(refusal_for(amount, currency)) == refused
 
-    def test_tells_a_person_what_would_do(self) -> None:
+    def test_error_states_the_valid_amounts(self) -> None:
         assert refusal_for(49, "usd", charge=True) == (
             "Must be from 0.50 USD to 999,999.99 USD, not 0.49 USD."
         )

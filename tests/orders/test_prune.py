@@ -1,4 +1,4 @@
-"""prune: what has been kept long enough goes, and money stays."""
+"""`prune` deletes expired data and keeps financial records."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ pytestmark = pytest.mark.slow
 
 
 def pruned_in(days: int) -> str:
-    """Prune as if so many days had passed, by every clock that it reads."""
+    """Run the command this many days in the future, and return its output."""
     out = StringIO()
     with time_machine.travel(timezone.now() + timedelta(days=days)):
         call_command("prune", stdout=out)
@@ -31,15 +31,13 @@ def pruned_in(days: int) -> str:
 
 
 class TestPruning:
-    def test_keeps_everything_for_as_long_as_it_is_said_to(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+    def test_keeps_audit_entries_during_retention(self, acme: Shop, stripe: SandboxControl) -> None:
         acme.bought()
-        trail = acme.mutations()
+        entries = acme.mutations()
 
         with undone():
             pruned_in(settings.SARVEX_AUDIT_RETENTION.days - 1)
-            assert acme.mutations() == trail
+            assert acme.mutations() == entries
 
     def test_deletes_invitations_that_expired_long_ago(self):
         an_invitation()
@@ -71,7 +69,7 @@ class TestPruning:
             assert [hold.checkout_id for hold in holds] == [authorized["checkout_session_id"]]
             assert [product_import.done for product_import in imports] == [1]
 
-    def test_lets_notes_go_and_keeps_money_and_its_keys(
+    def test_deletes_logs_but_keeps_payments_and_their_keys(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setattr(settings, "SARVEX_REPLAY_WINDOW", timedelta(milliseconds=1))
@@ -82,16 +80,16 @@ class TestPruning:
         assert unknown.status == 202
 
         with undone():
-            told = pruned_in(settings.SARVEX_AUDIT_RETENTION.days + 2)
+            output = pruned_in(settings.SARVEX_AUDIT_RETENTION.days + 2)
 
-            assert "audit entries" in told
-            assert [one["mutation_type"] for one in acme.mutations()] == []
+            assert "audit entries" in output
+            assert [row["mutation_type"] for row in acme.mutations()] == []
             assert not Arrival.objects.filter(merchant=acme.id).exists()
             assert Order.objects.filter(id=order_id).exists()
             assert Operation.objects.filter(merchant_id=acme.id).count() == 2
             keys = IdempotencyRecord.objects.filter(merchant=acme.id)
-            assert {one.key for one in keys} == {key, f"{key}-unknown"}
+            assert {row.key for row in keys} == {key, f"{key}-unknown"}
             assert keys.get(key=key).answer_body is None
             assert keys.get(key=f"{key}-unknown").state == "unresolved"
-            promised = OutboxEvent.objects.filter(merchant=acme.id)
-            assert all(one.delivered_at is None for one in promised)
+            events = OutboxEvent.objects.filter(merchant=acme.id)
+            assert all(row.delivered_at is None for row in events)

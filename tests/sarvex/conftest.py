@@ -1,4 +1,4 @@
-"""What the tests of the whole service share with those of the API."""
+"""Fixtures for tests of the whole service, including some shared with the API tests."""
 
 from __future__ import annotations
 
@@ -53,5 +53,5 @@ def load_settings(tmp_path):
 
 @pytest.fixture
 def shop(server: str, acme: Shop) -> Shop:
-    """Open a merchant that is reached over HTTP."""
+    """Return a merchant whose requests go over HTTP."""
     return acme.at(server)

@@ -1,4 +1,4 @@
-"""A process in which everything fails, each time over the same row, and every library says so."""
+"""A process that reports the same private row through every error and logging path."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ PRIVATE = (NAME, "Jane", EMAIL, SECRET, CARD, CARD.replace(" ", ""), COOKIE)
 
 
 def refused_row() -> None:
-    """Have PostgreSQL refuse a row; its error quotes all of it."""
+    """Trigger a PostgreSQL error that quotes the whole row."""
     from orders.models import Merchant
 
     Merchant(
@@ -32,7 +32,7 @@ def refused_row() -> None:
 
 
 def wrapped() -> None:
-    """Quote the database's error in one of our own, under names that hold the same."""
+    """Wrap the database error in another that quotes it, with private data in local variables."""
     buyer, card = NAME, CARD
     try:
         refused_row()
@@ -42,13 +42,13 @@ def wrapped() -> None:
         del buyer
 
 
-def fail_to_take(event: object) -> None:
-    """Be a subscriber that fails."""
+def failing_subscriber(event: object) -> None:
+    """A failing outbox subscriber."""
     wrapped()
 
 
 def failing_page(request: HttpRequest) -> HttpResponse:
-    """Fail behind Django's own error handling."""
+    """Raise an error for Django's error handling to log."""
     wrapped()
     return HttpResponse()
 
@@ -57,38 +57,41 @@ urlpatterns = [path("orders/<str:name>", failing_page)]
 handler500 = "orders.pages.errors.failed"
 
 
-class _Falls:
-    """Fails where nobody can catch it."""
+class _Unraisable:
+    """Raises an unraisable exception when it is collected."""
 
     def __del__(self) -> None:
         refused_row()
 
 
 def main() -> None:
-    """Fail in every way that a server's process may, and end by an exception."""
+    """Trigger each kind of failure, and exit with an uncaught exception."""
     django.setup()
     from django.test import Client
 
     from sarvex.celery import app
 
-    ours, theirs = structlog.get_logger("orders.somewhere"), logging.getLogger("a.library")
+    structured, library = (
+        structlog.get_logger("orders.somewhere"),
+        logging.getLogger("a.library"),
+    )
     for fail in (refused_row, wrapped):
         try:
             fail()
         except (RuntimeError, IntegrityError) as error:
-            ours.exception("ours", number=1, error=error, buyer={"name": NAME})
-            theirs.exception("theirs: %s", error)
-            theirs.error("theirs: %r", str(error))
+            structured.exception("ours", number=1, error=error, buyer={"name": NAME})
+            library.exception("theirs: %s", error)
+            library.error("theirs: %r", str(error))
             multiprocessing.get_logger().error("of a process: %s", error)
             warnings.warn(f"a warning about {error}", stacklevel=1)
-    theirs.error("Cookie: sessionid=%s; card %s", COOKIE, int(CARD.replace(" ", "")))
-    theirs.error("with %s too few: %s %s", SECRET, NAME)
-    ours.error("odd values", half="\ud800", long=2**70)
+    library.error("Cookie: sessionid=%s; card %s", COOKIE, int(CARD.replace(" ", "")))
+    library.error("with %s too few: %s %s", SECRET, NAME)
+    structured.error("odd values", half="\ud800", long=2**70)
     app.task(name="failing")(wrapped).apply()
     thread = threading.Thread(target=refused_row, name="a thread")
     thread.start()
     thread.join()
-    _Falls()
+    _Unraisable()
     settings.ROOT_URLCONF = "tests.sarvex.failing_process"
     Client(raise_request_exception=False).get(f"/orders/{NAME}", HTTP_HOST="localhost")
     wrapped()

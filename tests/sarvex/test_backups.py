@@ -24,7 +24,7 @@ from orders.management.commands import after_restore
 from orders.models import Merchant, Order
 from sarvex.database import privileges
 from sarvex.management.backups import programs
-from tests.audit.lines import a_written_line, days_ago
+from tests.audit.lines import a_saved_entry, days_ago
 from tests.audit.rules import sql
 from tests.database_roles import documented_roles
 from tests.databases import database_url_of, own_database
@@ -71,7 +71,7 @@ def command(*arguments):
     return output.getvalue()
 
 
-def refusal(*arguments):
+def command_error(*arguments):
     with pytest.raises(CommandError) as error:
         command(*arguments)
     return str(error.value)
@@ -82,7 +82,7 @@ class TestALostDatabase:
     def test_is_restored_and_the_later_payment_is_reported(self, shop, stripe_url, file, tmp_path):
         kept = shop.bought()
         seal_trail()
-        a_written_line(recorded_at=days_ago(0.02))
+        a_saved_entry(recorded_at=days_ago(0.02))
         # As a backup of an earlier release lacks a table.
         sql("DROP TABLE django_session")
         sql("DELETE FROM django_migrations WHERE app = 'sessions'")
@@ -125,7 +125,7 @@ class TestBackup:
     def test_never_overwrites_a_file(self, file):
         file.write_text("yesterday")
 
-        assert "already exists" in refusal("backup", file)
+        assert "already exists" in command_error("backup", file)
         assert file.read_text() == "yesterday"
 
     def test_leaves_no_file_if_pg_dump_fails(self, own, file, monkeypatch):
@@ -134,7 +134,7 @@ class TestBackup:
             monkeypatch.setitem(connection.settings_dict, "PASSWORD", "only-for-tests")
             connection.close()
 
-            assert "pg_dump failed" in refusal("backup", file)
+            assert "pg_dump failed" in command_error("backup", file)
         assert list(file.parent.iterdir()) == []
 
     def test_shows_progress_and_puts_no_password_on_a_command_line(self, own, file, monkeypatch):
@@ -162,13 +162,13 @@ class TestBackup:
     def test_names_the_programs_to_install(self, own, file, monkeypatch):
         monkeypatch.setenv("SARVEX_POSTGRES_BIN", str(file.parent))
 
-        assert "Install postgresql-client-" in refusal("backup", file)
+        assert "Install postgresql-client-" in command_error("backup", file)
 
     def test_refuses_an_owner_of_another_database(self, tmp_path, file, monkeypatch):
         (tmp_path / ".env.owner").write_text(f"DATABASE_URL={database_url_of('other')}")
         monkeypatch.setitem(os.environ, "SARVEX_STARTED_IN", str(tmp_path))
 
-        assert "Make them name the same database" in refusal("backup", file)
+        assert "Make them name the same database" in command_error("backup", file)
 
 
 class TestRestore:
@@ -183,24 +183,24 @@ class TestRestore:
         later = shop.bought()
         content = file.read_bytes()
 
-        assert "add --replace" in refusal("restore", file)
+        assert "add --replace" in command_error("restore", file)
         with psycopg.connect(own, application_name="sarvex"):
-            assert "still connected" in refusal("restore", file, "--replace")
+            assert "still connected" in command_error("restore", file, "--replace")
         with monkeypatch.context() as patch:
             patch.setattr(settings, "SECRET_KEY", "another")
             patch.setattr(settings, "SARVEX_ENCRYPTION_KEYS", [Fernet.generate_key().decode()])
-            error = refusal("restore", file, "--replace")
+            error = command_error("restore", file, "--replace")
             assert f"cannot decrypt the secrets of {shop.id}" in error
             assert "signed with a different SECRET_KEY" in error
         with monkeypatch.context() as patch:
             patch.setattr(
                 replay_cache, "redis_client", lambda: Redis.from_url("redis://127.0.0.1:1")
             )
-            assert "Redis does not respond" in refusal("restore", file, "--replace")
+            assert "Redis does not respond" in command_error("restore", file, "--replace")
         file.write_text("not a backup")
-        assert "it is damaged" in refusal("restore", file, "--replace")
+        assert "it is damaged" in command_error("restore", file, "--replace")
         file.write_bytes(content[:-5])
-        assert "No data was changed" in refusal("restore", file, "--replace")
+        assert "No data was changed" in command_error("restore", file, "--replace")
 
         assert Order.objects.filter(id=later).exists()
         assert shop.bought()
@@ -211,7 +211,9 @@ class TestRestore:
         monkeypatch.setattr(settings, "SECRET_KEY", "another")
         monkeypatch.setattr(settings, "SARVEX_ENCRYPTION_KEYS", [])
 
-        assert f"still closed: {shop.id}" in refusal("restore", file, "--replace", "--ignore-keys")
+        assert f"still closed: {shop.id}" in command_error(
+            "restore", file, "--replace", "--ignore-keys"
+        )
 
     def test_says_that_a_later_merchants_payments_are_not_checked(self, own, stripe, file):
         command("backup", file)
@@ -223,7 +225,7 @@ class TestRestore:
         sql("INSERT INTO django_migrations (app, name, applied) VALUES ('orders', '9999', now())")
         command("backup", file)
 
-        assert "newer version" in refusal("restore", file)
+        assert "newer version" in command_error("restore", file)
 
     def test_lets_no_purchase_in_if_it_stops_halfway(self, own, shop, file):
         sql("DELETE FROM django_migrations WHERE app = 'auth'")  # `migrate` will fail

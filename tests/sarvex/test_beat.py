@@ -1,4 +1,4 @@
-"""Beat, which has the workers come by however its clock is put right."""
+"""Celery beat keeps scheduling tasks when its clock is adjusted."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ REGULAR = {
 
 
 class TestQueues:
-    def test_keep_what_may_take_long_from_what_somebody_waits_for(self) -> None:
+    def test_separate_long_tasks_from_urgent_ones(self) -> None:
         app.loader.import_default_modules()
         queues = {
             name: app.amqp.router.route({}, name)["queue"].name
@@ -59,31 +59,34 @@ class TestQueues:
 
     def test_have_a_worker_each(self) -> None:
         commands = commands_of(CHECKOUT / "Procfile", defaultdict(str)).values()
-        worked_on = [words[words.index("--queues") + 1] for words in commands if "worker" in words]
+        consumed = [
+            arguments[arguments.index("--queues") + 1]
+            for arguments in commands
+            if "worker" in arguments
+        ]
 
-        assert sorted(worked_on) == sorted(settings.CELERY_TASK_QUEUES)
+        assert sorted(consumed) == sorted(settings.CELERY_TASK_QUEUES)
 
 
 class Beat:
-    """Beat with its schedule file, as `celery beat` starts it, and the clock that it reads."""
+    """Beat with a schedule file, as `celery beat` starts it, and a controllable clock."""
 
     def __init__(self, file: Path, clock: time_machine.Traveller) -> None:
         self.file, self.clock = file, clock
         self.start()
 
     def start(self) -> None:
-        """Begin with what the file holds."""
+        """Start from the saved schedule."""
         self.service = Service(
             app, scheduler_cls=app.conf.beat_scheduler, schedule_filename=str(self.file)
         )
 
     def restart(self) -> None:
-        """End, and begin again."""
         self.service.scheduler.close()
         self.start()
 
     def sent_in_a_minute(self) -> set[str]:
-        """Let a minute pass, and return the names of what was sent in it."""
+        """Advance one minute, and return the names of the entries that were sent."""
         before = self.runs()
         for _ in range(61):
             while self.service.scheduler.tick() == 0:
@@ -107,21 +110,21 @@ def beat(tmp_path: Path) -> Iterator[Beat]:
 
 
 class TestBeat:
-    def test_sends_everything_regular_within_a_minute(self, beat: Beat) -> None:
+    def test_sends_every_frequent_task_within_a_minute(self, beat: Beat) -> None:
         assert beat.sent_in_a_minute() == REGULAR
 
-    def test_sleeps_until_something_is_due(self, beat: Beat) -> None:
-        passed = looks = 0.0
-        while passed < 60 and looks < 1000:
+    def test_sleeps_until_a_task_is_due(self, beat: Beat) -> None:
+        passed = ticks = 0.0
+        while passed < 60 and ticks < 1000:
             pause = beat.service.scheduler.tick()
             beat.clock.shift(pause)
-            passed, looks = passed + pause, looks + 1
+            passed, ticks = passed + pause, ticks + 1
 
         sent = sum(beat.runs().values())
-        assert (passed >= 60, sent > 40, looks < 3 * sent) == (True, True, True)
+        assert (passed >= 60, sent > 40, ticks < 3 * sent) == (True, True, True)
 
     @pytest.mark.parametrize("restarted", [True, False])
-    def test_goes_on_when_its_clock_is_set_back(self, beat: Beat, restarted: bool) -> None:
+    def test_continues_when_its_clock_is_set_back(self, beat: Beat, restarted: bool) -> None:
         beat.sent_in_a_minute()
 
         beat.clock.move_to(NOW)

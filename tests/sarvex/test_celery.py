@@ -1,4 +1,4 @@
-"""Tasks and the database's connections."""
+"""Celery tasks and database connections."""
 
 from __future__ import annotations
 
@@ -20,18 +20,18 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture
 def idle_task() -> Iterator[Task[[], None]]:
-    """Register a task for one test: others check which tasks there are."""
+    """Register a task for this test only, because other tests check the task list."""
 
     @app.task(name="tests.nothing", shared=False)
     def do_nothing() -> None:
-        """Find nothing to do."""
+        """A no-op task."""
 
     yield do_nothing
     del app.tasks[do_nothing.name]
 
 
-class TestATaskThatItsCallerRuns:
-    def test_is_noted_as_those_of_workers(self, database: str) -> None:
+class TestEagerTask:
+    def test_records_its_last_run_like_a_worker_task(self, database: str) -> None:
         before = time.time()
 
         call_command("prune")

@@ -81,7 +81,7 @@ def expire_soon():
     deadline.ends_at, deadline.late_wait = time.monotonic() + 0.2, 0.1
 
 
-def answered(*calls):
+def call_with_timeout(*calls):
     """Make the calls at once, and fail instead of hanging with them."""
     threads = Threads(len(calls))
     try:
@@ -107,7 +107,7 @@ def write_nothing():
 
 
 class TestFrozenDatabase:
-    def test_every_kind_of_request_is_answered(self, server, acme, stripe):
+    def test_every_kind_of_request_gets_a_response(self, server, acme, stripe):
         checkout, key = acme.checkout(), new_key()
         pages = member_of(acme, "viewer").client
         pages.raise_request_exception = False
@@ -120,8 +120,8 @@ class TestFrozenDatabase:
             only_the_deadline_ends_waits(),
             override_settings(SARVEX_DB_DEADLINE=timedelta(seconds=0.5)),
         ):
-            [page] = answered(partial(pages.get, "/orders/"))
-            *responses, mcp = answered(
+            [page] = call_with_timeout(partial(pages.get, "/orders/"))
+            *responses, mcp = call_with_timeout(
                 partial(acme.complete, checkout, key),
                 partial(acme.get, "{m}/orders"),
                 partial(acme.call, "POST", "/checkout", BASKET, role="merchant"),
@@ -145,7 +145,7 @@ class TestFrozenDatabase:
         with only_the_deadline_ends_waits(), monkeypatch.context() as patch:
             patch.setattr(health, "DEADLINE", 0.3)
             patch.setattr(installation, "DEADLINE", 0.3)
-            ready, *scrapes = answered(
+            ready, *scrapes = call_with_timeout(
                 partial(acme.get, "/readyz"), *[partial(acme.get, "/metrics")] * 2
             )
         server.thaw()
@@ -207,7 +207,7 @@ class TestFrozenDatabase:
             patch.setattr(connections.Connection, "commit", freeze_and_commit)
             patch.setattr("orders.payments.accept.write_guarded", freeze_and_write)
             patch.setattr("orders.payments.settle.write_guarded", freeze_and_write)
-            [response] = answered(partial(acme.complete, checkout, key))
+            [response] = call_with_timeout(partial(acme.complete, checkout, key))
         server.thaw()
 
         assert (response.status, stripe.summary(acme.account).charges) == (status, charges)
@@ -217,7 +217,7 @@ class TestFrozenDatabase:
         assert stripe.summary(acme.account).charges == len(acme.orders()) == 1
 
     @direct_only
-    def test_an_unanswered_write_is_not_repeated_and_may_commit(self, server, acme):
+    def test_an_unacknowledged_write_is_not_repeated_and_may_commit(self, server, acme):
         with connection.cursor() as cursor:
             cursor.execute("CREATE TABLE writes (id int)")
 
@@ -251,7 +251,7 @@ class TestFrozenDatabase:
                 stop.set()
             rounds.append(None)
 
-        answered(partial(Sender().run, stop, each_round=each_round))
+        call_with_timeout(partial(Sender().run, stop, each_round=each_round))
 
     @direct_only
     def test_an_idle_connection_to_a_frozen_session_is_replaced(self, server, monkeypatch):
@@ -262,7 +262,7 @@ class TestFrozenDatabase:
         monkeypatch.setattr(connections, "GRACE", 2 * PATIENCE)
         server.freeze_sessions([session.info.backend_pid for session in connection.pool._pool])
 
-        assert answered(write_nothing) == [0]
+        assert call_with_timeout(write_nothing) == [0]
 
     @direct_only
     def test_few_threads_wait_once_the_pool_has_stalled(self, server, settings):
@@ -339,7 +339,9 @@ class TestWritableAgain:
             eventually(lambda: acme.get("/readyz").json()["checks"]["database"] == "read-only")
             assert acme.get("{m}/orders").status == 200
 
-        purchases = at_once(*(partial(acme.complete, one, new_key()) for one in checkouts))
+        purchases = at_once(
+            *(partial(acme.complete, checkout, new_key()) for checkout in checkouts)
+        )
 
         assert [purchase.status for purchase in purchases] == [200] * 4
         assert stripe.summary(acme.account).charges == 4

@@ -20,7 +20,7 @@ from audit.retention import store_retention
 from orders.models import Merchant, Order
 from sarvex.celery import app
 from sarvex.database import privileges
-from tests.audit.lines import a_written_line, days_ago
+from tests.audit.lines import a_saved_entry, days_ago
 from tests.audit.rules import sql, undone
 from tests.database_roles import as_app_role, as_owner_role, superuser_url
 from tests.people import member_of
@@ -45,7 +45,7 @@ def command(*arguments):
 
 
 def sealed_entry(*, days_old):
-    entry = a_written_line(recorded_at=days_ago(days_old))
+    entry = a_saved_entry(recorded_at=days_ago(days_old))
     seal_trail()
     return entry
 

@@ -246,7 +246,7 @@ class TestThePublicUrl:
         assert "SARVEX_ENCRYPTION_KEYS, SARVEX_PROXIES" in found
 
     @pytest.mark.parametrize("token", [None, "", "a:b:c", "é"])
-    def test_tells_a_stranger_nothing(self, installation, token):
+    def test_reveals_nothing_to_an_unauthenticated_caller(self, installation, token):
         headers = {"Sarvex-Doctor": token, "Request-Id": "same"}
 
         probe, missing = (
@@ -331,7 +331,7 @@ class TestMail:
         finding(doctor("--send-mail=bob@example.com"), "ok", "mail")
         assert [envelope.rcpt_tos for envelope in inbox] == [["bob@example.com"]]
 
-    def test_names_a_refusal(self, doctor, inbox, settings):
+    def test_reports_a_rejected_message(self, doctor, inbox, settings):
         assert "no such user" in finding(doctor("--send-mail=gone@example.com"), "problem", "mail")
         settings.EMAIL_USE_TLS = True
         assert "STARTTLS" in finding(doctor(), "problem", "mail")

@@ -1,4 +1,4 @@
-"""A database that is away, Redis that is away, and a pool that is empty."""
+"""Health checks and errors when PostgreSQL or Redis is down, or the pool is exhausted."""
 
 from __future__ import annotations
 
@@ -24,11 +24,11 @@ from tests.shop import BASKET, Reply, Shop, new_key
 
 pytestmark = pytest.mark.slow
 
-IMPATIENT = {**LONG_DATABASE_WAITS, "WAITS_FOR_DATABASE": "0.5"}
+SHORT_DATABASE_WAIT = {**LONG_DATABASE_WAITS, "WAITS_FOR_DATABASE": "0.5"}
 
 
 def web_with(folder: Path, **env: str) -> tuple[list[str], str, dict[str, str]]:
-    """Return the command, address and environment of a small web server."""
+    """Return the command, URL and environment of a small web server."""
     port = free_port()
     command = [str(Path(executable).parent / "granian"), "--interface", "wsgi", "--no-ws"]
     command += ["--port", str(port), "--blocking-threads", "8", "--runtime-mode", "st"]
@@ -38,16 +38,16 @@ def web_with(folder: Path, **env: str) -> tuple[list[str], str, dict[str, str]]:
 
 @pytest.fixture(scope="module")
 def without_database(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
-    """Run a web server whose database nobody answers for."""
+    """Run a web server whose database is unreachable."""
     folder = tmp_path_factory.mktemp("away")
-    away = f"postgres://sarvex:secret-word@127.0.0.1:{free_port()}/sarvex"
-    command, url, env = web_with(folder, DATABASE_URL=away, **IMPATIENT)
+    unreachable = f"postgres://sarvex:secret-word@127.0.0.1:{free_port()}/sarvex"
+    command, url, env = web_with(folder, DATABASE_URL=unreachable, **SHORT_DATABASE_WAIT)
     with running(command, url=f"{url}/healthz", log=folder / "web.log", env=env):
         yield url
 
 
 class TestWithoutADatabase:
-    def test_the_process_is_alive_and_not_ready_and_refuses_what_it_is_asked(
+    def test_process_is_alive_but_not_ready_and_returns_503(
         self, without_database: str, quiet: Shop
     ) -> None:
         shop = quiet.at(without_database)
@@ -55,25 +55,25 @@ class TestWithoutADatabase:
 
         with ThreadPoolExecutor(6) as pool:  # each waits for a connection
             ready = pool.submit(shop.call, "GET", "/readyz")
-            told = [
+            futures = [
                 pool.submit(shop.call, "GET", f"/merchants/{quiet.id}/orders", role="merchant"),
                 pool.submit(shop.call, "POST", "/checkout", BASKET, role="merchant"),
                 pool.submit(shop.call, "POST", f"{checkout}/complete", PAY, key=new_key()),
                 pool.submit(shop.call, "POST", f"/handlers/stripe/{quiet.id}/events", {}),
             ]
             alive = requests.get(f"{without_database}/healthz", timeout=PATIENCE)
-            stranger = requests.post(f"{without_database}/checkout", timeout=PATIENCE)
+            anonymous = requests.post(f"{without_database}/checkout", timeout=PATIENCE)
 
         assert (alive.status_code, alive.json()) == (200, {"status": "ok"})
         assert ready.result().status == 503
         assert ready.result().json()["checks"]["database"] == "down"
         assert "Retry-After" in ready.result().headers
-        for one in told:
-            problem(one.result(), "service_unavailable")
-            assert b"secret-word" not in one.result().content
-        assert stranger.status_code == 401
+        for future in futures:
+            problem(future.result(), "service_unavailable")
+            assert b"secret-word" not in future.result().content
+        assert anonymous.status_code == 401
 
-    def test_metrics_say_so(self, without_database: str) -> None:
+    def test_metrics_report_the_outage(self, without_database: str) -> None:
         scraped = requests.get(f"{without_database}/metrics", timeout=PATIENCE)
 
         assert scraped.status_code == 200
@@ -81,10 +81,10 @@ class TestWithoutADatabase:
 
 
 class TestHealth:
-    def test_does_not_ask_the_database(
+    def test_does_not_query_the_database(
         self, quiet: Shop, django_db_blocker: DjangoDbBlocker
     ) -> None:
-        with django_db_blocker.block():  # whoever asks it fails
+        with django_db_blocker.block():  # any query fails
             alive = quiet.call("GET", "/healthz")
             ready = quiet.call("GET", "/readyz")
 
@@ -92,7 +92,7 @@ class TestHealth:
 
 
 class TestReadiness:
-    def test_tells_what_it_rests_on(self, quiet: Shop) -> None:
+    def test_lists_its_checks(self, quiet: Shop) -> None:
         response = quiet.call("GET", "/readyz")
 
         assert response.status == 200
@@ -123,7 +123,7 @@ class TestReadiness:
         assert (paid.status, again.replayed) == (200, True)
         assert stripe.summary(acme.account).charges == 1
 
-    def test_is_not_given_while_migrations_are_missing(
+    def test_fails_while_migrations_are_missing(
         self, quiet: Shop, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         class Behind(MigrationExecutor):
@@ -139,8 +139,8 @@ class TestReadiness:
         assert response.json()["checks"]["database"] == "migrations are missing"
 
 
-class TestAnEmptyPool:
-    def test_is_told_as_unavailable_and_not_stored_under_the_key(
+class TestExhaustedPool:
+    def test_returns_a_503_that_is_not_stored_under_the_key(
         self,
         database: str,
         stripe_url: str,
@@ -155,23 +155,23 @@ class TestAnEmptyPool:
             stripe=stripe_url,
             workers=1,
             SARVEX_DB_CONNECTIONS="1",
-            **IMPATIENT,
+            **SHORT_DATABASE_WAIT,
         ) as url:
             shop = acme.at(url)
-            # From now on the API key is known.
-            served(lambda: shop.call("GET", f"/checkout/{checkout}", role="agent"))
+            # Cache the API key.
+            retry_while_busy(lambda: shop.call("GET", f"/checkout/{checkout}", role="agent"))
             with transaction.atomic(), ThreadPoolExecutor(6) as pool:
-                # Whoever gets the one connection waits for this lock with it.
+                # The request that gets the only connection holds it while waiting for this lock.
                 CheckoutSession.objects.select_for_update().get(id=checkout)
-                told = list(pool.map(lambda _: shop.complete(checkout, key), range(6)))
+                responses = list(pool.map(lambda _: shop.complete(checkout, key), range(6)))
                 alive = shop.call("GET", "/healthz")
             connection.close()
-            paid = served(lambda: shop.complete(checkout, key))
-            again = served(lambda: shop.complete(checkout, key))
+            paid = retry_while_busy(lambda: shop.complete(checkout, key))
+            again = retry_while_busy(lambda: shop.complete(checkout, key))
 
-        for one in told:
-            problem(one, "service_unavailable")
-            assert one.headers["Idempotency-Key"] == key
+        for response in responses:
+            problem(response, "service_unavailable")
+            assert response.headers["Idempotency-Key"] == key
         assert alive.status == 200
         assert (paid.status, paid.replayed, again.replayed) == (200, False, True)
         assert stripe.summary(acme.account).charges == 1
@@ -192,8 +192,8 @@ class TestAnEmptyPool:
             gate = new_key("gate")
             stripe.gate(gate, account=acme.account)
             with ThreadPoolExecutor(16) as pool:
-                paying = [pool.submit(shop.complete, one, new_key()) for one in checkouts]
-                # All of them wait for the provider at once: none has kept the one connection.
+                paying = [pool.submit(shop.complete, checkout, new_key()) for checkout in checkouts]
+                # All requests reach the provider together, so none is holding the connection.
                 waiting = stripe.waiting_at(gate, at_least=16)
                 stripe.open_gate(gate)
                 statuses = [payment.result().status for payment in paying]
@@ -202,10 +202,10 @@ class TestAnEmptyPool:
         assert statuses == [200] * 16
 
 
-def served(ask: Callable[[], Reply]) -> Reply:
-    """Ask until the one connection is free: a request gives it back just after its answer."""
+def retry_while_busy(send: Callable[[], Reply]) -> Reply:
+    """Retry until the connection is free. A request releases it just after responding."""
     for _ in range(100):
-        reply = ask()
+        reply = send()
         if reply.status != 503:
             return reply
     raise AssertionError("the connection never came back")

@@ -1,4 +1,4 @@
-"""What the real web server writes to its log: one JSON object a line, and nobody's secrets."""
+"""The web server logs one JSON object per line, without secrets or personal data."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ STREET = "221b Hidden Street"
 
 
 class Log(NamedTuple):
-    """A whole log: its text, and the lines that are ours."""
+    """The log's full text, and Sarvex's own lines."""
 
     text: str
     lines: list[dict[str, Any]]
@@ -40,7 +40,7 @@ def log(
     stripe_url: str,
     tmp_path_factory: pytest.TempPathFactory,
 ) -> Log:
-    """Run a web server, ask it all sorts of things, end it, and read what it wrote."""
+    """Run a web server, send it a range of requests, stop it, and return its log."""
     folder = tmp_path_factory.mktemp("log")
     acme, wrong = open_shop("acme"), open_shop("wrongkey")
     merchant = Merchant.objects.get(id=wrong.id)
@@ -49,14 +49,14 @@ def log(
     with web_process(
         folder, database=database, stripe=stripe_url, workers=1, LOG_LEVEL=request.param
     ) as url:
-        ask(acme.at(url), wrong.at(url))
+        send_requests(acme.at(url), wrong.at(url))
     text = next(folder.glob("web-*.log")).read_text("utf-8")
     lines = [json.loads(line) for line in text.splitlines() if line.startswith("{")]
     return Log(text, lines, acme)
 
 
-def ask(acme: Shop, wrong: Shop) -> None:
-    """Complete, decline, be refused by the provider, and send what cannot be read."""
+def send_requests(acme: Shop, wrong: Shop) -> None:
+    """Send successful, declined, provider-rejected and malformed requests."""
     buyer = {"email": EMAIL, "name": NAME}
     address = {"line1": STREET, "country": "GB"}
 
@@ -95,7 +95,7 @@ def ask(acme: Shop, wrong: Shop) -> None:
 
 
 def forge_events(acme: Shop) -> None:
-    """Send events that were not signed, or with another secret, or at another time."""
+    """Send events with a missing signature, a wrong secret or a wrong timestamp."""
     raw, now = json.dumps({"object": "event", "email": EMAIL}).encode(), int(time.time())
     signed = [
         {},
@@ -105,7 +105,9 @@ def forge_events(acme: Shop) -> None:
         {"Stripe-Signature": signature(raw, "whsec_test", now + 600)},
     ]
     path = f"/handlers/stripe/{acme.id}/events"
-    assert [acme.call("POST", path, raw=raw, headers=one).status for one in signed] == [400] * 5
+    assert [acme.call("POST", path, raw=raw, headers=headers).status for headers in signed] == [
+        400
+    ] * 5
 
 
 class TestTheLog:
@@ -113,23 +115,25 @@ class TestTheLog:
         others = [line for line in log.text.splitlines() if not line.startswith("{")]
 
         assert len(log.lines) > 20
-        # What is not ours is the web server's own, about itself.
+        # The remaining lines are the web server's own status messages.
         assert all(line.startswith(("[INFO]", "[WARNING]")) for line in others if line), others
         for line in log.lines:
             assert {"event", "level", "timestamp", "logger"} <= line.keys()
         assert not any(line["event"] in ("forged", 1) for line in log.lines)
 
     def test_has_the_request_id_in_every_line_about_a_request(self, log: Log) -> None:
-        ours = [line for line in log.lines if line["logger"].startswith(("sarvex", "orders"))]
+        own_lines = [line for line in log.lines if line["logger"].startswith(("sarvex", "orders"))]
 
-        assert all(line.get("request_id") for line in ours)
-        answered = {line["request_id"]: line for line in ours if line["event"] == "request"}
+        assert all(line.get("request_id") for line in own_lines)
+        request_lines = {
+            line["request_id"]: line for line in own_lines if line["event"] == "request"
+        }
         for name, status in (("req-paid", 200), ("req-declined", 402), ("req-misconfigured", 502)):
-            assert answered[name]["status"] == status
-            assert answered[name]["route"] == "checkout/<checkout:checkout_id>/complete"
-            assert answered[name]["method"] == "POST"
+            assert request_lines[name]["status"] == status
+            assert request_lines[name]["route"] == "checkout/<checkout:checkout_id>/complete"
+            assert request_lines[name]["method"] == "POST"
 
-    def test_tells_why_a_providers_event_was_refused_and_who_sent_it(self, log: Log) -> None:
+    def test_records_the_reason_and_sender_of_a_rejected_provider_event(self, log: Log) -> None:
         refused = [line for line in log.lines if line["event"] == "event_refused"]
 
         assert [line["reason"] for line in refused] == [
@@ -143,7 +147,7 @@ class TestTheLog:
             (log.shop.id, "127.0.0.1", "warning")
         }
 
-    def test_has_nobodys_data_and_no_secrets(self, log: Log) -> None:
+    def test_has_no_personal_data_or_secrets(self, log: Log) -> None:
         shop = log.shop
         hidden = [
             EMAIL,
@@ -168,18 +172,16 @@ class TestTheLog:
         assert found == set()
 
 
-class TestALogOfAWorker:
+class TestWorkerLog:
     @pytest.mark.parametrize(("level", "shown"), [("INFO", False), ("DEBUG", True)])
-    def test_has_a_line_for_each_periodic_task_only_when_asked(
-        self, level: str, shown: bool
-    ) -> None:
+    def test_logs_each_periodic_task_only_if_configured(self, level: str, shown: bool) -> None:
         program = (
             "import django, logging; django.setup();"
             "trace = logging.getLogger('celery.app.trace');"
             "trace.info('Task succeeded'); trace.error('Task failed')"
         )
         environment = {**os.environ, "LOG_LEVEL": level}
-        ran = subprocess.run(
+        result = subprocess.run(
             [sys.executable, "-c", program],
             env=environment,
             capture_output=True,
@@ -187,4 +189,4 @@ class TestALogOfAWorker:
             check=True,
         )
 
-        assert ("Task succeeded" in ran.stdout, "Task failed" in ran.stdout) == (shown, True)
+        assert ("Task succeeded" in result.stdout, "Task failed" in result.stdout) == (shown, True)

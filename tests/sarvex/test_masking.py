@@ -1,4 +1,4 @@
-"""Whatever fails and whoever writes it down: no secret, no buyer and no row is in any output."""
+"""Error output never contains secrets, buyer data or database rows."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture(scope="module")
 def output(database: str) -> str:
-    """Run a process in which everything fails, and return all that it wrote."""
+    """Run `failing_process` and return its output."""
     process = subprocess.run(
         [sys.executable, "-m", "tests.sarvex.failing_process"],
         cwd=CHECKOUT,
@@ -44,15 +44,15 @@ def output(database: str) -> str:
 
 
 class TestAFailingProcess:
-    def test_writes_nobodys_data_and_no_secrets(self, output: str) -> None:
+    def test_writes_no_personal_data_or_secrets(self, output: str) -> None:
         assert [word for word in PRIVATE if word in output] == []
 
-    def test_writes_nothing_of_a_refused_row(self, output: str) -> None:
+    def test_writes_no_values_of_a_rejected_row(self, output: str) -> None:
         assert "merchant_confirm_is_known" in output
         assert "Failing row" not in output
         assert "DETAIL" not in output
 
-    def test_writes_json_until_the_traceback_of_its_end(self, output: str) -> None:
+    def test_writes_json_until_the_final_traceback(self, output: str) -> None:
         lines = output.splitlines()
         end = next(number for number, line in enumerate(lines) if not line.startswith("{"))
         logged = [json.loads(line) for line in lines[:end]]
@@ -74,7 +74,7 @@ class TestAFailingProcess:
         }
 
 
-def test_an_error_is_named_where_the_ending_process_has_no_logger_any_more(
+def test_an_error_is_reported_after_the_logger_has_shut_down(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     class Odd:
@@ -90,7 +90,7 @@ def test_an_error_is_named_where_the_ending_process_has_no_logger_any_more(
 
 
 class TestAnError:
-    def test_of_the_database_names_the_rule_and_not_the_row(self) -> None:
+    def test_from_the_database_names_the_constraint_but_not_the_row(self) -> None:
         row = Merchant(id="refused", name=NAME, currency="usd", confirm="never")
         with undone(), pytest.raises(IntegrityError) as caught:
             row.save(force_insert=True)
@@ -110,7 +110,7 @@ class TestAnError:
         assert NAME not in error_report(caught.value) + mask(f"it failed: {caught.value}")
         assert error_line(ValueError(f"no number: '{NAME}'")) == "ValueError: no number: [value]"
 
-    def test_is_told_with_everything_that_it_came_from(self) -> None:
+    def test_is_reported_with_all_its_causes(self) -> None:
         cause, both = KeyError(EMAIL), [RuntimeError(SECRET), OSError("gone")]
         group = ExceptionGroup("both", both)
         group.__cause__ = cause
@@ -127,7 +127,7 @@ class TestADelivery:
         self, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         event = a_written_event(topic="test.fails", due_at=days_ago(10_000))
-        subscriber = "tests.sarvex.failing_process.fail_to_take"
+        subscriber = "tests.sarvex.failing_process.failing_subscriber"
         monkeypatch.setattr(settings, "OUTBOX_SUBSCRIBERS", {"test.fails": [subscriber]})
 
         deliver_due(at_most=timedelta(minutes=1), only_one=True)
@@ -138,7 +138,7 @@ class TestADelivery:
 
 
 class TestMasking:
-    def test_goes_to_the_bottom_of_a_value(self) -> None:
+    def test_covers_nested_values(self) -> None:
         error = RuntimeError("sk_live_abcdefgh")
         event = {"to": ["a@b.example", {"key": error, "buyer": {"name": "B"}}], "n": 1, "ok": True}
 
@@ -179,7 +179,7 @@ class TestMasking:
             ("2026-12-17T20:11:53.123456Z stays", "2026-12-17T20:11:53.123456Z stays"),
         ],
     )
-    def test_leaves_what_may_be_read(self, text: str, expected: str) -> None:
+    def test_keeps_non_sensitive_text(self, text: str, expected: str) -> None:
         assert mask(text) == expected
 
 

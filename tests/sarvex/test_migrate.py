@@ -1,4 +1,4 @@
-"""`manage.py migrate` beside people who are at work."""
+"""`manage.py migrate` on a database that is in use."""
 
 from __future__ import annotations
 
@@ -38,8 +38,8 @@ CREATE FUNCTION deadlock() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
 END $$;
 CREATE TRIGGER deadlock BEFORE INSERT ON django_migrations EXECUTE FUNCTION deadlock()
 """
-# What only makes reading faster and holds the first columns of another index, in whatever order.
-DOUBLED = """
+# Non-unique indexes on the leading columns of another index, in either sort direction.
+REDUNDANT_INDEXES = """
 SELECT one.indexrelid::regclass::text, other.indexrelid::regclass::text
 FROM pg_index one JOIN pg_index other USING (indrelid)
 WHERE one.indrelid::regclass::text ~ '^(audit|idempotency|orders)_'
@@ -94,7 +94,7 @@ class TestMigrate:
     )
     @pytest.mark.usefixtures("alone")
     def test_does_not_leave_an_installation_in_public_behind(self, setup, options, is_refused):
-        refusal = pytest.raises(CommandError, match="tables are in the schema public")
+        expectation = pytest.raises(CommandError, match="tables are in the schema public")
         with (
             transaction.atomic(),
             django_connection.cursor() as cursor,
@@ -103,7 +103,7 @@ class TestMigrate:
             cursor.execute("CREATE SCHEMA shop")
             for statement in setup.split(";"):
                 cursor.execute(statement)
-            with refusal if is_refused else nullcontext():
+            with expectation if is_refused else nullcontext():
                 call_command("migrate", "--plan", *options)
             transaction.set_rollback(True)
 
@@ -116,7 +116,7 @@ class TestMigrate:
         with connected_to(behind):
             assert applied_by_migrate() == [MIGRATION, MIGRATION]
 
-    def test_lets_everybody_else_go_first(self, behind: str) -> None:
+    def test_yields_to_other_transactions(self, behind: str) -> None:
         with (
             psycopg.connect(behind) as reader,
             subprocess.Popen(
@@ -179,8 +179,8 @@ class TestBaseline:
 
 
 class TestIndexes:
-    def test_do_not_double_one_another(self) -> None:
-        """Django adds `…_like` to a text that is a key: the migration that adds it drops that."""
+    def test_are_not_redundant(self) -> None:
+        """Django adds a `…_like` index to each text key, which its migration must drop."""
         with django_connection.cursor() as cursor:
-            cursor.execute(DOUBLED)
+            cursor.execute(REDUNDANT_INDEXES)
             assert cursor.fetchall() == []

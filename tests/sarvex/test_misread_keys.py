@@ -15,7 +15,7 @@ from audit.verify import findings
 from orders.core.buyer_links import buyer_url, read_link
 from orders.models import ProviderCredential
 from orders.models.secrets import decrypt, encrypt, needs_former_key
-from tests.audit.lines import a_written_line, days_ago
+from tests.audit.lines import a_saved_entry, days_ago
 
 pytestmark = pytest.mark.slow
 
@@ -106,7 +106,7 @@ def test_no_other_key_is_accepted_if_nothing_was_misread(start, settings, conten
 @pytest.mark.usefixtures("alone")
 def test_rotate_secrets_moves_data_to_the_key_as_meant(start, settings, acme):
     old_key = os.environ["SECRET_KEY"]
-    a_written_line(recorded_at=days_ago(0))
+    a_saved_entry(recorded_at=days_ago(0))
     seal_trail()
     output = StringIO()
 

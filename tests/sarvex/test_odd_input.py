@@ -1,6 +1,6 @@
-"""Text that no page of ours sends, in every place that takes one: refused, or stored; never a 500.
+"""Malformed text in any input is rejected or stored, and never causes a 500.
 
-The values stand in addresses and forms as bytes, since no client library would write them.
+The values are written into URLs and forms as raw bytes, since no client library would send them.
 """
 
 from __future__ import annotations
@@ -43,67 +43,72 @@ FORM = "application/x-www-form-urlencoded"
 
 
 def without_errors(responses: Iterator[tuple[str, HttpResponse]]) -> int:
-    """Demand that no answer is a fault of ours, and return how many there were."""
-    statuses = {where: response.status_code for where, response in responses}
-    assert {where: status for where, status in statuses.items() if status >= 500} == {}
+    """Assert that no response is a 5xx, and return the number of responses."""
+    statuses = {label: response.status_code for label, response in responses}
+    assert {label: status for label, status in statuses.items() if status >= 500} == {}
     return len(statuses)
 
 
-def asked(client: Client, path: str, names: list[str]) -> Iterator[tuple[str, Any]]:
-    """Open an address with odd values for each of its parameters.
+def get_with_odd_values(client: Client, path: str, names: list[str]) -> Iterator[tuple[str, Any]]:
+    """GET a path with odd values in each query parameter.
 
-    The short suite gives every parameter some of them, and all of them to some parameter.
+    A quick run gives each parameter a subset, rotated so that the values are spread over the
+    parameters.
     """
-    each = times(quick=3, full=1)
-    for place, name in enumerate(names):
-        for words, odd in list(ODD.items())[place % each :: each]:
-            yield f"{path}?{name}: {words}", client.get(path, QUERY_STRING=f"{name}={odd}")
+    stride = times(quick=3, full=1)
+    for index, name in enumerate(names):
+        for label, odd in list(ODD.items())[index % stride :: stride]:
+            yield f"{path}?{name}: {label}", client.get(path, QUERY_STRING=f"{name}={odd}")
 
 
-def sent(client: Client, path: str, fields: dict[str, str]) -> Iterator[tuple[str, Any]]:
+def post_with_odd_values(
+    client: Client, path: str, fields: dict[str, str]
+) -> Iterator[tuple[str, Any]]:
     """Send a form with each odd value in each of its fields."""
     for name in fields:
-        for words, odd in ODD.items():
+        for label, odd in ODD.items():
             form = "&".join(
                 f"{other}={odd if other == name else quote(value)}"
                 for other, value in fields.items()
             )
-            yield f"{path} {name}: {words}", client.post(path, form, content_type=FORM)
+            yield f"{path} {name}: {label}", client.post(path, form, content_type=FORM)
 
 
-def patient(person: Person) -> Client:
-    """Return a person's client that answers 500 as a browser would see it."""
+def client_of(person: Person) -> Client:
+    """Return the user's client, set to return a 500 instead of raising."""
     person.client.raise_request_exception = False
     return person.client
 
 
 class TestOddText:
-    def test_at_the_sign_ins_fits_nobody(self, database: str) -> None:
+    def test_in_sign_in_forms_causes_no_server_error(self, database: str) -> None:
         client = Client(raise_request_exception=False)
         fields = {"username": "nobody", "password": "wrong"}
 
         for path in ("/orders/sign-in", "/admin/login/"):
-            assert without_errors(sent(client, path, fields)) == 16
+            assert without_errors(post_with_odd_values(client, path, fields)) == 16
 
-    def test_in_a_filter_finds_nothing(self, acme: Shop) -> None:
-        office, member = patient(staff_of("finance")), patient(member_of(acme, "manager"))
+    def test_in_filters_causes_no_server_error(self, acme: Shop) -> None:
+        office, member = client_of(staff_of("finance")), client_of(member_of(acme, "manager"))
 
         for admin in back_office._registry.values():
             assert isinstance(admin, Looking)
             path = f"/admin/{admin.opts.app_label}/{admin.opts.model_name}/"
-            assert without_errors(asked(office, path, [*admin.filters().fields, "after"]))
-        without_errors(asked(office, "/admin/purchases/search/", ["q"]))
-        without_errors(asked(office, "/admin/anomalies/", ["kind", "after"]))
+            assert without_errors(
+                get_with_odd_values(office, path, [*admin.filters().fields, "after"])
+            )
+        without_errors(get_with_odd_values(office, "/admin/purchases/search/", ["q"]))
+        without_errors(get_with_odd_values(office, "/admin/anomalies/", ["kind", "after"]))
         names = ["q", "status", "payment", "since", "until", "least", "most", "older", "newer"]
-        without_errors(asked(member, "/orders/", names))
-        without_errors(asked(member, "/orders/what-happened", ["q"]))
-        without_errors(asked(office, "/admin/purchases/totals/", ["merchant"]))
+        without_errors(get_with_odd_values(member, "/orders/", names))
+        without_errors(get_with_odd_values(member, "/orders/what-happened", ["q"]))
+        without_errors(get_with_odd_values(office, "/admin/purchases/totals/", ["merchant"]))
 
-    def test_in_a_form_of_a_step_is_refused_or_kept(
+    def test_in_action_forms_is_rejected_or_stored(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         finance, manager, order_id = staff_of("finance"), member_of(acme, "manager"), acme.bought()
-        client = patient(finance)
+        client = client_of(finance)
 
         for person, path in (
             (finance, f"/admin/orders/merchant/{acme.id}/refund-limit/"),
@@ -113,16 +118,16 @@ class TestOddText:
         ):
             fields = person.form(path, reason="odd")
             assert "intent" in fields
-            assert without_errors(sent(patient(person), path, fields))
+            assert without_errors(post_with_odd_values(client_of(person), path, fields))
         passwords = {"old_password": "a", "new_password1": "b"}
-        assert without_errors(sent(client, "/admin/password/", passwords))
+        assert without_errors(post_with_odd_values(client, "/admin/password/", passwords))
 
-        assert stripe.summary(acme.account).refunds <= 2, "one form did it twice"
+        assert stripe.summary(acme.account).refunds <= 2, "a form refunded twice"
 
-    def test_in_a_form_of_a_merchants_pages_does_nothing(
+    def test_in_merchant_settings_forms_causes_no_server_error(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        client = patient(member_of(acme, "manager"))
+        client = client_of(member_of(acme, "manager"))
 
         for path, fields in {
             "/orders/keys/new": {"role": "agent", "name": "odd", "intent": "c" * 32, **CONFIRMED},
@@ -130,19 +135,19 @@ class TestOddText:
             "/orders/settings/password": {"old_password": "a", "new_password1": "b"},
             "/orders/second-factor": {"step": "begin", "password": "a", "code": "1"},
         }.items():
-            assert without_errors(sent(client, path, fields))
+            assert without_errors(post_with_odd_values(client, path, fields))
 
         assert stripe.summary(acme.account).refunds == 0
 
     @pytest.mark.parametrize("cookie", [settings.SESSION_COOKIE_NAME, "csrftoken", "messages"])
-    def test_in_a_cookie_is_nobodys(self, database: str, cookie: str) -> None:
+    def test_in_a_cookie_authenticates_no_user(self, database: str, cookie: str) -> None:
         for value in ('"' + "a" * 32 + r'\000"', "x" * 300, "\xff\xfe" * 20):
             client = Client(raise_request_exception=False)
             for path in ("/orders/", "/admin/"):
                 response = client.get(path, HTTP_COOKIE=f"{cookie}={value}")
                 assert response.status_code == 302, (path, value)
 
-    def test_in_a_header_or_an_address_of_the_api_is_refused(self, quiet: Shop) -> None:
+    def test_in_api_headers_and_paths_is_rejected(self, quiet: Shop) -> None:
         client = Client(raise_request_exception=False)
         bearer: dict[str, Any] = {"HTTP_AUTHORIZATION": f"Bearer {quiet.keys['merchant']}"}
         merchant = M.format(m=quiet.id)
@@ -172,17 +177,19 @@ class TestOddText:
         ):
             for value in ("Bearer \xff", "t=1,v1=\xe9", "9" * 5000, "x" * 5000, "\x80"):
                 for path in ("/checkout", f"/handlers/stripe/{quiet.id}/events"):
-                    given: dict[str, Any] = {**bearer, name: value}
-                    response = client.post(path, "{}", content_type="application/json", **given)
+                    headers: dict[str, Any] = {**bearer, name: value}
+                    response = client.post(path, "{}", content_type="application/json", **headers)
                     assert response.status_code < 500, (name, value, path)
 
     def test_in_a_providers_event_is_stored(self, acme: Shop, stripe: SandboxControl) -> None:
         acme.bought()
-        told = next(one for one in stripe.events(acme.account) if "payment_intent" in one["type"])
+        original = next(
+            item for item in stripe.events(acme.account) if "payment_intent" in item["type"]
+        )
 
         for number, odd in enumerate(("a\0b", "\ud800", "x" * 3000)):
             for name in ("sarvex_operation", "sarvex_order"):
-                event = copy.deepcopy(told)
+                event = copy.deepcopy(original)
                 event["id"] = f"evt_{number}_{name}{odd}"
                 event["data"]["object"]["metadata"][name] = odd
                 event["data"]["object"]["cancellation_reason"] = odd
@@ -201,7 +208,7 @@ class TestOddText:
         ],
         ids=["a list", "null", "text for a number", "a huge number", "infinity"],
     )
-    def test_that_is_no_event_is_refused_or_stored(
+    def test_in_a_malformed_event_is_rejected_or_stored(
         self, acme: Shop, event: Any, status: int
     ) -> None:
         if event:

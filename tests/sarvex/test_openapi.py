@@ -1,4 +1,4 @@
-"""The OpenAPI document, the page that shows it, and what a fuzzer finds by it."""
+"""The OpenAPI document, its documentation page, and fuzzing based on it."""
 
 from __future__ import annotations
 
@@ -38,17 +38,17 @@ def document() -> dict[str, Any]:
     response = Client().get("/openapi.json")
     assert response.status_code == 200
     assert "json" in response["Content-Type"]
-    found: dict[str, Any] = json.loads(response.content)
-    return found
+    spec: dict[str, Any] = json.loads(response.content)
+    return spec
 
 
 def _bodies() -> Iterator[tuple[str, str, dict[str, Any]]]:
-    """Yield every body that is sent or answered: of what, its media type, and what is said of it.
+    """Yield the operation name, media type and definition of each request and response body.
 
-    Left out are what a provider sends, which is the provider's, and the evidence, an archive.
+    Providers' requests, whose format is theirs, and the evidence archive are left out.
     """
-    found = document()
-    for path in [*found["paths"].values(), *found["webhooks"].values()]:
+    spec = document()
+    for path in [*spec["paths"].values(), *spec["webhooks"].values()]:
         for operation in path.values():
             name = operation.get("operationId", operation["summary"])
             request = operation.get("requestBody", {}) if name not in FROM_PROVIDERS else {}
@@ -62,10 +62,10 @@ class TestTheDocument:
     def test_is_valid_openapi_3_1(self) -> None:
         from openapi_spec_validator import OpenAPIV31SpecValidator  # slow to import
 
-        found = document()
+        spec = document()
 
-        assert found["openapi"].startswith("3.1.")
-        assert [error.message for error in OpenAPIV31SpecValidator(found).iter_errors()] == []
+        assert spec["openapi"].startswith("3.1.")
+        assert [error.message for error in OpenAPIV31SpecValidator(spec).iter_errors()] == []
 
     def test_has_a_schema_and_an_example_for_every_body(self) -> None:
         bodies = [*_bodies()]
@@ -77,7 +77,7 @@ class TestTheDocument:
             assert media_type in {"application/json", PROBLEM_TYPE}, name
         assert len(bodies) > 250
 
-    def test_has_examples_that_are_as_their_schemas_say(self) -> None:
+    def test_has_examples_that_match_their_schemas(self) -> None:
         examples = document()["components"]["examples"]
 
         for name, _, body in _bodies():
@@ -87,9 +87,13 @@ class TestTheDocument:
             for value in values:
                 validate(value, body["schema"], name=name)
 
-    def test_says_what_a_key_may_be(self) -> None:
+    def test_constrains_the_idempotency_key(self) -> None:
         complete = document()["paths"]["/checkout/{checkout_id}/complete"]["post"]
-        [key] = [one for one in complete["parameters"] if one["name"] == "Idempotency-Key"]
+        [key] = [
+            parameter
+            for parameter in complete["parameters"]
+            if parameter["name"] == "Idempotency-Key"
+        ]
         schema = key["schema"]
 
         for value in ("k", "order-1/payment-1", "x" * 255):
@@ -104,19 +108,19 @@ class TestTheDocument:
 
         routes = (all_routes() - OPEN_TO_ALL) | signed
 
-        missing = {f"/{re.sub('<[^>]*>', '{}', one)}" for one in routes} - described
+        missing = {f"/{re.sub('<[^>]*>', '{}', pattern)}" for pattern in routes} - described
         assert missing == set()
 
-    def test_tells_what_every_route_may_answer(self) -> None:
-        routes = [one for path in document()["paths"].values() for one in path.values()]
+    def test_lists_the_common_errors_of_every_route(self) -> None:
+        routes = [route for path in document()["paths"].values() for route in path.values()]
 
-        for told in routes:
+        for operation in routes:
             expected = {"400", "404", "405", "500", "503"}
-            if told.get("security"):
+            if operation.get("security"):
                 expected |= {"401", "403"}
-            if "requestBody" in told:
+            if "requestBody" in operation:
                 expected |= {"413"}
-            assert expected <= set(told["responses"]), told["operationId"]
+            assert expected <= set(operation["responses"]), operation["operationId"]
 
     def test_marks_only_the_bodies_that_may_be_omitted_as_optional(self):
         optional = {
@@ -147,13 +151,17 @@ class TestTheDocument:
         assert schemas["RefundInputRequest"] == {**schemas["RefundInput"], "deprecated": True}
         assert schemas["CaptureEnum"]["enum"] == ["automatic", "manual"]
 
-    def test_is_made_without_warnings(self) -> None:
+    def test_is_generated_without_warnings(self) -> None:
         call_command("spectacular", "--fail-on-warn", "--format=openapi-json", stdout=StringIO())
 
     def test_tells_language_models_to_reuse_the_key(self) -> None:
         complete = document()["paths"]["/checkout/{checkout_id}/complete"]["post"]
 
-        key = next(one for one in complete["parameters"] if one["name"] == "Idempotency-Key")
+        key = next(
+            parameter
+            for parameter in complete["parameters"]
+            if parameter["name"] == "Idempotency-Key"
+        )
         assert key["in"] == "header"
         assert key["required"] is True
         assert "Reuse the SAME value on every retry" in key["description"]
@@ -162,16 +170,16 @@ class TestTheDocument:
             assert complete["responses"][status]["description"]
         assert "NOT a failure" in complete["description"]
 
-    def test_names_no_code_that_there_is_not(self) -> None:
+    def test_mentions_only_existing_error_codes(self) -> None:
         codes = set(re.findall(r"`([a-z]+(?:_[a-z]+)+)`", json.dumps(document())))
-        members = {"decline_code", "order_id", "next_cursor", "unit_amount", "amount_refundable"}
-        members |= {"waiting_for", "next_action", "google_pay", "apple_pay", "line_items"}
-        members |= {"approval_url", "buyer_url", "onboarding_url", "beneficiary_id", "max_per_day"}
-        members |= {"repeat_of", "deduct_unassigned", *Code, *ConfirmationIntent.Action.values}
+        fields = {"decline_code", "order_id", "next_cursor", "unit_amount", "amount_refundable"}
+        fields |= {"waiting_for", "next_action", "google_pay", "apple_pay", "line_items"}
+        fields |= {"approval_url", "buyer_url", "onboarding_url", "beneficiary_id", "max_per_day"}
+        fields |= {"repeat_of", "deduct_unassigned", *Code, *ConfirmationIntent.Action.values}
 
-        assert codes - set(REFUSALS) - members == set()
+        assert codes - set(REFUSALS) - fields == set()
 
-    def test_is_built_once_however_many_ask(self, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_is_built_once_for_concurrent_requests(self, monkeypatch: pytest.MonkeyPatch) -> None:
         builds, build = [], SchemaGenerator.get_schema
 
         def counted(self: SchemaGenerator, *args: Any, **kwargs: Any) -> Any:
@@ -182,11 +190,11 @@ class TestTheDocument:
         documents = at_once(*[document] * 4)
 
         assert documents == [document()] * 4
-        assert len(builds) <= 1  # none where another test has asked before
+        assert len(builds) <= 1  # zero if an earlier test has cached it
 
 
 class TestTheDocs:
-    def test_load_nothing_from_elsewhere(self, web: str) -> None:
+    def test_load_no_external_resources(self, web: str) -> None:
         page = requests.get(f"{web}/docs", timeout=PATIENCE)
         assert page.status_code == 200
         assert page.headers["Content-Type"].startswith("text/html")
@@ -205,12 +213,12 @@ class TestTheDocs:
 
 @pytest.fixture
 def shop(acme: Shop, web: str, stripe: SandboxControl) -> Shop:
-    """Open a merchant that is reached over HTTP."""
+    """Return a merchant whose requests go over HTTP."""
     return acme.at(web)
 
 
 class TestAFuzzer:
-    def test_finds_no_answer_that_is_our_fault(self, shop: Shop) -> None:
+    def test_finds_no_server_error(self, shop: Shop) -> None:
         import schemathesis  # slow to import, and only this system test needs it
 
         known = {
@@ -224,16 +232,16 @@ class TestAFuzzer:
             "beneficiary_id": "ben_" + "0" * 32,
         }
         schema: Any = schemathesis.openapi.from_dict(document())
-        operations = [one.ok() for one in schema.get_all_operations()]
+        operations = [item.ok() for item in schema.get_all_operations()]
         for operation in operations:
             assert fuzz(operation, shop, known) > 0
 
-        assert len(operations) == sum(len(one) for one in document()["paths"].values())
+        assert len(operations) == sum(len(item) for item in document()["paths"].values())
 
 
 def fuzz(operation: Any, shop: Shop, known: dict[str, str]) -> int:
-    """Send a route what its description allows; return how many requests were answered."""
-    answered = 0
+    """Send generated requests to an operation, and return the number of responses."""
+    count = 0
 
     @fuzzing(
         max_examples=proof.times(quick=8, full=40),
@@ -245,7 +253,7 @@ def fuzz(operation: Any, shop: Shop, known: dict[str, str]) -> int:
     )
     @given(case=operation.as_strategy())
     def send(case: Any) -> None:
-        nonlocal answered
+        nonlocal count
         case.path_parameters = {
             name: known.get(name, value) for name, value in (case.path_parameters or {}).items()
         }
@@ -258,7 +266,7 @@ def fuzz(operation: Any, shop: Shop, known: dict[str, str]) -> int:
         assert str(response.status_code) in operation.definition.raw["responses"], operation.label
         if response.status_code >= 400:
             assert response.headers["content-type"] == ["application/problem+json"]
-        answered += 1
+        count += 1
 
     send()
-    return answered
+    return count

@@ -1,4 +1,4 @@
-"""The service behind PgBouncer in transaction mode, as `SARVEX_DATABASE_POOLER` promises."""
+"""The service works behind PgBouncer in transaction mode with `SARVEX_DATABASE_POOLER`."""
 
 from __future__ import annotations
 
@@ -27,16 +27,16 @@ pytestmark = pytest.mark.system
 
 @pytest.fixture(scope="module")
 def pooler(alone: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
-    """Run PgBouncer before the tests' PostgreSQL, and return the URL of our database there."""
+    """Run PgBouncer in front of PostgreSQL, and yield the test database's URL through it."""
     database_url = database_url_of(connection.settings_dict["NAME"])
     with pgbouncer(database_url, tmp_path_factory.mktemp("pgbouncer")) as url:
         yield url
 
 
-def manage(url: str, *words: str, **environment: str) -> subprocess.CompletedProcess[str]:
+def manage(url: str, *arguments: str, **environment: str) -> subprocess.CompletedProcess[str]:
     """Run a command through the pooler."""
     return subprocess.run(
-        [sys.executable, "manage.py", *words],
+        [sys.executable, "manage.py", *arguments],
         cwd=CHECKOUT,
         env={**os.environ, "DATABASE_URL": url, **environment},
         capture_output=True,
@@ -46,15 +46,17 @@ def manage(url: str, *words: str, **environment: str) -> subprocess.CompletedPro
 
 
 class TestThroughAPooler:
-    def test_everything_works_as_without(
+    def test_behaves_as_with_a_direct_connection(
         self, pooler: str, acme: Shop, stripe: SandboxControl, stripe_url: str, tmp_path: Path
     ) -> None:
         through = {"DATABASE_URL": pooler, "SARVEX_DATABASE_POOLER": "transaction"}
         checkouts, key = [acme.checkout() for _ in range(24)], new_key()
         with web_process(tmp_path, database="", stripe=stripe_url, workers=1, **through) as url:
             shop = acme.at(url)
-            bought = at_once(*(partial(shop.complete, one, new_key()) for one in checkouts[1:]))
-            equal = at_once(*[partial(shop.complete, checkouts[0], key)] * 8)
+            bought = at_once(
+                *(partial(shop.complete, checkout, new_key()) for checkout in checkouts[1:])
+            )
+            duplicates = at_once(*[partial(shop.complete, checkouts[0], key)] * 8)
             orders = [reply.json()["order_id"] for reply in bought]
             refunds = at_once(*(partial(shop.ask, order, "refund", {}) for order in orders[:8]))
             listed = shop.orders()
@@ -63,7 +65,7 @@ class TestThroughAPooler:
         delivered = manage(pooler, "deliver_outbox", "--once", **through)
         walked = manage(pooler, "verify_audit", **through)
 
-        assert {reply.status for reply in [*bought, *equal, *refunds]} == {200}
+        assert {reply.status for reply in [*bought, *duplicates, *refunds]} == {200}
         assert stripe.summary(acme.account).charges == len(listed) == 24
         assert all(order in exported for order in orders)
         assert ", 0 postponed" in delivered.stdout, delivered.stderr

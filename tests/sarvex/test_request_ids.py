@@ -1,4 +1,4 @@
-"""A request's names: its id and its trace."""
+"""The Request-Id and traceparent headers."""
 
 from __future__ import annotations
 
@@ -29,13 +29,15 @@ class TestARequestId:
     def test_is_replaced(self, quiet: Shop, sent: str) -> None:
         responses = [quiet.call("GET", "/nothing", headers={"Request-Id": sent}) for _ in range(2)]
 
-        ids = [one.headers["Request-Id"] for one in responses]
-        assert all(one.startswith("req_") for one in ids)
+        ids = [response.headers["Request-Id"] for response in responses]
+        assert all(request_id.startswith("req_") for request_id in ids)
         assert ids[0] != ids[1]
         assert responses[0].json()["request_id"] == ids[0]
         assert "X-Injected" not in responses[0].headers
 
-    def test_stands_on_the_rows_of_its_request(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_is_stored_on_the_rows_that_the_request_writes(
+        self, acme: Shop, stripe: SandboxControl
+    ) -> None:
         key = new_key()
         headers = {"Request-Id": "first-1", "traceparent": TRACE}
 
@@ -44,10 +46,12 @@ class TestARequestId:
 
         row = Operation.objects.get(merchant_id=acme.id)
         assert (row.request_id, row.traceparent) == ("first-1", TRACE)
-        lines = acme.mutations(idempotency_key=key)
-        assert {(one["request_id"], one["traceparent"]) for one in lines} == {("first-1", TRACE)}
-        seen = acme.get(f"{{m}}/idempotency-keys/{key}").json()["arrivals"]
-        assert [one["request_id"] for one in seen] == ["first-1", "second-2"]
+        entries = acme.mutations(idempotency_key=key)
+        assert {(entry["request_id"], entry["traceparent"]) for entry in entries} == {
+            ("first-1", TRACE)
+        }
+        logged = acme.get(f"{{m}}/idempotency-keys/{key}").json()["arrivals"]
+        assert [entry["request_id"] for entry in logged] == ["first-1", "second-2"]
 
 
 class TestATraceparent:
@@ -67,9 +71,7 @@ class TestATraceparent:
             TRACE[:36] + "0" * 16 + "-01",
         ],
     )
-    def test_that_is_not_valid_is_dropped(
-        self, acme: Shop, stripe: SandboxControl, sent: str
-    ) -> None:
+    def test_is_dropped_if_invalid(self, acme: Shop, stripe: SandboxControl, sent: str) -> None:
         response = acme.complete(acme.checkout(), new_key(), headers={"traceparent": sent})
 
         assert response.status == 200

@@ -1,4 +1,4 @@
-"""A database that takes reads and no more writes. test_database_outages.py covers the recovery."""
+"""A database that becomes read-only. test_database_outages.py covers the recovery."""
 
 from __future__ import annotations
 
@@ -29,25 +29,24 @@ READ_ONLY = "SET SESSION CHARACTERISTICS AS TRANSACTION READ ONLY"
 
 
 def pool_of_this_process() -> ConnectionPool[Any]:
-    """Return what keeps the connections."""
     pool = cast("DatabaseWrapper", connection).pool
     assert isinstance(pool, ConnectionPool)
     return pool
 
 
 def switch_over() -> None:
-    """Let every open connection of this process read only; new ones can write."""
+    """Make this process's open connections read-only. New ones can write."""
     connection.close()
     pool = pool_of_this_process()
     held = [pool.getconn() for _ in range(max(3, pool.get_stats()["pool_available"]))]
-    for one in held:
-        one.execute(READ_ONLY)
-        pool.putconn(one)
+    for pooled in held:
+        pooled.execute(READ_ONLY)
+        pool.putconn(pooled)
 
 
 @contextmanager
 def read_only_database(name: str) -> Iterator[None]:
-    """Let no connection write, old or new, until the block ends."""
+    """Make all connections read-only until the block ends."""
     with connection.cursor() as cursor:
         cursor.execute(f"ALTER DATABASE {name} SET default_transaction_read_only = on")
     connection.close()
@@ -62,33 +61,33 @@ def read_only_database(name: str) -> Iterator[None]:
 
 
 @pytest.fixture(autouse=True)
-def nobody_notices_before() -> Iterator[None]:
-    """Let the test's own request be the first that meets the read-only connections."""
+def paused_writers() -> Iterator[None]:
+    """Pause background writers, so that the test hits the read-only connections first."""
     with authentication._uses._writing, request_log._writer._writing:
         yield
 
 
 class TestAfterASwitchover:
-    def test_a_purchase_is_made_at_once(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_a_purchase_succeeds_immediately(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout = acme.checkout()
         switch_over()
 
-        made = acme.complete(checkout, new_key())
+        response = acme.complete(checkout, new_key())
 
-        assert (made.status, made.replayed) == (200, False)
+        assert (response.status, response.replayed) == (200, False)
         assert stripe.summary(acme.account).charges == 1
 
-    def test_a_charge_that_was_made_has_its_order(
+    def test_a_charge_in_progress_gets_its_order(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         charge = StripeHandler.charge
 
-        def charge_meanwhile(*given: Any) -> Any:
-            outcome = charge(*given)
+        def charge_then_switch_over(*arguments: Any) -> Any:
+            outcome = charge(*arguments)
             switch_over()
             return outcome
 
-        monkeypatch.setattr(StripeHandler, "charge", charge_meanwhile)
+        monkeypatch.setattr(StripeHandler, "charge", charge_then_switch_over)
 
         assert acme.complete(acme.checkout(), new_key()).status == 200
 
@@ -97,18 +96,18 @@ class TestAfterASwitchover:
 
         assert acme.get("/readyz").status == 200
 
-    def test_a_long_task_goes_on_with_another_connection(self, acme: Shop) -> None:
-        nothing = OutboxEvent.objects.filter(id=0)
+    def test_a_long_task_continues_on_another_connection(self, acme: Shop) -> None:
+        no_rows = OutboxEvent.objects.filter(id=0)
         with connection.cursor() as cursor:
             cursor.execute(READ_ONLY)
 
         with pytest.raises(OperationalError, match="read-only"):
-            nothing.update(attempts=0)
-        assert nothing.update(attempts=0) == 0
+            no_rows.update(attempts=0)
+        assert no_rows.update(attempts=0) == 0
 
 
 class TestAReadOnlyDatabase:
-    def test_is_read_and_refuses_the_rest_and_forgets_no_charge(
+    def test_serves_reads_rejects_writes_and_loses_no_charge(
         self,
         acme: Shop,
         stripe: SandboxControl,
@@ -119,8 +118,8 @@ class TestAReadOnlyDatabase:
         charge, replies = StripeHandler.charge, list[Reply]()
         opened = read_only_database(database)
 
-        def charge_and_lose_the_database(*given: Any) -> Any:
-            outcome = charge(*given)
+        def charge_and_lose_the_database(*arguments: Any) -> Any:
+            outcome = charge(*arguments)
             opened.__enter__()
             return outcome
 
@@ -141,23 +140,23 @@ class TestAReadOnlyDatabase:
         assert acme.complete(checkout, key).status == 200
         assert stripe.summary(acme.account).charges == 1
 
-    def test_a_purchase_is_refused_and_made_afterwards(
+    def test_a_purchase_is_rejected_and_succeeds_on_retry(
         self, acme: Shop, stripe: SandboxControl, database: str
     ) -> None:
         checkout, key = acme.checkout(), new_key()
         with read_only_database(database):
             refused = acme.complete(checkout, key)
-        made = acme.complete(checkout, key)
+        response = acme.complete(checkout, key)
 
         problem(refused, "service_unavailable")
         assert "Retry-After" in refused.headers
-        assert (made.status, made.replayed) == (200, False)
+        assert (response.status, response.replayed) == (200, False)
         assert stripe.summary(acme.account).charges == 1
 
-    def test_readiness_and_metrics_tell_that_purchases_are_refused(
+    def test_readiness_and_metrics_report_the_outage(
         self, acme: Shop, database: str, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        """Though all that the metrics ask can be read."""
+        """The database counts as down even though the metrics queries succeed."""
         monkeypatch.setattr(installation, "_last_read", (-installation.FRESH, []))
         with read_only_database(database):
             ready, scraped = acme.get("/readyz"), acme.get("/metrics").content.decode()
@@ -166,7 +165,7 @@ class TestAReadOnlyDatabase:
         assert "\nsarvex_database_up 0.0\n" in scraped
         assert 'sarvex_queue_length{queue="outbox"}' in scraped
 
-    def test_a_providers_event_comes_again(
+    def test_a_provider_event_is_accepted_on_redelivery(
         self, acme: Shop, stripe: SandboxControl, database: str
     ) -> None:
         acme.bought()
@@ -176,21 +175,21 @@ class TestAReadOnlyDatabase:
 
         assert acme.hear(event).status == 200
 
-    @pytest.mark.parametrize("door", ["/orders/sign-in", "/admin/login/"])
-    def test_somebody_signs_in_afterwards(self, acme: Shop, database: str, door: str) -> None:
+    @pytest.mark.parametrize("path", ["/orders/sign-in", "/admin/login/"])
+    def test_sign_in_works_after_recovery(self, acme: Shop, database: str, path: str) -> None:
         username, password = new_key("person"), "a long password"
         User.objects.create_user(username, password=password, is_staff=True)
         client = Client(raise_request_exception=False)
         form = {"username": username, "password": password}
         with read_only_database(database):
-            refused = client.post(door, form)
-        signed_in = client.post(door, form)
+            refused = client.post(path, form)
+        signed_in = client.post(path, form)
 
         assert (refused.status_code, refused.headers["Retry-After"]) == (503, "2")
         assert b"The database is unavailable" in refused.content
         assert signed_in.status_code < 500
 
-    def test_nobody_is_signed_out(self, acme: Shop, database: str) -> None:
+    def test_sessions_survive(self, acme: Shop, database: str) -> None:
         client = member_of(acme, "viewer").client
         client.raise_request_exception = False
         with read_only_database(database):

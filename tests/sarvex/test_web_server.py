@@ -19,13 +19,13 @@ from tests.shop import Shop, new_key
 pytestmark = pytest.mark.slow
 
 
-class TestAKeyInTwoLines:
-    def test_is_refused_before_it_can_name_another_request(self, shop: Shop) -> None:
+class TestRepeatedKeyHeader:
+    def test_is_rejected_instead_of_becoming_a_different_key(self, shop: Shop) -> None:
         key = new_key()
         twice = {"Idempotency-Key": key, "idempotency-key": key}
 
-        with wire(shop.url) as line:
-            response = line.send(
+        with wire(shop.url) as client:
+            response = client.send(
                 request(
                     "POST",
                     "/checkout",
@@ -37,8 +37,8 @@ class TestAKeyInTwoLines:
         assert (response.status, response.json()["code"]) == (400, "idempotency_key_invalid")
 
 
-class TestAKeptConnection:
-    def test_answers_each_request_after_refused_ones(self, shop: Shop) -> None:
+class TestKeepAliveConnection:
+    def test_serves_requests_after_rejected_ones(self, shop: Shop) -> None:
         head = {"Authorization": bearer(shop), "Content-Type": JSON}
         refused = [
             (request("POST", "/checkout", BODY, headers={"Authorization": "Bearer no"}), 401),
@@ -60,15 +60,15 @@ class TestAKeptConnection:
             ),
             (request("GET", f"/merchants/{shop.id}/orders", BODY, headers=head), 200),
         ]
-        with wire(shop.url) as line:
+        with wire(shop.url) as client:
             for sent, status in refused:
-                assert line.send(sent).reply().status == status
-                assert line.send(request("GET", "/healthz")).reply().json() == {"status": "ok"}
+                assert client.send(sent).reply().status == status
+                assert client.send(request("GET", "/healthz")).reply().json() == {"status": "ok"}
 
-    def test_answers_pipelined_requests_in_their_order(self, shop: Shop) -> None:
+    def test_serves_pipelined_requests_in_order(self, shop: Shop) -> None:
         head = {"Authorization": bearer(shop), "Content-Type": JSON}
-        with wire(shop.url) as line:
-            line.send(
+        with wire(shop.url) as client:
+            client.send(
                 request(
                     "POST", "/checkout", BODY, chunked=True, headers={"Request-Id": "1", **head}
                 )
@@ -81,19 +81,19 @@ class TestAKeptConnection:
                 + request("GET", "/healthz", headers={"Request-Id": "3"})
                 + request("POST", "/checkout", BODY, headers={"Request-Id": "4", **head})
             )
-            responses = [line.reply() for _ in range(4)]
+            responses = [client.reply() for _ in range(4)]
 
-        assert [one.status for one in responses] == [201, 401, 200, 201]
-        assert [one.headers["Request-Id"] for one in responses] == ["1", "2", "3", "4"]
+        assert [response.status for response in responses] == [201, 401, 200, 201]
+        assert [response.headers["Request-Id"] for response in responses] == ["1", "2", "3", "4"]
 
 
-class TestAKeySentTwice:
-    def test_is_one_key_that_holds_both_and_never_one_of_them(self, shop: Shop) -> None:
+class TestAmbiguousKeyHeader:
+    def test_two_values_are_never_treated_as_either_key(self, shop: Shop) -> None:
         first, second = new_key(), new_key()
         twice = f"{first}\r\nIdempotency-Key: {second}"
         head = {"Authorization": bearer(shop), "Content-Type": JSON}
-        with wire(shop.url) as line:
-            response = line.send(
+        with wire(shop.url) as client:
+            response = client.send(
                 request("POST", "/checkout", BODY, headers={"Idempotency-Key": twice, **head})
             ).reply()
 
@@ -101,11 +101,11 @@ class TestAKeySentTwice:
         for key in (first, second):
             assert shop.get(f"{{m}}/idempotency-keys/{key}").status == 404
 
-    def test_is_never_sent_with_line_breaks_in_it(self, shop: Shop) -> None:
+    def test_control_characters_are_rejected(self, shop: Shop) -> None:
         for key in ("a\0b", "a\rb"):
-            with wire(shop.url) as line:
+            with wire(shop.url) as client:
                 head = {"Authorization": bearer(shop), "Content-Type": JSON}
-                response = line.send(
+                response = client.send(
                     request("POST", "/checkout", BODY, headers={"Idempotency-Key": key, **head})
                 )
                 assert response.reply().status == 400
@@ -138,16 +138,16 @@ class TestSlowAndIdleConnections:
             for slow, head in zip(connections, cycle(heads), strict=False):
                 slow.sendall(head)
             with ThreadPoolExecutor(8) as pool:
-                told = list(pool.map(lambda _: buy(shop), range(8)))
+                statuses = list(pool.map(lambda _: buy(shop), range(8)))
             health = requests.get(f"{shop.url}/healthz", timeout=PATIENCE)
-            # Whoever sent a whole head is still being waited for; half a head is for ten seconds.
+            # Connections with complete headers stay open. Partial headers time out in ten seconds.
             for slow, head in zip(connections, cycle(heads), strict=False):
                 slow.setblocking(False)
                 if b"\r\n\r\n" in head:
                     with pytest.raises(BlockingIOError):
                         slow.recv(1)
 
-        assert told == [200] * 8
+        assert statuses == [200] * 8
         assert health.status_code == 200
         assert stripe.summary(shop.account).charges == 8
 
@@ -160,9 +160,9 @@ def buy(shop: Shop) -> int:
 class TestALongPath:
     def test_is_not_found_or_too_long(self, shop: Shop) -> None:
         for length in (10_000, 60_000, 200_000):
-            with wire(shop.url) as line:
+            with wire(shop.url) as client:
                 path = "/checkout/" + "x" * length
-                response = line.send(
+                response = client.send(
                     request("GET", path, headers={"Authorization": bearer(shop)})
                 ).reply()
                 assert response.status in (404, 414)

@@ -1,4 +1,4 @@
-"""The real web server, as the Procfile starts it: bodies in pieces, broken off and large."""
+"""The real web server, as the Procfile starts it: chunked, truncated and large bodies."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ LARGE = 1_000_000_000  # many times what the kernel buffers for a connection
 class TestAChunkedBody:
     def test_is_read_like_any_other(self, shop: Shop, stripe: SandboxControl) -> None:
         key = new_key()
-        with wire(shop.url) as line:
-            made = line.send(
+        with wire(shop.url) as client:
+            made = client.send(
                 request(
                     "POST",
                     "/checkout",
@@ -32,10 +32,10 @@ class TestAChunkedBody:
             path = f"/checkout/{made.json()['id']}/complete"
             pay = b'{"payment": {"handler": "stripe", "token": "pm_card_visa"}}'
             head = {"Authorization": bearer(shop, "agent"), "Content-Type": JSON}
-            paid = line.send(
+            paid = client.send(
                 request("POST", path, pay, chunked=True, headers={"Idempotency-Key": key, **head})
             ).reply()
-            again = line.send(
+            again = client.send(
                 request("POST", path, pay, headers={"Idempotency-Key": key, **head})
             ).reply()
 
@@ -43,29 +43,29 @@ class TestAChunkedBody:
         assert again.replayed
         assert again.content == paid.content
 
-    def test_that_is_empty_is_none(self, shop: Shop) -> None:
+    def test_may_be_empty_on_a_route_without_fields(self, shop: Shop) -> None:
         checkout = shop.checkout()
         path = f"/checkout/{checkout}/cancel"
-        with wire(shop.url) as line:
+        with wire(shop.url) as client:
             head = request("POST", path, b"", chunked=True, headers={"Authorization": bearer(shop)})
-            assert line.send(head).reply().json()["status"] == "canceled"
+            assert client.send(head).reply().json()["status"] == "canceled"
 
-    def test_is_refused_for_what_is_in_it(self, shop: Shop) -> None:
+    def test_is_validated(self, shop: Shop) -> None:
         path = f"/checkout/{shop.checkout()}/cancel"
         head = {"Authorization": bearer(shop), "Content-Type": JSON}
-        with wire(shop.url) as line:
-            unknown = line.send(
+        with wire(shop.url) as client:
+            unknown = client.send(
                 request("POST", path, b'{"a": 1}', chunked=True, headers=head)
             ).reply()
-            bad = line.send(request("POST", path, b'{"a"', chunked=True, headers=head)).reply()
+            bad = client.send(request("POST", path, b'{"a"', chunked=True, headers=head)).reply()
             head["Content-Type"] = "text/plain"
-            plain = line.send(request("POST", path, b"{}", chunked=True, headers=head)).reply()
+            plain = client.send(request("POST", path, b"{}", chunked=True, headers=head)).reply()
 
         assert problem(unknown, "invalid_request")["errors"] == {"a": ["Unknown field."]}
         problem(bad, "malformed_json")
         problem(plain, "unsupported_media_type")
 
-    def test_that_is_cut_off_begins_nothing(self, shop: Shop) -> None:
+    def test_has_no_effect_if_truncated(self, shop: Shop) -> None:
         key = new_key()
         whole = request(
             "POST",
@@ -74,15 +74,15 @@ class TestAChunkedBody:
             chunked=True,
             headers={"Authorization": bearer(shop), "Content-Type": JSON, "Idempotency-Key": key},
         )
-        with wire(shop.url) as line:
-            line.send(whole[:-12])
+        with wire(shop.url) as client:
+            client.send(whole[:-12])
 
         response = shop.call("POST", "/checkout", BASKET, role="merchant", key=key)
         assert (response.status, response.replayed) == (201, False)
 
     def test_of_a_wrong_coding_is_refused(self, shop: Shop) -> None:
         for coding in ("xchunked", "chunked, xchunked", "identity", "\x0bchunked"):
-            with wire(shop.url) as line:
+            with wire(shop.url) as client:
                 head = request(
                     "POST",
                     "/checkout",
@@ -92,11 +92,11 @@ class TestAChunkedBody:
                         "Content-Type": JSON,
                     },
                 )
-                assert line.send(head, b"".join(in_chunks(BODY))).reply().status == 400
+                assert client.send(head, b"".join(in_chunks(BODY))).reply().status == 400
 
 
 LENGTH, CHUNKED = {"Content-Length": "16"}, {"Transfer-Encoding": "chunked"}
-BROKEN_OFF = {
+TRUNCATIONS = {
     "before its first byte": (LENGTH, b""),
     "in the middle": (LENGTH, b'{"amount"'),
     "before its first chunk": (CHUNKED, b""),
@@ -107,23 +107,23 @@ BROKEN_OFF = {
 }
 
 
-def broken_off(shop: Shop, path: str, how: str, **headers: str) -> Reply:
-    """Send a request whose body breaks off, and return the answer."""
-    length, body = BROKEN_OFF[how]
+def send_truncated(shop: Shop, path: str, how: str, **headers: str) -> Reply:
+    """Send a request with a truncated body, and return the response."""
+    length, body = TRUNCATIONS[how]
     head = {"Authorization": bearer(shop), "Content-Type": JSON, **length, **headers}
-    with wire(shop.url) as line:
-        return line.send(request("POST", path, headers=head), body).end().reply()
+    with wire(shop.url) as client:
+        return client.send(request("POST", path, headers=head), body).end().reply()
 
 
-class TestABodyThatBreaksOff:
+class TestTruncatedBody:
     def test_refunds_nothing_and_leaves_the_key_free(
         self, shop: Shop, stripe: SandboxControl
     ) -> None:
         order_id, key = shop.bought(), new_key()
         path = f"/merchants/{shop.id}/orders/{order_id}/refund"
 
-        for how in BROKEN_OFF:
-            response = broken_off(shop, path, how, **{"Idempotency-Key": key})
+        for how in TRUNCATIONS:
+            response = send_truncated(shop, path, how, **{"Idempotency-Key": key})
             assert response.status == 400, how
         assert stripe.summary(shop.account).refunds == 0
         retry = shop.ask(order_id, "refund", {"amount": 1000}, key=key)
@@ -136,20 +136,20 @@ class TestABodyThatBreaksOff:
         order_id, key = shop.bought(), new_key()
         path = f"/merchants/{shop.id}/orders/{order_id}"
 
-        for how in BROKEN_OFF:
-            response = broken_off(shop, f"{path}/confirm", how, **{"Idempotency-Key": key})
+        for how in TRUNCATIONS:
+            response = send_truncated(shop, f"{path}/confirm", how, **{"Idempotency-Key": key})
             assert response.status == 400, how
         missing = shop.ask(order_id, "confirm", {"stock_available": False}, key=key)
         assert problem(missing, "invalid_transition")["violations"]
         assert shop.ask(order_id, "confirm", {"stock_available": True}).status == 200
-        for how in BROKEN_OFF:
-            response = broken_off(shop, f"{path}/ship", how, **{"Idempotency-Key": f"{key}-2"})
+        for how in TRUNCATIONS:
+            response = send_truncated(shop, f"{path}/ship", how, **{"Idempotency-Key": f"{key}-2"})
             assert response.status == 400, how
 
         shipped = shop.ask(order_id, "ship", {"carrier": "Post"}, key=f"{key}-2")
         assert shipped.json()["shipping"]["carrier"] == "Post"
 
-    def test_is_refused_where_a_body_may_be_absent_and_where_it_is_signed(self, shop: Shop) -> None:
+    def test_is_rejected_on_optional_body_and_signed_routes(self, shop: Shop) -> None:
         checkout = shop.checkout()
 
         for path in (
@@ -157,16 +157,15 @@ class TestABodyThatBreaksOff:
             f"/checkout/{checkout}/complete",
             f"/handlers/stripe/{shop.id}/events",
         ):
-            response = broken_off(shop, path, "before its first byte")
+            response = send_truncated(shop, path, "before its first byte")
             assert "bytes" in problem(response, "invalid_request")["detail"], path
 
         assert shop.get(f"/checkout/{checkout}").json()["status"] == "open"
 
-    def test_is_refused_where_a_page_sent_it(self, shop: Shop, stripe: SandboxControl) -> None:
+    def test_is_rejected_for_ui_forms(self, shop: Shop, stripe: SandboxControl) -> None:
         manager, staff, order_id = member_of(shop, "manager"), staff_of("finance"), shop.bought()
         token = "c" * 32
-        # Signed in, and with the proof that it is a page of ours: without the form, nothing else
-        # would stop the request.
+        # With a valid session and CSRF token, only the truncated form can stop the request.
         signed_in = {
             "X-CSRFToken": token,
             "X-Forwarded-Proto": "https",
@@ -180,8 +179,8 @@ class TestABodyThatBreaksOff:
         ):
             cookies = {settings.SESSION_COOKIE_NAME: person.session_id, "csrftoken": token}
             signed_in["Cookie"] = "; ".join(f"{name}={value}" for name, value in cookies.items())
-            for how in BROKEN_OFF:
-                response = broken_off(shop, path, how, **signed_in)
+            for how in TRUNCATIONS:
+                response = send_truncated(shop, path, how, **signed_in)
                 assert response.status == 400, how
                 assert "Invalid request" in response.content.decode(), how
 
@@ -202,9 +201,9 @@ class TestAnOptionalBody:
         path = f"/merchants/{shop.id}/orders/{order_id}/{action}"
         headers = {"Authorization": bearer(shop), "Idempotency-Key": key}
 
-        with wire(shop.url) as line:
-            no_length = line.send(request("POST", path, headers=headers)).reply()
-            zero_length = line.send(request("POST", path, b"", headers=headers)).reply()
+        with wire(shop.url) as client:
+            no_length = client.send(request("POST", path, headers=headers)).reply()
+            zero_length = client.send(request("POST", path, b"", headers=headers)).reply()
 
         assert no_length.status == 200
         assert shop.order(order_id)["status"] == status
@@ -217,10 +216,10 @@ class TestAnOptionalBody:
         path = f"/merchants/{shop.id}/orders/{order_id}/{action}"
         headers = {"Authorization": bearer(shop), "Idempotency-Key": key}
 
-        for how in BROKEN_OFF:
-            assert broken_off(shop, path, how, **headers).status == 400, how
-        with wire(shop.url) as line:
-            empty = line.send(request("POST", path, b"", chunked=True, headers=headers)).reply()
+        for how in TRUNCATIONS:
+            assert send_truncated(shop, path, how, **headers).status == 400, how
+        with wire(shop.url) as client:
+            empty = client.send(request("POST", path, b"", chunked=True, headers=headers)).reply()
 
         problem(empty, "invalid_request")
         assert shop.order(order_id)["status"] != status
@@ -235,20 +234,20 @@ class TestALargeBody:
         length = {"Transfer-Encoding": "chunked"} if chunked else {"Content-Length": str(LARGE)}
         head = {"Authorization": bearer(shop), "Content-Type": JSON, **length}
         piece = b"x" * 65_536
-        with wire(shop.url) as line:
-            line.send(request("POST", path.format(m=shop.id), headers=head))
-            sent = line.send_until_answered(
+        with wire(shop.url) as client:
+            client.send(request("POST", path.format(m=shop.id), headers=head))
+            sent = client.send_until_response(
                 b"10000\r\n%s\r\n" % piece if chunked else piece, at_most=LARGE
             )
-            answer = line.reply()
+            response = client.reply()
             with pytest.raises((Closed, OSError)):
-                line.reply()
+                client.reply()
 
-        problem(answer, "payload_too_large")
-        assert sent < LARGE / 10  # most of it lay in the kernel's buffers
+        problem(response, "payload_too_large")
+        assert sent < LARGE / 10  # mostly into the kernel's buffers
 
     def test_is_refused_before_it_is_sent(self, shop: Shop) -> None:
-        with wire(shop.url) as line:
+        with wire(shop.url) as client:
             head = request(
                 "POST",
                 "/checkout",
@@ -258,19 +257,19 @@ class TestALargeBody:
                     "Content-Length": str(LARGE),
                 },
             )
-            problem(line.send(head).reply(), "payload_too_large")
+            problem(client.send(head).reply(), "payload_too_large")
 
-    def test_ends_the_connection_and_nothing_of_it_is_taken_for_a_request(self, shop: Shop) -> None:
+    def test_closes_the_connection_without_parsing_it_as_a_request(self, shop: Shop) -> None:
         smuggled = request(
             "POST", "/checkout", BODY, headers={"Authorization": bearer(shop), "Content-Type": JSON}
         )
         body = smuggled.ljust(300_000, b"\n")
         before = len(shop.mutations())
-        with wire(shop.url) as line:
+        with wire(shop.url) as client:
             head = {"Authorization": bearer(shop), "Content-Type": JSON}
-            response = line.send(request("POST", "/checkout", body, headers=head)).reply()
+            response = client.send(request("POST", "/checkout", body, headers=head)).reply()
             with pytest.raises((Closed, OSError)):
-                line.send(request("GET", "/healthz")).reply()
+                client.send(request("GET", "/healthz")).reply()
 
         problem(response, "payload_too_large")
         assert response.headers["Connection"] == "close"

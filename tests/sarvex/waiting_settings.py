@@ -1,4 +1,4 @@
-"""Sarvex's settings, for a web server that waits so long for connections and locks as is wanted."""
+"""Sarvex's settings, with configurable timeouts for database connections and locks."""
 
 from __future__ import annotations
 

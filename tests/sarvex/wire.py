@@ -1,4 +1,4 @@
-"""HTTP/1.1 byte by byte, for what no client library would send."""
+"""A raw HTTP/1.1 client, for requests that no client library would send."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ JSON = "application/json"
 
 
 class Closed(Exception):
-    """The server closed the connection before a whole answer came."""
+    """The server closed the connection before the response was complete."""
 
 
 class Wire:
@@ -32,13 +32,12 @@ class Wire:
         self._read = b""
 
     def send(self, *pieces: bytes) -> Wire:
-        """Send bytes as they are."""
         for piece in pieces:
             self._socket.sendall(piece)
         return self
 
-    def send_until_answered(self, piece: bytes, *, at_most: int) -> int:
-        """Repeat a piece until an answer comes or the server hangs up; return the bytes sent."""
+    def send_until_response(self, piece: bytes, *, at_most: int) -> int:
+        """Send `piece` until the server responds or disconnects; return the bytes sent."""
         sent, left = 0, piece
         with suppress(ConnectionError):
             while sent < at_most:
@@ -50,7 +49,7 @@ class Wire:
         return sent
 
     def reply(self) -> Reply:
-        """Return the next answer. Raises `Closed`."""
+        """Return the next response. Raises `Closed`."""
         head = self._until(b"\r\n\r\n")
         first, *lines = head.decode("latin-1").split("\r\n")
         headers = CaseInsensitiveDict(dict(line.split(": ", 1) for line in lines if line))
@@ -61,7 +60,7 @@ class Wire:
         return Reply(int(first.split()[1]), headers, content)
 
     def end(self) -> Wire:
-        """Send no more; what the server answers can still be read, also where it has hung up."""
+        """Stop sending. The response can still be read, even if the server has disconnected."""
         try:
             self._socket.shutdown(socket.SHUT_WR)
         except OSError as error:
@@ -101,11 +100,11 @@ class Wire:
 @contextmanager
 def wire(url: str) -> Iterator[Wire]:
     """Open a connection for the block."""
-    one = Wire(url)
+    client = Wire(url)
     try:
-        yield one
+        yield client
     finally:
-        one.close()
+        client.close()
 
 
 def request(
@@ -116,7 +115,7 @@ def request(
     chunked: bool = False,
     headers: dict[str, str] | None = None,
 ) -> bytes:
-    """Return the bytes of a request, its headers spelt as given."""
+    """Return the bytes of a request, with its headers exactly as given."""
     lines = [f"{method} {path} HTTP/1.1", "Host: 127.0.0.1"]
     lines += [f"{name}: {value}" for name, value in (headers or {}).items()]
     if chunked:
@@ -130,7 +129,7 @@ def request(
 
 
 def in_chunks(body: bytes, size: int = 7000) -> Iterator[bytes]:
-    """Yield a body in HTTP chunks, with the last one."""
+    """Yield a body in HTTP chunks, including the terminating chunk."""
     for begin in range(0, len(body), size):
         piece = body[begin : begin + size]
         yield b"%x\r\n%s\r\n" % (len(piece), piece)
@@ -138,5 +137,4 @@ def in_chunks(body: bytes, size: int = 7000) -> Iterator[bytes]:
 
 
 def bearer(shop: Shop, role: str = "merchant") -> str:
-    """Return the header's value."""
     return f"Bearer {shop.keys[role]}"

@@ -1,4 +1,4 @@
-"""Upgrades from every release: its data opens whole and its interfaces still work."""
+"""Upgrades from every release preserve its data and interfaces."""
 
 import pytest
 

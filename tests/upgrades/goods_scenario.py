@@ -1,4 +1,4 @@
-"""Orders whose goods and money have parted, in each way that a release allows."""
+"""Orders whose refunded amounts and items disagree, in each way that a release allows."""
 
 from __future__ import annotations
 

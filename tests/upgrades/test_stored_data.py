@@ -1,4 +1,4 @@
-"""A release's database opens whole, and work that it left unfinished completes."""
+"""A release's data survives the upgrade, and its unfinished work completes."""
 
 from __future__ import annotations
 
@@ -124,10 +124,10 @@ class TestOrders:
             assert response.status == 200, response.content
             return response.json()
 
-        one = [{"index": 0, "quantity": 1}]
+        one_unit = [{"index": 0, "quantity": 1}]
 
-        halved = post("keyless", "ship", line_items=one)
-        rest = post("keyless", "refund", line_items=one, restock=True)
+        halved = post("keyless", "ship", line_items=one_unit)
+        rest = post("keyless", "refund", line_items=one_unit, restock=True)
         shipped = post("captured", "shipping", tracking_url="https://carrier.example/1")
 
         assert (halved["status"], rest["order"]["status"]) == ("confirmed", "shipped")

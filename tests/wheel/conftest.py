@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from playwright.sync_api import sync_playwright
 
-from tests.dev.conftest import clear_away, short_folder
+from tests.dev.conftest import clean_up_home, short_folder
 from tests.dev.stacks import RunningStack
 from tests.journeys.browser import launch
 from tests.wheel.installations import build_wheel, commit_working_tree, install, make_user_folder
@@ -33,7 +33,7 @@ def stack(installations):
             yield running.await_ready()
         finally:
             code = running.end()
-            clear_away(home)
+            clean_up_home(home)
         assert (code, running.processes()) == (0, []), running.printed
         assert "it starts again" not in running.printed
 

@@ -1,4 +1,4 @@
-"""A merchant at which nothing is ever begun, for the many tests of refusals."""
+"""A shared merchant for tests of rejected requests."""
 
 from __future__ import annotations
 
@@ -9,5 +9,5 @@ from tests.shop import Shop, open_shop
 
 @pytest.fixture(scope="module")
 def quiet(database: str) -> Shop:
-    """Open a merchant for the file; it may have checkouts, and never an operation."""
+    """Create one merchant per file. Tests may add checkouts to it, but no operations."""
     return open_shop("quiet")

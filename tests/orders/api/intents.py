@@ -1,4 +1,4 @@
-"""Payment intents that come into being at the provider by another way than the service's own."""
+"""Create payment intents directly at the Stripe simulator, bypassing Sarvex."""
 
 from __future__ import annotations
 
@@ -14,9 +14,10 @@ from tests.shop import Shop, new_key
 def make_intent(
     stripe: SandboxControl, shop: Shop, operation_id: str, *, confirm: bool = True
 ) -> str:
-    """Make an operation's intent, as its request would that came by another way; return its id.
+    """Create an intent with an operation's metadata but another idempotency key; return its id.
 
-    Without `confirm` the card is not tried, as when Stripe breaks between the two.
+    Without `confirm` the card is not charged, as when Stripe fails between creation and
+    confirmation.
     """
     card = {"confirm": "true", "payment_method": "pm_card_visa", "error_on_requires_action": "true"}
     response = requests.post(
@@ -33,12 +34,12 @@ def make_intent(
         timeout=PATIENCE,
     )
     response.raise_for_status()
-    made: str = response.json()["id"]
-    return made
+    intent_id: str = response.json()["id"]
+    return intent_id
 
 
 def charge_at(stripe: SandboxControl, shop: Shop, **metadata: str) -> str:
-    """Make a payment in the merchant's account, as something else in its house would."""
+    """Charge a card in the merchant's account, as another integration would."""
     data: dict[str, Any] = {
         "amount": 3500,
         "currency": "usd",
@@ -55,5 +56,5 @@ def charge_at(stripe: SandboxControl, shop: Shop, **metadata: str) -> str:
         timeout=PATIENCE,
     )
     response.raise_for_status()
-    made: str = response.json()["id"]
-    return made
+    intent_id: str = response.json()["id"]
+    return intent_id

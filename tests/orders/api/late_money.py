@@ -1,4 +1,4 @@
-"""Operations that were given up, and money that moves for them all the same."""
+"""Operations that Sarvex marks as not sent, but that the provider may still execute."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from tests.threads import Threads
 
 
 def give_up(shop: Shop, key: str) -> None:
-    """Let the operation be looked up so late that its absence counts."""
+    """Look up the key's operation late enough for its absence to mean `not_sent`."""
     operation = shop.operations(idempotency_key=key)[0]
     shop.let_time_pass(63)
     look_up.look_up(operation["id"], actor="system:test", now=database_now())
@@ -28,41 +28,41 @@ def give_up(shop: Shop, key: str) -> None:
 def accepted_again(
     shop: Shop, stripe: SandboxControl
 ) -> tuple[str, str, dict[str, Any], dict[str, Any]]:
-    """Return a checkout, its key, a try that was given up, and one that waits for a worker."""
+    """Return a checkout, its key, an attempt marked `not_sent`, and a queued retry."""
     checkout, key = shop.checkout(), new_key()
     stripe.fault("drop_before", account=shop.account, method="POST")
     first = shop.complete(checkout, key).json()
     give_up(shop, key)
-    again = shop.complete(checkout, key, headers={"Prefer": "respond-async"}).json()
-    assert again["status"] == "accepted"
-    return checkout, key, first, again
+    retry = shop.complete(checkout, key, headers={"Prefer": "respond-async"}).json()
+    assert retry["status"] == "accepted"
+    return checkout, key, first, retry
 
 
 def take_back(shop: Shop, operation: dict[str, Any]) -> Reply:
-    """Cancel an operation, under a key of its own."""
+    """Cancel an operation with a new idempotency key."""
     path = f"/merchants/{shop.id}/operations/{operation['id']}/cancel"
     return shop.call("POST", path, {}, role="merchant", key=new_key())
 
 
 def deliver(shop: Shop, key: str) -> None:
-    """Let the guardians of a key's operations look."""
+    """Run the recovery subscriber for each of the key's operations."""
     ids = Operation.objects.filter(merchant_id=shop.id, idempotency_key=key).values("id")
     for event in OutboxEvent.objects.filter(subject__in=ids, topic=ORDER_INTENT):
         guard_intention(event)
 
 
 def let_days_pass(shop: Shop, stripe: SandboxControl, days: int) -> None:
-    """Let the provider forget the keys it was told."""
+    """Advance time, so that the provider's idempotency keys expire."""
     stripe.shift_clock(days * 86_400)
     shop.let_time_pass(days * 86_400)
 
 
 def strayed(shop: Shop, stripe: SandboxControl) -> tuple[str, str, str]:
-    """Return a checkout, its key and the provider's id of a charge that came too late."""
+    """Return a checkout, its key and the provider's id of a late charge."""
     key = new_key()
     with Threads(1) as pool:
-        checkout, sent, go = held(pool, shop, stripe, key, "before")
+        checkout, sent, release = held(pool, shop, stripe, key, "before")
         give_up(shop, key)
-        go()
+        release()
         assert sent.result(PATIENCE).status == 202
     return checkout, key, Operation.objects.get(idempotency_key=key).contradicted_by

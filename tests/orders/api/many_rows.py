@@ -1,4 +1,4 @@
-"""Many orders, operations and lines of the trail at once, for lists to show."""
+"""Bulk-create orders, operations and audit entries for list tests."""
 
 from __future__ import annotations
 
@@ -8,15 +8,14 @@ from audit.models import MutationAttempt
 from orders.models import CheckoutSession, Operation, Order
 from orders.models.checkouts import new_checkout_id
 from orders.models.operations import new_operation_id
-from tests.audit.lines import a_line
+from tests.audit.lines import an_audit_entry
 from tests.idempotency.rows import a_record
 from tests.shop import Shop
 
-A_MOMENT = datetime(2026, 1, 31, 12, tzinfo=UTC)
+FIXED_TIME = datetime(2026, 1, 31, 12, tzinfo=UTC)
 
 
 def write_checkouts(shop: Shop, count: int) -> list[CheckoutSession]:
-    """Write checkouts that orders can have."""
     return CheckoutSession.objects.bulk_create(
         CheckoutSession(
             id=new_checkout_id(),
@@ -25,17 +24,17 @@ def write_checkouts(shop: Shop, count: int) -> list[CheckoutSession]:
             line_items=[],
             amount_subtotal=3500,
             amount_total=3500,
-            expires_at=A_MOMENT + timedelta(days=1),
+            expires_at=FIXED_TIME + timedelta(days=1),
         )
         for _ in range(count)
     )
 
 
 def write_orders(
-    shop: Shop, count: int, *, at: datetime = A_MOMENT, spread: timedelta = timedelta(0)
+    shop: Shop, count: int, *, at: datetime = FIXED_TIME, spread: timedelta = timedelta(0)
 ) -> list[str]:
-    """Write captured orders, all of one moment unless spread; return their ids."""
-    made = Order.objects.bulk_create(
+    """Create captured orders, `spread` apart in time, and return their ids."""
+    orders = Order.objects.bulk_create(
         Order(
             id=new_checkout_id()[-24:],
             merchant_id=shop.id,
@@ -55,18 +54,18 @@ def write_orders(
         )
         for number, checkout in enumerate(write_checkouts(shop, count))
     )
-    return [one.id for one in made]
+    return [order.id for order in orders]
 
 
 def write_operations(shop: Shop, count: int) -> list[str]:
-    """Write accepted operations, all of one moment; return their ids."""
+    """Create accepted operations with the same timestamp, and return their ids."""
     record = a_record(merchant=shop.id)
-    made = []
+    operations = []
     for checkout in write_checkouts(shop, count):
-        name = new_operation_id()
-        made.append(
+        operation_id = new_operation_id()
+        operations.append(
             Operation(
-                id=name,
+                id=operation_id,
                 merchant_id=shop.id,
                 type="charge",
                 amount=3500,
@@ -78,20 +77,20 @@ def write_operations(shop: Shop, count: int) -> list[str]:
                 record=record,
                 idempotency_key=checkout.id,
                 generation=0,
-                mutation_id=name,
-                root_id=name,
+                mutation_id=operation_id,
+                root_id=operation_id,
                 actor="agent:default",
                 request_id="req_1",
-                created_at=A_MOMENT,
+                created_at=FIXED_TIME,
             )
         )
-    return [one.id for one in Operation.objects.bulk_create(made)]
+    return [operation.id for operation in Operation.objects.bulk_create(operations)]
 
 
-def write_lines(shop: Shop, count: int) -> list[str]:
-    """Write attempts into the trail; return their ids."""
-    lines = [
-        a_line(merchant_id=shop.id, idempotency_key=f"k{number}", order_id=f"{number:024x}")
+def write_audit_entries(shop: Shop, count: int) -> list[str]:
+    """Create audit entries and return their mutation ids."""
+    entries = [
+        an_audit_entry(merchant_id=shop.id, idempotency_key=f"k{number}", order_id=f"{number:024x}")
         for number in range(count)
     ]
-    return [one.mutation_id for one in MutationAttempt.objects.bulk_create(lines)]
+    return [entry.mutation_id for entry in MutationAttempt.objects.bulk_create(entries)]

@@ -1,12 +1,12 @@
-"""Bodies of which one member is spelt as given."""
+"""Build request bodies with raw JSON in one field."""
 
 from __future__ import annotations
 
 import json
 from typing import Any
 
-# As they stand in the JSON text.
-NO_AMOUNT = [
+# Raw JSON values.
+INVALID_AMOUNTS = [
     "-1",
     "-0.0",
     "''",
@@ -36,8 +36,8 @@ NO_AMOUNT = [
 ]
 
 
-def with_member(body: dict[str, Any], path: str, text: str) -> bytes:
-    """Return a body's JSON with one member's value spelt as given, with ' for "."""
+def with_field(body: dict[str, Any], path: str, text: str) -> bytes:
+    """Return the body as JSON, with raw `text` at `path`. Single quotes become double quotes."""
     changed = json.loads(json.dumps(body))
     *outer, last = path.split(".")
     inner = changed

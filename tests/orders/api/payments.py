@@ -1,4 +1,4 @@
-"""Payments as the provider has them, and what others do to them at its own desk."""
+"""Inspect payments, and change them at the provider outside Sarvex."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def payment_of(shop: Shop, order_id: str) -> str:
 
 
 def money(shop: Shop, order_id: str) -> tuple[int, int, int, int]:
-    """Return what is refunded, refunded elsewhere, disputed and still refundable."""
+    """Return the refunded, externally refunded, disputed and refundable amounts."""
     order = shop.order(order_id)
     return (
         order["amount_refunded"],
@@ -33,12 +33,12 @@ def money(shop: Shop, order_id: str) -> tuple[int, int, int, int]:
 
 
 def lines(shop: Shop, order_id: str, kind: str) -> list[dict[str, Any]]:
-    """Return an order's lines of one kind."""
-    return [one for one in shop.mutations(order_id=order_id) if one["mutation_type"] == kind]
+    """Return an order's audit entries of one type."""
+    return [entry for entry in shop.mutations(order_id=order_id) if entry["mutation_type"] == kind]
 
 
 def capture_elsewhere(shop: Shop, stripe: SandboxControl, payment: str, amount: int) -> None:
-    """Capture a part at the provider's own desk; the rest is released."""
+    """Capture part of a payment directly at Stripe, which releases the rest."""
     captured = stripe_client(shop, stripe).v1.payment_intents.capture(
         payment, params={"amount_to_capture": amount}
     )
@@ -46,5 +46,5 @@ def capture_elsewhere(shop: Shop, stripe: SandboxControl, payment: str, amount: 
 
 
 def stripe_client(shop: Shop, stripe: SandboxControl) -> Any:
-    """Return a client of the merchant's own account, as somebody else in its house would have."""
+    """Return a Stripe SDK client for the merchant's account at the simulator."""
     return sdk.StripeClient(shop.account, base_addresses={"api": stripe.base_url})

@@ -1,4 +1,4 @@
-"""What every refusal of the API has in common, and what one must not have done."""
+"""Assertions for API errors and for the absence of side effects."""
 
 from __future__ import annotations
 
@@ -11,25 +11,25 @@ from tests.shop import Reply, Shop, new_key
 PAY: dict[str, Any] = {"payment": {"handler": "stripe", "token": "pm_card_visa"}}
 
 
-def problem(told: Reply, code: str) -> dict[str, Any]:
-    """Return the members of a refusal, having seen that it is one of this code, whole."""
-    assert told.headers["Content-Type"] == PROBLEM_TYPE, told.content[:300]
-    found: dict[str, Any] = told.json()
+def problem(response: Reply, code: str) -> dict[str, Any]:
+    """Assert that the response is a complete problem document with this code; return its body."""
+    assert response.headers["Content-Type"] == PROBLEM_TYPE, response.content[:300]
+    body: dict[str, Any] = response.json()
     kind = REFUSALS[code]
-    assert (found["code"], told.status) == (code, kind.status), found
-    assert found["status"] == told.status
-    assert found["type"] == f"urn:sarvex:problem:{code}"
-    assert found["title"] == kind.title
-    assert found["detail"]
-    assert found["retryable"] is kind.retryable
-    assert found["request_id"] == told.headers["Request-Id"] != ""
-    assert ("Retry-After" in told.headers) is kind.retryable
-    assert told.headers["Cache-Control"] == "no-store"
-    return found
+    assert (body["code"], response.status) == (code, kind.status), body
+    assert body["status"] == response.status
+    assert body["type"] == f"urn:sarvex:problem:{code}"
+    assert body["title"] == kind.title
+    assert body["detail"]
+    assert body["retryable"] is kind.retryable
+    assert body["request_id"] == response.headers["Request-Id"] != ""
+    assert ("Retry-After" in response.headers) is kind.retryable
+    assert response.headers["Cache-Control"] == "no-store"
+    return body
 
 
-def begins_nothing(shop: Shop, stripe: SandboxControl, checkout: str, key: str) -> None:
-    """See that refused requests left no trace, and that their key is free for a right one."""
+def assert_no_effect(shop: Shop, stripe: SandboxControl, checkout: str, key: str) -> None:
+    """Assert that rejected requests had no effect, and that their key can still be used."""
     assert shop.operations() == []
     assert stripe.requests(account=shop.account) == []
     assert shop.get(f"{{m}}/idempotency-keys/{key}").status == 404
@@ -40,18 +40,18 @@ def begins_nothing(shop: Shop, stripe: SandboxControl, checkout: str, key: str) 
 
 
 def create(shop: Shop, body: Any = None, **options: Any) -> Reply:
-    """Ask for a checkout with a body as it is."""
+    """Send an arbitrary body to create a checkout."""
     return shop.call("POST", "/checkout", body, role="merchant", **options)
 
 
 def complete_raw(shop: Shop, checkout: str, key: str | None = None, **options: Any) -> Reply:
-    """Ask to complete a checkout with a body as it is."""
+    """Send an arbitrary body to complete a checkout."""
     key = new_key() if key is None else key
     return shop.call("POST", f"/checkout/{checkout}/complete", key=key, **options)
 
 
-def why(told: Reply) -> str:
-    """Return why the outcome is not known."""
-    assert told.status == 202, told.content
-    code: str = told.json()["error"]["code"]
+def why(response: Reply) -> str:
+    """Return the error code of a 202, which explains why the outcome is unknown."""
+    assert response.status == 202, response.content
+    code: str = response.json()["error"]["code"]
     return code

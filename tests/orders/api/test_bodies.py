@@ -1,4 +1,4 @@
-"""Bodies: JSON in UTF-8 that every reader reads alike, and nothing else."""
+"""Request bodies must be unambiguous JSON in UTF-8."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from django.conf import settings
 from django.test import Client
 
 from orders.sandbox.client import SandboxControl
-from tests.orders.api.problems import PAY, begins_nothing, complete_raw, create, problem
+from tests.orders.api.problems import PAY, assert_no_effect, complete_raw, create, problem
 from tests.shop import BASKET, Shop, new_key
 
 pytestmark = pytest.mark.slow
@@ -61,17 +61,17 @@ MALFORMED: dict[str, bytes] = {
 
 class TestMalformedJson:
     @pytest.mark.parametrize("body", MALFORMED.values(), ids=MALFORMED.keys())
-    def test_is_refused_by_every_route_that_reads_one(self, quiet: Shop, body: bytes) -> None:
+    def test_is_rejected_by_every_route_with_a_body(self, quiet: Shop, body: bytes) -> None:
         checkout = quiet.checkout()
 
         problem(complete_raw(quiet, checkout, raw=body), "malformed_json")
         problem(create(quiet, raw=body), "malformed_json")
         cancel = quiet.call("POST", f"/checkout/{checkout}/cancel", raw=body)
         problem(cancel, "malformed_json")
-        seen = quiet.call("GET", f"/checkout/{checkout}", role="agent")
-        assert seen.json()["status"] == "open"
+        response = quiet.call("GET", f"/checkout/{checkout}", role="agent")
+        assert response.json()["status"] == "open"
 
-    def test_begins_nothing_and_does_not_burn_the_key(
+    def test_has_no_effect_and_leaves_the_key_unused(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -79,25 +79,25 @@ class TestMalformedJson:
         for body in MALFORMED.values():
             complete_raw(acme, checkout, key, raw=body)
 
-        begins_nothing(acme, stripe, checkout, key)
+        assert_no_effect(acme, stripe, checkout, key)
 
 
-class TestABodyThatIsNoObject:
+class TestNonObjectBody:
     def test_is_refused(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key = acme.checkout(), new_key()
 
         for body in (b"[]", b'["payment"]', b'"payment"', b"1", b"true", b"null", b'""', b"[{}]"):
-            for told in (
+            for response in (
                 complete_raw(acme, checkout, key, raw=body),
                 create(acme, raw=body),
                 acme.call("POST", f"/checkout/{checkout}/cancel", raw=body),
             ):
-                assert list(problem(told, "invalid_request")["errors"]) == ["body"]
+                assert list(problem(response, "invalid_request")["errors"]) == ["body"]
 
         assert acme.get(f"/checkout/{checkout}").json()["status"] == "open"
-        begins_nothing(acme, stripe, checkout, key)
+        assert_no_effect(acme, stripe, checkout, key)
 
-    def test_may_be_absent_only_where_nothing_is_asked(self, acme: Shop) -> None:
+    def test_may_be_absent_only_if_no_field_is_required(self, acme: Shop) -> None:
         checkout = acme.checkout()
 
         response = complete_raw(acme, checkout)
@@ -106,7 +106,7 @@ class TestABodyThatIsNoObject:
         assert list(problem(response, "invalid_request")["errors"]) == ["body"]
         assert canceled.status == 200
 
-    def test_is_never_taken_for_a_full_refund(self, acme, stripe):
+    def test_is_never_treated_as_a_full_refund(self, acme, stripe):
         path = f"/merchants/{acme.id}/orders/{acme.bought()}/refund"
 
         response = acme.call("POST", path, role="merchant", key=new_key())
@@ -165,26 +165,25 @@ class TestAnOmittedBody:
         assert acme.order(order_id)["amount_captured"] == captured
 
 
-class BrokenOff(BytesIO):
-    """A body as web servers give it that tell of a lost connection by an error."""
+class BrokenStream(BytesIO):
+    """An input stream from a web server that raises on a lost connection."""
 
     def read(self, size: int | None = -1) -> bytes:
-        """Find that the connection is gone."""
         raise OSError("the connection was lost")
 
 
-class TestABodyThatTheWebServerGaveUp:
+class TestInterruptedBody:
     @pytest.mark.parametrize(
         "length", [{"CONTENT_LENGTH": "16"}, {"HTTP_TRANSFER_ENCODING": "chunked"}]
     )
-    def test_begins_nothing(
+    def test_has_no_effect(
         self, acme: Shop, stripe: SandboxControl, length: dict[str, Any]
     ) -> None:
         order_id, key = acme.bought(), new_key()
         environ: dict[str, Any] = {
             "HTTP_AUTHORIZATION": f"Bearer {acme.keys['merchant']}",
             "HTTP_IDEMPOTENCY_KEY": key,
-            "wsgi.input": BrokenOff(),
+            "wsgi.input": BrokenStream(),
             **length,
         }
 
@@ -210,20 +209,20 @@ OTHER_MEDIA: dict[str, tuple[str, bytes]] = {
 }
 
 
-class TestAnotherMediaType:
-    def test_is_refused(self, acme: Shop, stripe: SandboxControl) -> None:
+class TestMediaType:
+    def test_other_than_json_is_rejected(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key = acme.checkout(), new_key()
         cancel = f"/checkout/{checkout}/cancel"
 
         for content_type, body in OTHER_MEDIA.values():
-            for told in (
+            for response in (
                 complete_raw(acme, checkout, key, raw=body, content_type=content_type),
                 create(acme, raw=body, content_type=content_type),
                 acme.call("POST", cancel, raw=body, content_type=content_type),
             ):
-                problem(told, "unsupported_media_type")
+                problem(response, "unsupported_media_type")
 
-        begins_nothing(acme, stripe, checkout, key)
+        assert_no_effect(acme, stripe, checkout, key)
 
     @pytest.mark.parametrize("encoding", ["gzip", "br", "deflate", "identity, gzip", "GZIP"])
     def test_is_refused_for_a_compressed_body(self, quiet: Shop, encoding: str) -> None:
@@ -243,12 +242,12 @@ class TestAnotherMediaType:
             "application/json ; charset=utf8",
         ],
     )
-    def test_is_not_what_json_in_utf_8_is(self, quiet: Shop, content_type: str) -> None:
+    def test_accepts_every_spelling_of_utf_8_json(self, quiet: Shop, content_type: str) -> None:
         response = create(quiet, raw=json.dumps(BASKET).encode(), content_type=content_type)
 
         assert response.status == 201
 
-    def test_is_the_same_request_whatever_is_accepted_in_return(
+    def test_accept_header_does_not_affect_a_replay(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -264,35 +263,35 @@ class TestALargeBody:
     def test_is_refused_above_256_kib_and_read_below(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        most = settings.DATA_UPLOAD_MAX_MEMORY_SIZE
+        limit = settings.DATA_UPLOAD_MAX_MEMORY_SIZE
         checkout, key = acme.checkout(), new_key()
-        fitting = json.dumps(PAY).encode().ljust(most)
+        fitting = json.dumps(PAY).encode().ljust(limit)
 
         over = complete_raw(acme, checkout, key, raw=fitting + b" ")
         response = complete_raw(acme, checkout, key, raw=fitting)
 
-        assert most == 256 * 1024
+        assert limit == 256 * 1024
         problem(over, "payload_too_large")
         assert over.headers["Connection"] == "close"
         assert response.status == 200
         assert acme.complete(checkout, key).replayed
 
-    def test_is_refused_whatever_it_is_said_to_be(self, quiet: Shop) -> None:
+    def test_is_rejected_regardless_of_content_type(self, quiet: Shop) -> None:
         response = create(quiet, raw=b"x" * 300_000, content_type="text/plain")
 
         problem(response, "payload_too_large")
 
-    def test_has_room_for_fewer_long_names_in_other_scripts(self, quiet: Shop) -> None:
+    def test_limit_counts_bytes_not_characters(self, quiet: Shop) -> None:
         line = {"sku": "S" * 100, "name": "漢" * 200, "quantity": 1, "unit_amount": 1000}
         responses = [
             create(quiet, raw=json.dumps(body, ensure_ascii=False).encode())
-            for body in ({**BASKET, "line_items": [line] * most} for most in (300, 500))
+            for body in ({**BASKET, "line_items": [line] * count} for count in (300, 500))
         ]
 
         assert responses[0].status == 201
         problem(responses[1], "payload_too_large")
 
-    def test_has_room_for_the_largest_session(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_limit_fits_the_largest_checkout(self, acme: Shop, stripe: SandboxControl) -> None:
         line = {"sku": "S" * 100, "name": "n" * 200, "quantity": 1, "unit_amount": 1000}
         body: dict[str, Any] = {
             "currency": "usd",
@@ -319,7 +318,7 @@ TINY = {"quantity": 1, "unit_amount": 1}
 
 
 class TestText:
-    def test_is_kept_as_it_was_sent(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_is_stored_unchanged(self, acme: Shop, stripe: SandboxControl) -> None:
         for name in ("Zo\u00eb", "漢字 🐶", "\u202ertl", "=A(1)", " spaced ", "'; DROP", "\ufffd"):
             checkout = acme.checkout(buyer={"name": name}, metadata={name: name})
             order = acme.complete(checkout, new_key()).json()

@@ -24,12 +24,12 @@ from tests.vat_shop import units
 pytestmark = pytest.mark.slow
 
 FORM = "application/x-www-form-urlencoded"
-# Routes that answer anyone. All others must refuse or redirect.
+# Public routes. All others must reject the request or redirect it.
 PUBLIC = re.compile(
     r"/(healthz|readyz|metrics|openapi\.json|docs|\.well-known/.*|account/[^/]+/sign-in"
     r"|onboarding/return|(orders|admin)/(sign-in|login/|password/forgot|password/reset|invitation))"
 )
-# Values for the parameters that name nothing of a buyer's.
+# Values for route parameters that do not identify a buyer's data.
 PREFIXES = ["crd", "we", "ci", "ben", "wd", "pyt", "com", "mut", "orq"]
 FILLERS = [
     *(f"{prefix}_{'0' * 32}" for prefix in PREFIXES),

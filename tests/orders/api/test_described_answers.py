@@ -1,6 +1,6 @@
-"""Every success of every route is answered once, as the OpenAPI document describes it.
+"""Exercise every documented success response of every route.
 
-`tests.shop` judges each answer that any test gets; here none is left out.
+`tests.shop` validates each response against the OpenAPI document. This file ensures full coverage.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from tests.cards import issuing_of, new_card, post_card
 from tests.confirmations import post_intent
 from tests.mandates import change_mandate, set_limits
 from tests.order_requests import current, decide, requested, send_request
-from tests.orders.api.rest.test_catalogue import ask_catalogue
+from tests.orders.api.rest.test_catalogue import exercise_catalogue
 from tests.orders.payments.outcomes.test_hand_offs import CANCEL, HandOff
 from tests.orders.payouts.test_beneficiaries import post_link
 from tests.payouts import new_payee, post_beneficiary
@@ -28,8 +28,8 @@ pytestmark = pytest.mark.slow
 LATER = {"Prefer": "respond-async"}
 
 
-def ask_checkouts_and_keys(shop: Shop) -> None:
-    """Buy, and fail to hear whether; cancel a checkout; read it all."""
+def exercise_checkouts_and_keys(shop: Shop) -> None:
+    """Complete checkouts, including with a lost response, cancel one, and read the results."""
     key = new_key()
     checkout = shop.checkout(shipping_address={"line1": "1 Main St", "country": "US"})
     shop.complete(checkout, key, buyer={"email": "ada@example.com"})
@@ -41,8 +41,8 @@ def ask_checkouts_and_keys(shop: Shop) -> None:
     shop.get(f"{{m}}/idempotency-keys/{key}")
 
 
-def ask_orders(shop: Shop, stripe: SandboxControl) -> None:
-    """Move an order's money every way, at once and by a worker, and read what was written."""
+def exercise_orders(shop: Shop, stripe: SandboxControl) -> None:
+    """Run each order action synchronously and asynchronously, and read the results."""
     buyer = {"email": "ada@example.com"}
     order, _likely_duplicate = shop.bought(buyer=buyer), shop.bought(buyer=buyer)
     for verb in ("confirm", "ship", "refund"):
@@ -68,7 +68,7 @@ def ask_orders(shop: Shop, stripe: SandboxControl) -> None:
         assert shop.get(f"{{m}}/{path}").json()["data"], path
 
 
-def ask_requests(shop: Shop, stripe: SandboxControl) -> None:
+def exercise_requests(shop: Shop, stripe: SandboxControl) -> None:
     """Request a cancellation twice, decline it, and accept others with and without a response."""
     order = shop.bought()
     request = requested(shop, order)
@@ -85,8 +85,8 @@ def ask_requests(shop: Shop, stripe: SandboxControl) -> None:
     decide(shop, unknown, "accept")
 
 
-def ask_webhooks(shop: Shop) -> None:
-    """Have an endpoint, and do everything to it."""
+def exercise_webhooks(shop: Shop) -> None:
+    """Create a webhook endpoint and use each of its routes."""
     webhooks = f"/merchants/{shop.id}/webhook-endpoints"
     body = {"url": "https://shop.invalid/"}
     endpoint = shop.call("POST", webhooks, body, role="merchant").json()["id"]
@@ -105,7 +105,7 @@ def ask_webhooks(shop: Shop) -> None:
     shop.call("DELETE", f"{webhooks}/{endpoint}", role="merchant")
 
 
-def ask_spending(shop: Shop) -> None:
+def exercise_spending(shop: Shop) -> None:
     """Use every route of mandates, payouts, cards and confirmations; lose each write's response."""
     payee, issuing = new_payee(shop), issuing_of(shop)
     payout = payee.pay().json()["payout_id"]
@@ -143,16 +143,16 @@ def ask_spending(shop: Shop) -> None:
 
 
 class TestEverySuccess:
-    def test_is_as_described(self, stripe: SandboxControl) -> None:
-        described.answered.clear()
+    def test_matches_the_openapi_document(self, stripe: SandboxControl) -> None:
+        described.validated.clear()
         shop = open_shop("acme", confirm="manual")
 
-        ask_checkouts_and_keys(shop)
-        ask_orders(shop, stripe)
-        ask_requests(shop, stripe)
-        ask_webhooks(shop)
-        ask_spending(shop)
-        ask_catalogue(shop)
+        exercise_checkouts_and_keys(shop)
+        exercise_orders(shop, stripe)
+        exercise_requests(shop, stripe)
+        exercise_webhooks(shop)
+        exercise_spending(shop)
+        exercise_catalogue(shop)
 
         successes = {
             (operation["operationId"], int(status))
@@ -161,11 +161,11 @@ class TestEverySuccess:
             for status in operation["responses"]
             if int(status) < 300
         }
-        assert successes - described.answered == set()
+        assert successes - described.validated == set()
 
 
-class TestAnAnswer:
-    def test_fails_with_a_member_that_is_not_described(self, acme: Shop) -> None:
+class TestResponseValidation:
+    def test_rejects_an_undocumented_field(self, acme: Shop) -> None:
         order = acme.order(acme.bought())
         schema = {"$ref": "#/components/schemas/Order"}
 

@@ -1,4 +1,4 @@
-"""Every failure is a problem document, whoever noticed it."""
+"""Every error is a problem document, whichever layer raises it."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ UNKNOWN = [
 ]
 
 
-class TestAnUnknownAddress:
+class TestUnknownPath:
     @pytest.mark.parametrize("debug", [False, True])
     def test_is_not_found(self, quiet: Shop, monkeypatch: pytest.MonkeyPatch, debug: bool) -> None:
         monkeypatch.setattr(settings, "DEBUG", debug)
@@ -60,8 +60,8 @@ class TestAnUnknownAddress:
                 assert len(response.content) < 500
 
 
-class TestSomethingThatIsNotThere:
-    def test_is_not_found_whoever_asks_and_in_the_same_words_as_what_is_anothers(
+class TestMissingResource:
+    def test_is_indistinguishable_from_another_merchants(
         self, acme: Shop, rival: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -80,18 +80,18 @@ class TestSomethingThatIsNotThere:
             ),
             (f"/merchants/{acme.id}/orders", "/merchants/no-such-merchant/orders"),
         ]
-        for theirs, nobodys in pairs:
+        for foreign, missing in pairs:
             for role in rival.keys:
-                responses = [rival.call("GET", path, role=role) for path in (theirs, nobodys)]
-                words = [problem(one, "not_found")["detail"] for one in responses]
-                assert words[0] == words[1]
+                responses = [rival.call("GET", path, role=role) for path in (foreign, missing)]
+                details = [problem(response, "not_found")["detail"] for response in responses]
+                assert details[0] == details[1]
 
     def test_is_not_found_for_a_key_of_ten_thousand_characters(self, quiet: Shop) -> None:
         path = f"/merchants/{quiet.id}/idempotency-keys/{'k' * 10_000}"
 
         problem(quiet.call("GET", path, role="merchant"), "not_found")
 
-    def test_does_not_burn_the_key(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_leaves_the_key_unused(self, acme: Shop, stripe: SandboxControl) -> None:
         key = new_key()
 
         problem(acme.complete(A_CHECKOUT, key), "not_found")
@@ -101,30 +101,30 @@ class TestSomethingThatIsNotThere:
         assert acme.complete(acme.checkout(), key).status == 200
 
 
-class TestAStranger:
+class TestAuthentication:
     @pytest.mark.parametrize(
         "authorization",
         ["", "Bearer", "Bearer ", "Bearer nonsense", "Basic YTpi", "svx_agent_00000000_x", "\x00"],
     )
-    def test_is_told_how_to_sign_in(self, quiet: Shop, authorization: str) -> None:
+    def test_failure_returns_a_bearer_challenge(self, quiet: Shop, authorization: str) -> None:
         headers = {"Authorization": authorization}
         for method, path in (("GET", f"/merchants/{quiet.id}/orders"), ("POST", "/checkout")):
             response = quiet.call(method, path, headers=headers)
             problem(response, "unauthenticated")
             assert response.headers["WWW-Authenticate"].startswith("Bearer")
 
-    def test_is_refused_before_its_body_is_read(self, quiet: Shop) -> None:
+    def test_is_checked_before_the_body(self, quiet: Shop) -> None:
         response = quiet.call("POST", "/checkout", raw=b"{", token="nonsense")
 
         problem(response, "unauthenticated")
 
-    def test_is_refused_without_an_authorization_header(self) -> None:
+    def test_requires_an_authorization_header(self) -> None:
         response = Client().get("/merchants/acme/orders")
 
         assert response.status_code == 401
         assert response["Content-Type"] == "application/problem+json"
 
-    def test_is_let_in_whatever_the_case_of_the_scheme(self, quiet: Shop) -> None:
+    def test_scheme_is_case_insensitive(self, quiet: Shop) -> None:
         headers = {"Authorization": f"bEARER   {quiet.keys['merchant']} "}
 
         response = quiet.call("GET", f"/merchants/{quiet.id}/orders", headers=headers)
@@ -153,15 +153,15 @@ class TestAWrongMethod:
             ("/docs", "GET"),
         ],
     )
-    def test_is_told_what_is_allowed_and_changes_nothing(
+    def test_returns_the_allow_header_and_changes_nothing(
         self, quiet: Shop, path: str, allowed: str
     ) -> None:
         checkout = quiet.checkout()
         path = path.format(m=quiet.id, checkout=checkout)
-        trail = len(quiet.mutations())
+        entry_count = len(quiet.mutations())
         others = {"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "TRACE", "BREW"} - {allowed}
         if path == f"/checkout/{checkout}":
-            others.remove("POST")  # which changes a checkout
+            others.remove("POST")  # POST updates a checkout
 
         for method in others - ({"HEAD"} if allowed == "GET" else set()):
             response = quiet.call(method, path, PAY, role="merchant", key=new_key())
@@ -175,12 +175,12 @@ class TestAWrongMethod:
         assert response.status < 500
         assert allowed in response.headers["Allow"].split(", ")
         assert quiet.get(f"/checkout/{checkout}").json()["status"] == "open"
-        assert len(quiet.mutations()) == trail
+        assert len(quiet.mutations()) == entry_count
 
 
-class TestADefectOfOurOwn:
+class TestInternalError:
     @pytest.mark.parametrize("debug", [False, True])
-    def test_is_told_without_its_insides(
+    def test_reveals_no_details(
         self, acme: Shop, monkeypatch: pytest.MonkeyPatch, debug: bool
     ) -> None:
         monkeypatch.setattr(settings, "DEBUG", debug)
@@ -188,18 +188,18 @@ class TestADefectOfOurOwn:
         monkeypatch.setattr(checkouts, "pay", _raise)
         monkeypatch.setattr(replay_cache, "is_up", _raise)
 
-        told = [
+        responses = [
             acme.get("{m}/orders"),
             acme.complete(acme.checkout(), new_key()),
             acme.get("/readyz"),
         ]
 
-        for one in told:
-            problem(one, "internal_error")
-            assert b"secret-of-the-trade" not in one.content
-            assert b"Traceback" not in one.content
+        for response in responses:
+            problem(response, "internal_error")
+            assert b"secret-of-the-trade" not in response.content
+            assert b"Traceback" not in response.content
 
-    def test_does_not_burn_the_key(
+    def test_leaves_the_key_unused(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -211,19 +211,17 @@ class TestADefectOfOurOwn:
         assert stripe.summary(acme.account).charges == 1
 
 
-class TestADatabaseOutOfReach:
-    def test_is_told_as_unavailable_and_to_be_tried_again(
-        self, acme: Shop, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
+class TestUnreachableDatabase:
+    def test_returns_a_retryable_503(self, acme: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(orders, "page", _lose_the_database)
 
-        found = problem(acme.get("{m}/orders"), "service_unavailable")
+        error = problem(acme.get("{m}/orders"), "service_unavailable")
 
-        assert "password" not in str(found)
+        assert "password" not in str(error)
 
 
 class TestATrailingSlash:
-    def test_changes_nothing_and_redirects_nobody(
+    def test_is_ignored_without_a_redirect(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         for debug in (False, True):
@@ -243,7 +241,7 @@ class TestATrailingSlash:
                 assert with_slash.content == without.content
             assert acme.get("/nothing/").status == 404
 
-    def test_belongs_to_an_idempotency_key_that_ends_with_one(
+    def test_is_kept_if_part_of_an_idempotency_key(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         key = new_key("a/b") + "/"
@@ -254,16 +252,18 @@ class TestATrailingSlash:
             response = acme.get(f"{{m}}/idempotency-keys/{sent}")
             assert response.json()["idempotency_key"] == sent
 
-    def test_is_no_part_of_one_that_does_not(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_is_ignored_after_other_idempotency_keys(
+        self, acme: Shop, stripe: SandboxControl
+    ) -> None:
         acme.complete(acme.checkout(), "a")
 
         assert acme.get("{m}/idempotency-keys/a/").json()["idempotency_key"] == "a"
         assert acme.get("{m}/idempotency-keys/a//").json()["idempotency_key"] == "a"
 
 
-class TestARefusal:
+class TestErrorResponse:
     @pytest.mark.parametrize(
-        ("code", "request_of"),
+        ("code", "overrides"),
         [
             ("invalid_request", {"raw": b"{}"}),
             ("malformed_json", {"raw": b"{"}),
@@ -275,15 +275,15 @@ class TestARefusal:
             ("unsupported_media_type", {"raw": b"{}", "content_type": "text/plain"}),
         ],
     )
-    def test_echoes_the_key(self, quiet: Shop, code: str, request_of: dict[str, Any]) -> None:
+    def test_echoes_the_key(self, quiet: Shop, code: str, overrides: dict[str, Any]) -> None:
         key, path = new_key(), f"/checkout/{quiet.checkout()}/complete"
 
-        response = quiet.call(**{"method": "POST", "path": path, "key": f'"{key}"', **request_of})
+        response = quiet.call(**{"method": "POST", "path": path, "key": f'"{key}"', **overrides})
 
         problem(response, code)
         assert response.headers["Idempotency-Key"] == key
 
-    def test_tells_of_more_parameters_than_anybody_means(self, quiet: Shop) -> None:
+    def test_is_returned_for_too_many_query_parameters(self, quiet: Shop) -> None:
         query = "&".join(f"p{number}=1" for number in range(2000))
 
         problem(quiet.get(f"{{m}}/orders?{query}"), "invalid_request")

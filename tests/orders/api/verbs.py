@@ -1,4 +1,4 @@
-"""Orders that a verb may be asked of, and what the provider was sent for it."""
+"""Set up and inspect captures, voids and refunds."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Any
 from orders.sandbox.client import SandboxControl
 from tests.shop import Shop
 
-# Where each verb's request goes at the provider.
+# Stripe's path for each operation type.
 PATHS = {
     "capture": "/v1/payment_intents/*/capture",
     "void": "/v1/payment_intents/*/cancel",
@@ -17,20 +17,20 @@ PATHS = {
 
 
 def ready(shop: Shop, verb: str) -> str:
-    """Return an order that the verb may be asked of."""
+    """Return the id of an order that allows this operation type."""
     return shop.bought(capture="automatic" if verb == "refund" else "manual")
 
 
 def state(shop: Shop, order_id: str) -> tuple[str, str]:
-    """Return an order's status and its payment's."""
+    """Return the order status and the payment status."""
     order = shop.order(order_id)
     return order["status"], order["payment"]["status"]
 
 
 def sent(stripe: SandboxControl, shop: Shop, verb: str) -> list[dict[str, Any]]:
-    """Return the requests of a verb that the provider has got, oldest first."""
+    """Return the provider's received requests of this operation type, oldest first."""
     return [
-        one
-        for one in stripe.requests(account=shop.account)
-        if one["method"] == "POST" and fnmatch(one["path"], PATHS[verb])
+        request
+        for request in stripe.requests(account=shop.account)
+        if request["method"] == "POST" and fnmatch(request["path"], PATHS[verb])
     ]

@@ -10,7 +10,7 @@ from tests.buyer import EMAIL
 from tests.buyer_accounts import a_buyer, a_connection
 from tests.oauth import token_for
 from tests.orders.erasure.scans import erase
-from tests.orders.erasure.test_erase_buyer import refusal
+from tests.orders.erasure.test_erase_buyer import erase_error
 
 pytestmark = pytest.mark.slow
 
@@ -49,7 +49,7 @@ def test_changes_nothing_in_a_dry_run_and_then_queues_the_removal(acme, assistan
     consent = assistant.grant()
     gift_id = assistant.cart(buyer={"email": FRIEND})
     assistant.token = token_for(assistant.connection)  # a used one is cached for a few seconds
-    assert "pass --yes" in refusal(acme, "--email", EMAIL, "--force")
+    assert "pass --yes" in erase_error(acme, "--email", EMAIL, "--force")
 
     output = erase(acme.id, "--email", EMAIL, "--yes", "--force")
 

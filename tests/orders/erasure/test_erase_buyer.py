@@ -49,7 +49,7 @@ def buyer_of(order_id):
     return Order.objects.get(id=order_id).buyer
 
 
-def refusal(shop, *options):
+def erase_error(shop, *options):
     """Return the command's error, having checked that the database is unchanged."""
     before = everything()
     with pytest.raises(CommandError) as caught:
@@ -122,14 +122,14 @@ class TestSelection:
             erase(acme.id, *options, "--yes")
 
     def test_does_not_reach_another_merchants_order(self, acme, rival):
-        assert "has no order" in refusal(acme, "--order", rival.bought(), "--yes")
+        assert "has no order" in erase_error(acme, "--order", rival.bought(), "--yes")
 
 
 class TestRunning:
     def test_changes_nothing_without_yes_and_nothing_the_second_time(self, acme, email):
         order_id = acme.bought(buyer={"email": email})
 
-        assert "pass --yes" in refusal(acme, "--email", email)
+        assert "pass --yes" in erase_error(acme, "--email", email)
         preview = erase(acme.id, "--email", email, "--dry-run", "--yes")
         assert ("orders: 1" in preview, buyer_of(order_id)) == (True, {"email": email})
         assert "Erased." in erase(acme.id, "--email", email, "--yes")
@@ -193,7 +193,7 @@ class TestRefusing:
         stripe.fault("drop_after", account=acme.account, method="POST")
         operation = acme.complete(checkout_id, key).json()
 
-        error = refusal(acme, "--email", email, "--yes", "--force")
+        error = erase_error(acme, "--email", email, "--yes", "--force")
 
         assert f"The charge {operation['id']} is indeterminate" in error
         assert acme.complete(checkout_id, key).status == 200
@@ -202,7 +202,7 @@ class TestRefusing:
     def test_waits_for_a_refund_request(self, acme, email):
         request = asked_by(staff_of("support"), acme.bought(buyer={"email": email}))
 
-        assert request.id in refusal(acme, "--email", email, "--yes", "--force")
+        assert request.id in erase_error(acme, "--email", email, "--yes", "--force")
 
     def test_needs_force_for_orders_that_are_not_finished(self, acme, stripe, email):
         created(acme)
@@ -212,7 +212,7 @@ class TestRefusing:
         stripe.dispute(acme.order(digital)["payment"]["reference"], account=acme.account)
         acme.deliver_events()
 
-        error = refusal(acme, "--email", email, "--yes")
+        error = erase_error(acme, "--email", email, "--yes")
 
         assert "pass --force" in error
         assert f"{unshipped} has not been shipped" in error
@@ -228,7 +228,7 @@ class TestRefusing:
         for order_id in pair:
             assert acme.ask(order_id, "ship").status == 200
 
-        error = refusal(acme, "--order", pair[0], "--yes")
+        error = erase_error(acme, "--order", pair[0], "--yes")
 
         assert "pass --force" in error
         assert f"Order {pair[0]} may be a duplicate of {pair[1]}" in error
@@ -252,10 +252,10 @@ class TestRefusing:
         connect(acme, woo)
         try:
             order_id = buy(acme, buyer={"email": email})
-            assert "has not reached the store" in refusal(acme, "--email", email, "--yes")
+            assert "has not reached the store" in erase_error(acme, "--email", email, "--yes")
             row = StoreOrder.objects.filter(order=order_id)
             row.update(lease_until=Now() + timedelta(hours=1))
-            assert "being synced" in refusal(acme, "--email", email, "--yes", "--force")
+            assert "being synced" in erase_error(acme, "--email", email, "--yes", "--force")
             row.update(lease_until=None)
             sync_due()
             assert acme.ask(order_id, "ship").status == 200
@@ -274,7 +274,7 @@ class TestRefusing:
         acme.bought(buyer={"email": email})
         monkeypatch.setattr(redis_backoff, "_resting_until", float("inf"))
 
-        assert "Redis does not respond" in refusal(acme, "--email", email, "--yes")
+        assert "Redis does not respond" in erase_error(acme, "--email", email, "--yes")
 
 
 def test_the_triggers_allow_only_an_erasure_and_only_of_personal_fields(acme, stripe, email):

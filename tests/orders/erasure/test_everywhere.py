@@ -1,4 +1,4 @@
-"""One buyer leaves data in every way there is, and is erased."""
+"""A buyer stores personal data through every feature, and is then erased."""
 
 import io
 import json

@@ -1,4 +1,4 @@
-"""Commands that make merchants, keys and people: what they cannot take they say in one line."""
+"""Commands that create merchants, API keys and users reject bad input with a one-line error."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ pytestmark = pytest.mark.slow
 
 A_LINE_BREAK = "an\nna"
 USERNAMES = ["", A_LINE_BREAK, "anna\n", "a" * 300, "anna smith", "an\0na", "anna\u3164"]
-LIKE_PEOPLE = {
+USER_LOOKALIKES = {
     "the same": "anna@pages",
     "full width": "anna＠pages",
     "small": "anna﹫pages",
@@ -23,59 +23,59 @@ LIKE_PEOPLE = {
     "capital letters": "anna@Pages",
     "accents": "anna@pagés",
     "Cyrillic letters": "anna@раgеs",
-    "an unseen letter": "anna@pages\u3164",
-    "an unseen mark": "anna@pages\u034f",
+    "an invisible letter": "anna@pages\u3164",
+    "an invisible mark": "anna@pages\u034f",
     "more after it": "anna@pages.",
 }
 
 
-def refusal(*words: str) -> str:
-    """Return the line with which a command ends that cannot do what it was asked."""
-    with pytest.raises(CommandError) as refused:
-        call_command(*words, stdout=StringIO())
-    line = str(refused.value)
+def command_error(*arguments: str) -> str:
+    """Run a command that must fail, and return its one-line error."""
+    with pytest.raises(CommandError) as raised:
+        call_command(*arguments, stdout=StringIO())
+    line = str(raised.value)
     assert line
     assert "\n" not in line
-    assert refused.value.returncode == 1
+    assert raised.value.returncode == 1
     return line
 
 
 class TestAUsername:
     @pytest.mark.parametrize("username", USERNAMES)
-    def test_that_nobody_could_type_is_refused(self, acme: Shop, username: str) -> None:
-        for words in (
+    def test_is_rejected_if_invalid(self, acme: Shop, username: str) -> None:
+        for arguments in (
             ("create_member", acme.id, username),
             ("create_staff", username, "--group", "support"),
         ):
-            assert "a username must be 1 to 150 characters" in refusal(*words)
+            assert "a username must be 1 to 150 characters" in command_error(*arguments)
 
-    def test_may_hold_an_address_and_any_script(self, acme: Shop) -> None:
+    def test_may_be_an_email_or_use_any_script(self, acme: Shop) -> None:
         for username in (f"{new_key()}@example.com", f"{new_key()}-žofie"):
             output = StringIO()
             call_command("create_member", acme.id, username, stdout=output)
             assert f"member {username} of {acme.id} created" in output.getvalue()
 
 
-class TestAKeysName:
+class TestApiKeyName:
     @pytest.mark.parametrize("name", [A_LINE_BREAK, "a" * 300, " ", "bot ", "b\0t"])
-    def test_that_cannot_be_shown_in_a_line_is_refused(self, acme: Shop, name: str) -> None:
-        words = ("create_api_key", acme.id, "--role", "agent", "--name", name)
+    def test_must_be_one_printable_line(self, acme: Shop, name: str) -> None:
+        arguments = ("create_api_key", acme.id, "--role", "agent", "--name", name)
 
-        assert "the key name must be one line of at most 100 printable characters" in refusal(
-            *words
+        assert "the key name must be one line of at most 100 printable characters" in command_error(
+            *arguments
         )
 
-    @pytest.mark.parametrize("name", LIKE_PEOPLE.values(), ids=LIKE_PEOPLE)
-    def test_that_reads_like_a_persons_is_refused(self, acme: Shop, name: str) -> None:
-        words = ("create_api_key", acme.id, "--role", "merchant", "--name", name)
+    @pytest.mark.parametrize("name", USER_LOOKALIKES.values(), ids=USER_LOOKALIKES)
+    def test_must_not_resemble_a_user(self, acme: Shop, name: str) -> None:
+        arguments = ("create_api_key", acme.id, "--role", "merchant", "--name", name)
 
-        assert "are reserved for users" in refusal(*words)
+        assert "are reserved for users" in command_error(*arguments)
 
     @pytest.mark.parametrize("name", ["kasse@köln", "büro 2", "大阪", "❤️", "pages", "a@page"])
     def test_may_be_in_any_script(self, acme: Shop, name: str) -> None:
         assert acme.another_key("merchant", name)
 
-    def test_that_a_key_has_already_is_kept_for_its_replacement(self, acme: Shop) -> None:
+    def test_existing_name_is_allowed_for_a_replacement_key(self, acme: Shop) -> None:
         before = acme.another_key("merchant", "till")
         ApiKey.objects.filter(merchant_id=acme.id, name="till").update(name="till@東京")
 
@@ -86,19 +86,17 @@ class TestAKeysName:
 
 class TestAMerchantsName:
     @pytest.mark.parametrize("name", ["", " ", A_LINE_BREAK, "a" * 300])
-    def test_that_cannot_be_shown_in_a_line_is_refused(self, name: str) -> None:
-        words = ("create_merchant", new_key("acme"), "--name", name, "--currency", "usd")
+    def test_must_be_one_printable_line(self, name: str) -> None:
+        arguments = ("create_merchant", new_key("acme"), "--name", name, "--currency", "usd")
 
-        assert refusal(*words).startswith("name: ")
+        assert command_error(*arguments).startswith("name: ")
 
 
-class TestAMerchantsPayments:
-    @pytest.mark.parametrize(("words", "payments"), [((), "one"), (("many",), "many")])
-    def test_for_one_order_are_one_unless_it_says_otherwise(
-        self, words: tuple[str, ...], payments: str
-    ) -> None:
+class TestOrderPaymentsSetting:
+    @pytest.mark.parametrize(("arguments", "payments"), [((), "one"), (("many",), "many")])
+    def test_defaults_to_one(self, arguments: tuple[str, ...], payments: str) -> None:
         merchant_id = new_key("acme")
-        chosen = [f"--order-payments={word}" for word in words]
+        chosen = [f"--order-payments={value}" for value in arguments]
         command = ("create_merchant", merchant_id, "--name", "Acme", "--currency", "usd", *chosen)
 
         call_command(*command, stdout=StringIO())

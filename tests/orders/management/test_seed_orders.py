@@ -1,4 +1,4 @@
-"""seed_orders: purchases as real ones leave them, and plans that stay off the large tables."""
+"""`seed_orders` writes realistic purchases, and page queries avoid scanning the large tables."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
 def seed(shop: Shop, count: int, *options: str) -> str:
-    """Seed a merchant's orders, and return what the command said."""
+    """Seed a merchant's orders, and return the command's output."""
     output = StringIO()
     call_command(
         "seed_orders", str(count), f"--merchant={shop.id}", "--yes", *options, stdout=output
@@ -68,9 +68,9 @@ def seed(shop: Shop, count: int, *options: str) -> str:
 
 @pytest.fixture(scope="module")
 def seeded(alone: None) -> Shop:
-    """Open a merchant with thousands of orders, beside one with a few and nothing else.
+    """Create a merchant with thousands of orders, and a small one, in a separate database.
 
-    What PostgreSQL plans follows from all that is in its tables.
+    Query plans depend on the contents of the whole table.
     """
     shop = open_shop("seeded")
     seed(open_shop("small"), 500)
@@ -79,17 +79,17 @@ def seeded(alone: None) -> Shop:
 
 
 class TestSeedOrders:
-    def test_writes_as_many_purchases_as_asked(self, acme: Shop) -> None:
-        said = seed(acme, 400, "--days=10")
+    def test_writes_the_requested_number_of_purchases(self, acme: Shop) -> None:
+        output = seed(acme, 400, "--days=10")
 
         checkouts = CheckoutSession.objects.filter(merchant_id=acme.id)
         assert checkouts.count() == 400
-        assert "400 purchases written" in said
-        assert "400 of 400" in said
+        assert "400 purchases written" in output
+        assert "400 of 400" in output
         age = timezone.now() - min(checkouts.values_list("created_at", flat=True))
         assert 9 <= age.days <= 10
 
-    def test_writes_what_the_verbs_would_have_written(self, acme: Shop) -> None:
+    def test_writes_the_same_rows_as_real_operations(self, acme: Shop) -> None:
         seed(acme, 600)
         orders = Order.objects.filter(merchant_id=acme.id)
         statuses = dict(orders.values_list("status").annotate(Count("pk")))
@@ -99,7 +99,7 @@ class TestSeedOrders:
         for order in orders:
             charge = order.operations.get(type="charge")
             assert (charge.status, charge.amount) == ("succeeded", order.amount_total)
-            refunds = [one.amount for one in order.operations.filter(type="refund")]
+            refunds = [operation.amount for operation in order.operations.filter(type="refund")]
             assert sum(refunds) == order.amount_refunded
             assert money_position(order).refundable == order.amount_refundable
             assert (charge.released_at is None) == (order.status != "cancelled")
@@ -107,14 +107,14 @@ class TestSeedOrders:
             assert charge.record.result_id == order.id
         declined = Operation.objects.filter(merchant_id=acme.id, status="failed")
         assert declined
-        assert {one.checkout.status for one in declined} == {"open"}
+        assert {operation.checkout.status for operation in declined} == {"open"}
 
     def test_leaves_nothing_for_a_worker_to_do(self, acme: Shop) -> None:
         seed(acme, 300)
 
         operations = Operation.objects.filter(merchant_id=acme.id)
         events = OutboxEvent.objects.filter(merchant=acme.id)
-        assert {one.status for one in operations} <= {"succeeded", "failed"}
+        assert {operation.status for operation in operations} <= {"succeeded", "failed"}
         assert not events.filter(delivered_at=None).exists()
         assert not IdempotencyRecord.objects.filter(merchant=acme.id).exclude(state="answered")
         attention = needs_attention(acme.id, now=timezone.now())
@@ -124,19 +124,19 @@ class TestSeedOrders:
             attention.overdue.count,
         ] == [0, 0, 0]
 
-    def test_tells_stories_that_hang_together(self, acme: Shop) -> None:
+    def test_writes_consistent_timelines(self, acme: Shop) -> None:
         seed(acme, 300)
 
         order = Order.objects.filter(merchant_id=acme.id, status="refunded")[0]
         money = format_amount(order.amount_total, order.currency)
-        titles = Counter(one.title for one in purchase_timeline(order.checkout))
+        titles = Counter(entry.title for entry in purchase_timeline(order.checkout))
         assert sum(titles[f"{money} {done}"] for done in ("paid", "refunded")) == 2
         assert key_verdict(acme.id, order.idempotency_key).verdict == "once"
         paid = Order.objects.filter(merchant_id=acme.id, amount_captured__gt=0)
-        arrival = Arrival.objects.filter(
+        replay = Arrival.objects.filter(
             merchant=acme.id, outcome="replayed", key__in=paid.values("idempotency_key")
         )[0]
-        assert "got the same response" in key_verdict(acme.id, arrival.key).sentence
+        assert "got the same response" in key_verdict(acme.id, replay.key).sentence
         assert len(attempts(merchant_id=acme.id)) > 500
         assert MutationAttempt.objects.filter(order_id=order.id).count() == 5
 
@@ -146,24 +146,24 @@ class TestSeedOrders:
 
         assert CheckoutSession.objects.filter(merchant_id=acme.id).count() == 100
 
-    def test_asks_twice_where_the_database_may_be_a_real_one(self, acme: Shop) -> None:
+    def test_requires_confirmation_on_a_possibly_real_database(self, acme: Shop) -> None:
         with pytest.raises(CommandError, match="--yes"):
             call_command("seed_orders", "5", f"--merchant={acme.id}")
 
         assert not CheckoutSession.objects.filter(merchant_id=acme.id).exists()
 
     @pytest.mark.parametrize("number", ["0", "-5", "many", "1e6", "999999999"])
-    def test_refuses_what_is_no_number_of_orders(self, number: str) -> None:
+    def test_rejects_an_invalid_count(self, number: str) -> None:
         with pytest.raises(CommandError, match=r"not a number of orders|expected|required"):
             call_command("seed_orders", number, "--yes")
 
-    def test_refuses_a_merchant_that_is_not_there(self) -> None:
+    def test_rejects_an_unknown_merchant(self) -> None:
         with pytest.raises(CommandError, match="merchant nobody does not exist"):
             call_command("seed_orders", "5", "--merchant=nobody", "--yes")
 
 
 def searches(order: Order) -> dict[str, str]:
-    """Return what people look for, by what it is."""
+    """Return sample search terms, by label."""
     refund = Operation.objects.filter(merchant_id=order.merchant_id, type="refund")[0]
     return {
         "order id": order.id,
@@ -204,17 +204,17 @@ def searches(order: Order) -> dict[str, str]:
     }
 
 
-def questions(shop: Shop) -> dict[str, Callable[[], Any]]:
-    """Return everything that a page asks of the database, by its name."""
+def page_queries(shop: Shop) -> dict[str, Callable[[], Any]]:
+    """Return the pages' database queries as functions, by label."""
     rows = Order.objects.filter(merchant_id=shop.id)
     order = rows.filter(status="refunded").order_by(*NEWEST_FIRST)[0]
-    asked: dict[str, Callable[[], Any]] = {}
+    queries: dict[str, Callable[[], Any]] = {}
 
     def add_list(name: str, merchant_id: str | None = shop.id, **filters: Any) -> None:
-        of = rows if merchant_id else Order.objects.all()
-        found = filtered_orders(of, merchant_id=merchant_id, **filters)
-        asked[name] = lambda: list(found.order_by(*NEWEST_FIRST)[:51])
-        asked[f"{name}, counted"] = lambda: counted(found)
+        scope = rows if merchant_id else Order.objects.all()
+        found = filtered_orders(scope, merchant_id=merchant_id, **filters)
+        queries[name] = lambda: list(found.order_by(*NEWEST_FIRST)[:51])
+        queries[f"{name}, counted"] = lambda: counted(found)
 
     add_list("list")
     add_list("list of all merchants", None)
@@ -227,47 +227,49 @@ def questions(shop: Shop) -> dict[str, Callable[[], Any]]:
     add_list("list by total", amount_min=order.amount_total, amount_max=order.amount_total)
     add_list("list by whole email", email=order.buyer["email"])
     for name, text in searches(order).items():
-        asked[f"search: {name}"] = partial(search, text, merchants=[shop.id])
-        asked[f"search everywhere: {name}"] = partial(search, text, merchants=None)
+        queries[f"search: {name}"] = partial(search, text, merchants=[shop.id])
+        queries[f"search everywhere: {name}"] = partial(search, text, merchants=None)
         add_list(f"list by text: {name}", text=text)
     for merchants in ([shop.id], None):
-        of = "" if merchants else " everywhere"
-        add_purchases(asked, f"purchases{of}", PurchaseFilters(merchants=merchants))
+        scope = "" if merchants else " everywhere"
+        add_purchases(queries, f"purchases{scope}", PurchaseFilters(merchants=merchants))
         by_name = PurchaseFilters(merchants=merchants, text=order.buyer["name"])
-        add_purchases(asked, f"purchases by name{of}", by_name)
+        add_purchases(queries, f"purchases by name{scope}", by_name)
         in_euros = PurchaseFilters(merchants=merchants, currency="eur")
-        add_purchases(asked, f"purchases by currency{of}", in_euros)
+        add_purchases(queries, f"purchases by currency{scope}", in_euros)
         for queue in QUEUES:
             waiting = PurchaseFilters(merchants=merchants, queue=queue)
-            add_purchases(asked, f"{queue.name}{of}", waiting, order=OLDEST_FIRST)
-        for sign in (Sign.REFUSED, Sign.SHIPPED, Sign.REFUND_PENDING):
-            add_purchases(asked, f"{sign}{of}", PurchaseFilters(merchants=merchants, state=sign))
-    asked["tabs"] = planned_for_a_page()(lambda: tabs_of(PurchaseFilters(merchants=[shop.id])))
-    asked["tabs of all"] = planned_for_a_page()(lambda: tabs_of(PurchaseFilters(merchants=None)))
-    asked["timeline"] = lambda: purchase_timeline(order.checkout)
-    asked["money"] = lambda: money_position(order)
-    asked["verdict on the key"] = lambda: key_verdict(shop.id, order.idempotency_key)
-    asked["verdict on the checkout"] = lambda: checkout_verdict(order.checkout)
-    asked["verdict on the buyer"] = lambda: buyer_verdict(order)
-    asked["request_status"] = lambda: what_happened(order.payment_reference, merchant_id=shop.id)
-    asked["anomalies"] = lambda: anomalies(shop.id, now=timezone.now(), limit=21)
-    asked["attention"] = lambda: needs_attention(shop.id, now=timezone.now())
-    asked["attention everywhere"] = lambda: needs_attention(now=timezone.now())
+            add_purchases(queries, f"{queue.name}{scope}", waiting, order=OLDEST_FIRST)
+        for flag in (Sign.REFUSED, Sign.SHIPPED, Sign.REFUND_PENDING):
+            add_purchases(
+                queries, f"{flag}{scope}", PurchaseFilters(merchants=merchants, state=flag)
+            )
+    queries["tabs"] = planned_for_a_page()(lambda: tabs_of(PurchaseFilters(merchants=[shop.id])))
+    queries["tabs of all"] = planned_for_a_page()(lambda: tabs_of(PurchaseFilters(merchants=None)))
+    queries["timeline"] = lambda: purchase_timeline(order.checkout)
+    queries["money"] = lambda: money_position(order)
+    queries["verdict on the key"] = lambda: key_verdict(shop.id, order.idempotency_key)
+    queries["verdict on the checkout"] = lambda: checkout_verdict(order.checkout)
+    queries["verdict on the buyer"] = lambda: buyer_verdict(order)
+    queries["request_status"] = lambda: what_happened(order.payment_reference, merchant_id=shop.id)
+    queries["anomalies"] = lambda: anomalies(shop.id, now=timezone.now(), limit=21)
+    queries["attention"] = lambda: needs_attention(shop.id, now=timezone.now())
+    queries["attention everywhere"] = lambda: needs_attention(now=timezone.now())
     today = timezone.now().date()
-    asked["totals"] = lambda: period_totals(
+    queries["totals"] = lambda: period_totals(
         order.merchant, first=today - timedelta(days=29), last=today
     )
-    return asked
+    return queries
 
 
 def add_purchases(
-    asked: dict[str, Callable[[], Any]],
+    queries: dict[str, Callable[[], Any]],
     name: str,
     filters: PurchaseFilters,
     *,
     order: tuple[str, str] = NEWEST_FIRST,
 ) -> None:
-    """Add a page of a list of purchases, and how many there are."""
+    """Add the queries for a page of purchases and for their count."""
 
     @planned_for_a_page()
     def page() -> None:
@@ -277,44 +279,46 @@ def add_purchases(
     def count() -> None:
         count_purchases(filters, at_most=200)
 
-    asked |= {name: page, f"{name}, counted": count}
+    queries |= {name: page, f"{name}, counted": count}
 
 
-def plans(ask: Callable[[], Any]) -> Iterator[tuple[str, str]]:
-    """Yield every statement of a question with its plan."""
+def plans(run: Callable[[], Any]) -> Iterator[tuple[str, str]]:
+    """Yield each SELECT that `run` executes, with its plan."""
     with CaptureQueriesContext(connection) as captured:
-        ask()
-    statements = [one["sql"] for one in captured.captured_queries]
+        run()
+    statements = [query["sql"] for query in captured.captured_queries]
     settings = [sql for sql in statements if sql.startswith("SELECT set_config")]
-    for one in captured.captured_queries:
-        if one["sql"].startswith("SELECT") and one["sql"] not in settings:
+    for query in captured.captured_queries:
+        if query["sql"].startswith("SELECT") and query["sql"] not in settings:
             with transaction.atomic(), connection.cursor() as cursor:
                 for sql in settings:
                     cursor.execute(sql)
-                cursor.execute("EXPLAIN " + one["sql"].replace("%", "%%"), ())
-                yield one["sql"], "\n".join(line for (line,) in cursor.fetchall())
+                cursor.execute("EXPLAIN " + query["sql"].replace("%", "%%"), ())
+                yield query["sql"], "\n".join(line for (line,) in cursor.fetchall())
 
 
 @pytest.mark.full_proof
-class TestThePlan:
-    def test_of_nothing_that_people_ask_reads_a_large_table_through(self, seeded: Shop) -> None:
-        through = re.compile(rf"Seq Scan on (?:{'|'.join(LARGE)})\b")
-        seen = [
-            (name, sql, plan) for name, ask in questions(seeded).items() for sql, plan in plans(ask)
+class TestQueryPlans:
+    def test_no_page_query_scans_a_large_table(self, seeded: Shop) -> None:
+        sequential_scan = re.compile(rf"Seq Scan on (?:{'|'.join(LARGE)})\b")
+        results = [
+            (name, sql, plan)
+            for name, run in page_queries(seeded).items()
+            for sql, plan in plans(run)
         ]
 
-        assert len(seen) > 200
-        assert [one for one in seen if through.search(one[2])] == []
+        assert len(results) > 200
+        assert [result for result in results if sequential_scan.search(result[2])] == []
 
-    def test_stays_so_when_the_statements_are_prepared(self, seeded: Shop) -> None:
-        """After a few times PostgreSQL may plan a statement without its values."""
+    def test_prepared_statements_do_not_scan_a_large_table(self, seeded: Shop) -> None:
+        """After a few executions, PostgreSQL may switch to a generic plan."""
         read = {}
-        for name, ask in questions(seeded).items():
+        for name, run in page_queries(seeded).items():
             for _ in range(9):
-                ask()
+                run()
             with transaction.atomic():
                 before = rows_read()
-                ask()
+                run()
                 read[name] = rows_read() - before
 
         assert max(read.values()) > 0

@@ -1,4 +1,4 @@
-"""New keys of the service: former ones open what is stored until nothing needs them any more."""
+"""Key rotation: old keys remain usable until `rotate_secrets` has re-encrypted everything."""
 
 from __future__ import annotations
 
@@ -22,19 +22,21 @@ from orders.models import ApiKey, Merchant, ProviderCredential, Store
 from orders.models.secrets import SecretUnreadable, _derived
 from orders.sandbox.client import SandboxControl
 from sarvex.dev.servers import CHECKOUT
-from tests.audit.lines import a_written_line, days_ago
+from tests.audit.lines import a_saved_entry, days_ago
 from tests.orders.models.webhooks import an_endpoint
 from tests.people import CONFIRMED, member_of
 from tests.shop import Shop, new_key
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
-WHOLE = re.compile(r"svx_agent_[0-9a-f]{8}_[\w-]{43}")
-MANY = 10**6  # links, which a busy machine may make late
-MAY_GO = "SECRET_KEY_FALLBACKS and all but the first of SARVEX_ENCRYPTION_KEYS can be removed"
+API_KEY = re.compile(r"svx_agent_[0-9a-f]{8}_[\w-]{43}")
+ALL_LINKS = 10**6  # tolerate links that a busy machine seals late
+KEYS_REMOVABLE = (
+    "SECRET_KEY_FALLBACKS and all but the first of SARVEX_ENCRYPTION_KEYS can be removed"
+)
 
 
-def rotated() -> str:
-    """Run the command, and return what it said."""
+def rotate() -> str:
+    """Run the command and return its output, followed by any error."""
     out = StringIO()
     try:
         call_command("rotate_secrets", stdout=out)
@@ -45,81 +47,81 @@ def rotated() -> str:
 
 class TestANewSecretKey:
     @pytest.fixture(autouse=True)
-    def former(self, acme: Shop, monkeypatch: pytest.MonkeyPatch) -> Iterator[str]:
-        """Have a shop with sealed secrets, and then another key; afterwards the former one."""
-        former = settings.SECRET_KEY
+    def old_key(self, acme: Shop, monkeypatch: pytest.MonkeyPatch) -> Iterator[str]:
+        """Switch SECRET_KEY after the merchant's secrets are encrypted, and restore it later."""
+        old_key = settings.SECRET_KEY
         monkeypatch.setattr(settings, "SECRET_KEY", "another-secret-key" * 3)
-        monkeypatch.setattr(settings, "SECRET_KEY_FALLBACKS", [former])
-        yield former
+        monkeypatch.setattr(settings, "SECRET_KEY_FALLBACKS", [old_key])
+        yield old_key
         monkeypatch.setattr(settings, "SECRET_KEY_FALLBACKS", [settings.SECRET_KEY])
-        monkeypatch.setattr(settings, "SECRET_KEY", former)
-        rotated()
+        monkeypatch.setattr(settings, "SECRET_KEY", old_key)
+        rotate()
 
-    def test_leaves_charges_replays_and_sign_ins_as_they_were(
-        self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch, former: str
+    def test_does_not_affect_charges_replays_or_sessions(
+        self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch, old_key: str
     ) -> None:
         with monkeypatch.context() as before:
-            before.setattr(settings, "SECRET_KEY", former)
+            before.setattr(settings, "SECRET_KEY", old_key)
             order_id = acme.bought()
             person = member_of(acme, "manager")
             manager, refund = person.client, person.opens(f"/orders/{order_id}/refund")
             form = {"role": "agent", "name": "bot", "intent": "a" * 32, **CONFIRMED}
-            [shown] = WHOLE.findall(manager.post("/orders/keys/new", form).content.decode())
+            [shown] = API_KEY.findall(manager.post("/orders/keys/new", form).content.decode())
 
         assert "35.00 USD refunded." in refund.send().text
         assert shown in manager.post("/orders/keys/new", form).content.decode()
         assert ApiKey.objects.filter(merchant_id=acme.id, name="bot").count() == 1
         assert acme.bought()
 
-    def test_opens_everything_alone_once_secrets_were_rotated(
+    def test_needs_no_fallback_after_rotation(
         self, acme: Shop, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        a_written_line(recorded_at=days_ago(0))
-        said = rotated()
+        a_saved_entry(recorded_at=days_ago(0))
+        output = rotate()
         Session.objects.all().delete()
 
-        assert "merchants encrypted with the newest key" in said
-        assert MAY_GO in rotated()
+        assert "merchants encrypted with the newest key" in output
+        assert KEYS_REMOVABLE in rotate()
         monkeypatch.setattr(settings, "SECRET_KEY_FALLBACKS", [])
-        assert list(findings(late_through=MANY)) == []
-        assert MAY_GO in rotated()
+        assert list(findings(late_through=ALL_LINKS)) == []
+        assert KEYS_REMOVABLE in rotate()
         assert acme.bought()
 
-    def test_vouches_for_what_was_pruned_before(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        rotated()
+    def test_verifies_a_log_pruned_under_an_old_key(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        rotate()
         prune_trail(before=days_ago(-1), actor="system:test", now=days_ago(0))
         monkeypatch.setattr(
             settings, "SECRET_KEY_FALLBACKS", [settings.SECRET_KEY, *settings.SECRET_KEY_FALLBACKS]
         )
         monkeypatch.setattr(settings, "SECRET_KEY", "the-third" * 6)
-        rotated()
+        rotate()
 
         monkeypatch.setattr(settings, "SECRET_KEY_FALLBACKS", [])
-        assert list(findings(late_through=MANY)) == []
+        assert list(findings(late_through=ALL_LINKS)) == []
 
-    def test_cannot_replace_the_former_one_too_early_unnoticed(
-        self, acme: Shop, monkeypatch: pytest.MonkeyPatch, former: str
+    def test_reports_that_the_old_key_is_still_needed(
+        self, acme: Shop, monkeypatch: pytest.MonkeyPatch, old_key: str
     ) -> None:
         manager = member_of(acme, "manager")
         with monkeypatch.context() as before:
-            before.setattr(settings, "SECRET_KEY", former)
+            before.setattr(settings, "SECRET_KEY", old_key)
             manager.see("/orders/")
         merchant = Merchant.objects.get(id=acme.id)
 
-        assert "signed in with an old SECRET_KEY until" in rotated()
-        merchant.save()  # sealed with the former key again, as by a process that still had it
+        assert "signed in with an old SECRET_KEY until" in rotate()
+        merchant.save()  # restores the old ciphertext, as a process with the old key would
         monkeypatch.setattr(settings, "SECRET_KEY_FALLBACKS", [])
 
         with pytest.raises(SecretUnreadable, match="SECRET_KEY_FALLBACKS"):
             _ = merchant.stripe_secret_key
         assert acme.complete(acme.checkout(), new_key()).status == 502
-        said = rotated()
-        assert f"UNREADABLE {acme.id} (stripe_secret_key)" in said
-        assert said.endswith("the old keys are still needed; do not remove them yet")
+        output = rotate()
+        assert f"UNREADABLE {acme.id} (stripe_secret_key)" in output
+        assert output.endswith("the old keys are still needed; do not remove them yet")
 
 
 class TestTheEnvironment:
-    def test_names_former_secret_keys(self) -> None:
+    def test_sets_the_fallback_keys(self) -> None:
         process = subprocess.run(
             [sys.executable, "-c", "import sarvex.settings as s; print(s.SECRET_KEY_FALLBACKS)"],
             cwd=CHECKOUT,
@@ -133,7 +135,7 @@ class TestTheEnvironment:
 
 
 class TestANewEncryptionKey:
-    def test_opens_merchants_secrets_alone_once_they_were_rotated(
+    def test_decrypts_secrets_without_the_old_key_after_rotation(
         self, acme: Shop, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         endpoint = an_endpoint(merchant=Merchant.objects.get(id=acme.id))
@@ -141,7 +143,7 @@ class TestANewEncryptionKey:
         first, second = (Fernet.generate_key().decode() for _ in range(2))
         for keys in ([first], [second, first], [second]):
             monkeypatch.setattr(settings, "SARVEX_ENCRYPTION_KEYS", keys)
-            rotated()
+            rotate()
             assert Merchant.objects.get(id=acme.id).stripe_secret_key == acme.account
             endpoint.refresh_from_db()
             assert endpoint.secrets_at(timezone.now()) == secrets
@@ -152,20 +154,22 @@ class TestANewEncryptionKey:
 
 
 def test_credential_rows_are_encrypted_again_and_keep_their_age(acme, settings):
-    former, current = _derived("former"), _derived(settings.SECRET_KEY)
-    old = Fernet(former).encrypt_at_time(b"secret", 1_000_000).decode()
+    old_key, current = _derived("former"), _derived(settings.SECRET_KEY)
+    old = Fernet(old_key).encrypt_at_time(b"secret", 1_000_000).decode()
     rows = ProviderCredential.objects.filter(merchant=acme.id)
     rows.update(sealed={"secret_key": old})
     rows.create(merchant_id=acme.id, handler="paypal", sealed={"client_secret": old})
     changed = set(rows.values_list("updated_at"))
     settings.SECRET_KEY_FALLBACKS = ["former"]
 
-    rotated()
+    rotate()
 
-    ciphertexts = [sealed for row in rows for sealed in row.sealed.values()]
+    ciphertexts = [ciphertext for row in rows for ciphertext in row.sealed.values()]
     ciphertexts.append(Merchant.objects.get(id=acme.id).stripe_secret_key_sealed)
-    assert [Fernet(current).decrypt(sealed) for sealed in ciphertexts] == [b"secret"] * 3
-    assert {Fernet(current).extract_timestamp(sealed) for sealed in ciphertexts} == {1_000_000}
+    assert [Fernet(current).decrypt(ciphertext) for ciphertext in ciphertexts] == [b"secret"] * 3
+    assert {Fernet(current).extract_timestamp(ciphertext) for ciphertext in ciphertexts} == {
+        1_000_000
+    }
     assert set(rows.values_list("updated_at")) == changed
 
 
@@ -174,10 +178,10 @@ def test_store_credentials_are_encrypted_again_or_reported_as_unreadable(acme, s
     store = Store.objects.create(
         merchant_id=acme.id, kind="http", url="http://127.0.0.1:9", sealed={"secret": old}
     )
-    assert f"UNREADABLE {acme.id} (http_secret)" in rotated()
+    assert f"UNREADABLE {acme.id} (http_secret)" in rotate()
 
     settings.SECRET_KEY_FALLBACKS = ["former"]
-    rotated()
+    rotate()
 
     store.refresh_from_db()
     assert Fernet(_derived(settings.SECRET_KEY)).decrypt(store.sealed["secret"]) == b"secret"

@@ -1,4 +1,4 @@
-"""set_merchant: an operator changes a merchant, and hears first what another key would mean."""
+"""`set_merchant` changes settings, and warns before it switches the provider account."""
 
 from __future__ import annotations
 
@@ -23,13 +23,13 @@ from tests.threads import Threads
 pytestmark = pytest.mark.slow
 
 
-def told(shop_id: str, *words: str, given: str = "") -> str:
-    """Run the command with secrets on standard input, and return all that it says."""
+def told(shop_id: str, *arguments: str, given: str = "") -> str:
+    """Run the command with secrets on standard input, and return its output and any error."""
     output = StringIO()
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(sys, "stdin", StringIO(given))
         try:
-            call_command("set_merchant", shop_id, *words, stdout=output)
+            call_command("set_merchant", shop_id, *arguments, stdout=output)
         except CommandError as error:
             return f"{output.getvalue()}refused: {error}"
     return output.getvalue()
@@ -40,7 +40,7 @@ def stored(shop: Shop) -> Merchant:
 
 
 class TestSettings:
-    def test_are_changed_together_and_stand_in_the_trail(self, acme: Shop) -> None:
+    def test_are_changed_together_and_audited(self, acme: Shop) -> None:
         told(acme.id, "--name=Acme & Sons", "--confirm=manual", "--currency=eur")
 
         merchant = stored(acme)
@@ -49,8 +49,8 @@ class TestSettings:
             "manual",
             "eur",
         )
-        lines = {line["mutation_type"]: line["handler_response"] for line in acme.mutations()}
-        assert lines == {
+        entries = {entry["mutation_type"]: entry["handler_response"] for entry in acme.mutations()}
+        assert entries == {
             "set_name": {"before": "Acme", "after": "Acme & Sons"},
             "set_currency": {"before": "usd", "after": "eur"},
             "set_confirm": {"before": "automatic", "after": "manual"},
@@ -63,16 +63,16 @@ class TestSettings:
         assert "has a new currency" in told(acme.id, "--currency=eur")
         assert "has a new currency" in told(rival.id, "--currency=jpy")
 
-    def test_let_support_refund_alone_in_each_currency(self, acme: Shop) -> None:
+    def test_include_a_support_refund_limit_per_currency(self, acme: Shop) -> None:
         told(acme.id, "--refund-limit=usd=25.00", "--refund-limit=jpy=3000")
         told(acme.id, "--refund-limit=usd=0")
 
         assert stored(acme).support_refund_limits == {"jpy": 3000}
-        lines = acme.mutations(mutation_type="set_refund_limit")
-        assert lines[-1]["handler_response"] == {"before": 2500, "after": 0, "currency": "usd"}
+        entries = acme.mutations(mutation_type="set_refund_limit")
+        assert entries[-1]["handler_response"] == {"before": 2500, "after": 0, "currency": "usd"}
 
     @pytest.mark.parametrize(
-        ("words", "why"),
+        ("arguments", "message"),
         [
             ((), "specify at least one setting"),
             (("--refund-limit=usd=a",), "--refund-limit usd=a: Write the amount in USD"),
@@ -85,14 +85,16 @@ class TestSettings:
             (("--stripe-webhook-secret",), "stripe_webhook_secret: Must start"),
         ],
     )
-    def test_that_are_wrong_change_nothing(
-        self, acme: Shop, words: tuple[str, ...], why: str
+    def test_invalid_values_change_nothing(
+        self, acme: Shop, arguments: tuple[str, ...], message: str
     ) -> None:
         before = Merchant.objects.filter(id=acme.id).values().get()
 
-        refusal = told(acme.id, *words, *(["--confirm=manual"] if words else []), given="pk_1\n")
+        error_output = told(
+            acme.id, *arguments, *(["--confirm=manual"] if arguments else []), given="pk_1\n"
+        )
 
-        assert f"refused: {why}" in refusal
+        assert f"refused: {message}" in error_output
         assert Merchant.objects.filter(id=acme.id).values().get() == before
         assert acme.mutations() == []
 
@@ -112,56 +114,56 @@ class TestAProviderKey:
         assert f"{acme.id} has a new stripe secret key" in output
         assert stored(acme).stripe_secret_key == f"{acme.account}_rolled"
         assert acme.bought()
-        [line] = acme.mutations(mutation_type="set_stripe_secret_key")
-        accounts = line["handler_response"]
+        [entry] = acme.mutations(mutation_type="set_stripe_secret_key")
+        accounts = entry["handler_response"]
         assert accounts["before"] == accounts["after"]
         assert accounts["after"].startswith("acct_")
         assert accounts["after"] in output
 
-    def test_of_another_account_is_set_only_where_that_is_meant(
-        self, acme: Shop, rival: Shop
-    ) -> None:
-        words = ("--stripe-secret-key", "--name=Rival")
+    def test_of_another_account_needs_confirmation(self, acme: Shop, rival: Shop) -> None:
+        arguments = ("--stripe-secret-key", "--name=Rival")
 
-        refusal = told(acme.id, *words, given=f"{rival.account}\n")
-        assert "If you switch accounts" in refusal
-        assert refusal.endswith("refused: nothing was changed; pass --yes to set the key anyway")
+        error_output = told(acme.id, *arguments, given=f"{rival.account}\n")
+        assert "If you switch accounts" in error_output
+        assert error_output.endswith(
+            "refused: nothing was changed; pass --yes to set the key anyway"
+        )
         assert (stored(acme).stripe_secret_key, stored(acme).name) == (acme.account, "Acme")
 
-        output = told(acme.id, *words, "--yes", given=f"{rival.account}\n")
+        output = told(acme.id, *arguments, "--yes", given=f"{rival.account}\n")
         assert "If you switch accounts" in output
         assert (stored(acme).stripe_secret_key, stored(acme).name) == (rival.account, "Rival")
 
-    def test_whose_account_is_not_known_may_be_another_ones(self, acme: Shop) -> None:
-        refusal = told(acme.id, "--stripe-secret-key", given="rk_test_restricted\n")
+    def test_of_an_unknown_account_needs_confirmation(self, acme: Shop) -> None:
+        error_output = told(acme.id, "--stripe-secret-key", given="rk_test_restricted\n")
 
-        assert "The new key belongs to an unknown account" in refusal
+        assert "The new key belongs to an unknown account" in error_output
         assert stored(acme).stripe_secret_key == acme.account
 
     def test_that_the_provider_refuses_is_not_set(self, acme: Shop) -> None:
-        refusal = told(acme.id, "--stripe-secret-key", "--yes", given="sk_test_invalid\n")
+        error_output = told(acme.id, "--stripe-secret-key", "--yes", given="sk_test_invalid\n")
 
-        assert refusal == "refused: Stripe does not recognise the key; nothing was changed"
+        assert error_output == "refused: Stripe does not recognise the key; nothing was changed"
         assert stored(acme).stripe_secret_key == acme.account
 
-    def test_does_not_replace_the_one_that_somebody_else_sets_meanwhile(
+    def test_does_not_overwrite_a_concurrent_change(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         gate, other = new_key("gate"), f"{acme.account}_rolled_2"
         stripe.gate(gate, account=acme.account, path="/v1/account", times=1)
-        words = ("--stripe-secret-key", "--yes")
+        arguments = ("--stripe-secret-key", "--yes")
 
         with Threads(1) as threads:
-            slow = threads.submit(told, acme.id, *words, given=f"{acme.account}_rolled\n")
+            slow = threads.submit(told, acme.id, *arguments, given=f"{acme.account}_rolled\n")
             stripe.waiting_at(gate, at_least=1)
             acme.charge_through(other)
             stripe.open_gate(gate)
-            refusal = slow.result(PATIENCE)
+            error_output = slow.result(PATIENCE)
 
-        assert refusal.startswith("refused: the key was changed by another user")
+        assert error_output.startswith("refused: the key was changed by another user")
         assert stored(acme).stripe_secret_key == other
 
-    def test_is_the_first_of_a_merchant_without_a_question(self, acme: Shop) -> None:
+    def test_first_key_needs_no_confirmation(self, acme: Shop) -> None:
         Merchant.objects.filter(id=acme.id).update(stripe_secret_key_sealed="")
 
         secrets = f"{acme.account}\nwhsec_new\n"
@@ -173,12 +175,10 @@ class TestAProviderKey:
 
 
 class TestAtATerminal:
-    """Beside a person who types."""
-
-    def test_the_key_is_asked_for_unseen_and_another_account_is_asked_about(
+    def test_hides_the_typed_key_and_confirms_an_account_switch(
         self, acme: Shop, rival: Shop, database: str, stripe_url: str
     ) -> None:
-        ours, theirs = pty.openpty()
+        terminal, child_terminal = pty.openpty()
         process = subprocess.Popen(
             [sys.executable, "manage.py", "set_merchant", acme.id, "--stripe-secret-key"],
             cwd=CHECKOUT,
@@ -187,28 +187,28 @@ class TestAtATerminal:
                 "DATABASE_URL": database_url_of(database),
                 "STRIPE_API_BASE": stripe_url,
             },
-            stdin=theirs,
-            stdout=theirs,
-            stderr=theirs,
+            stdin=child_terminal,
+            stdout=child_terminal,
+            stderr=child_terminal,
             start_new_session=True,
         )
-        os.close(theirs)
+        os.close(child_terminal)
 
-        seen = read_until(ours, "Stripe secret key: ")
-        os.write(ours, f"{rival.account}\n".encode())
-        seen += read_until(ours, "Set the key anyway? [y/N] ")
-        os.write(ours, b"y\n")
-        seen += read_until(ours, "has a new stripe secret key")
+        output = read_until(terminal, "Stripe secret key: ")
+        os.write(terminal, f"{rival.account}\n".encode())
+        output += read_until(terminal, "Set the key anyway? [y/N] ")
+        os.write(terminal, b"y\n")
+        output += read_until(terminal, "has a new stripe secret key")
 
         assert process.wait() == 0
-        os.close(ours)
-        assert rival.account not in seen
+        os.close(terminal)
+        assert rival.account not in output
         assert stored(acme).stripe_secret_key == rival.account
 
 
-def read_until(terminal: int, words: str) -> str:
-    """Return what a terminal shows, up to some words."""
-    seen = ""
-    while words not in seen:
-        seen += os.read(terminal, 1024).decode()
-    return seen
+def read_until(terminal: int, text: str) -> str:
+    """Read from the terminal until `text` appears."""
+    output = ""
+    while text not in output:
+        output += os.read(terminal, 1024).decode()
+    return output

@@ -40,7 +40,7 @@ class TestHeaders:
         assert error(create(Acp(acme, acme.keys["operator"]))) == (403, "forbidden")
         assert not CheckoutSession.objects.filter(merchant=acme.id).exists()
 
-    def test_are_echoed_as_they_came(self, acp, acme):
+    def test_are_echoed_unchanged(self, acp, acme):
         for key in ("sarvex: any text", '"quoted"'):
             headers = {"Request-Id": "r-1", "Signature": "ZXltZX", "Timestamp": "2026-04-17T10:30Z"}
 
@@ -74,7 +74,7 @@ class TestKey:
         assert acp.create(key="k").json()["id"] != other.create(key="k").json()["id"]
         assert state(acp.cancel(first, key="k")) == state(acp.cancel(second, key="k"))
 
-    def test_is_free_after_a_refusal(self, acp):
+    def test_is_reusable_after_a_rejected_request(self, acp):
         assert acp.create(key="k", line_items=[{"id": "NONE"}]).status == 400
         assert acp.create(key="k").status == 201
 
@@ -144,7 +144,7 @@ class TestBadRequest:
             assert error(acp.call("GET", path)) == (404, "not_found")
         assert error(acme.call("GET", "/acp")) == (404, "not_found")
 
-    def test_that_fails_inside_gets_a_flat_error(self, acp, monkeypatch):
+    def test_internal_failure_returns_a_flat_error(self, acp, monkeypatch):
         for failure, expected in (
             (OperationalError, (503, "service_unavailable")),
             (KeyError, (500, "internal_error")),

@@ -1,4 +1,4 @@
-"""The buyer's page tells the true state of a purchase to whoever has its link."""
+"""The buyer's page shows the current status of a purchase to anyone with its link."""
 
 from dataclasses import replace
 from datetime import timedelta
@@ -147,7 +147,7 @@ class TestPage:
 
 
 @pytest.mark.fast
-def test_no_state_of_an_order_speaks_to_the_merchant():
+def test_no_order_state_shows_text_meant_for_the_merchant():
     for sign in ORDER_SIGNS:
         facts = replace(PAID, signs=frozenset({sign, Sign.SHIPPED}), unknown_verb="refund")
         status = order_status(facts, UTC)

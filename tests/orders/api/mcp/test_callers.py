@@ -1,4 +1,4 @@
-"""Who gets in at the MCP server's two URLs."""
+"""Authentication at the MCP server's two URLs."""
 
 from datetime import timedelta
 

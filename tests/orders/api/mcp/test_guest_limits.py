@@ -70,14 +70,14 @@ def test_requests_to_a_store_are_limited_but_retries_are_not(acme, woo, limit):
     assert searches(Mcp(acme), 1) == [None]
 
 
-def test_the_last_places_for_slow_requests_are_for_api_keys(acme, limit, monkeypatch):
+def test_the_last_concurrency_slots_are_reserved_for_api_keys(acme, limit, monkeypatch):
     add_product(acme)
-    places = capacity.Places(4)
-    monkeypatch.setattr(capacity, "_places", places)
+    slots = capacity.Places(4)
+    monkeypatch.setattr(capacity, "_places", slots)
 
     with ExitStack() as stack:
         for owner in ("a", "b", "c"):
-            stack.enter_context(places.place_for(owner))
+            stack.enter_context(slots.place_for(owner))
         for chat in (Chat(acme), Assistant.of(acme)):
             assert chat.call("create_checkout", **CART)["error"]["code"] == "service_unavailable"
         assert Mcp(acme).create()

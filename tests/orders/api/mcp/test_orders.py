@@ -1,4 +1,4 @@
-"""What a model finds when the buyer asks about an order, or for the same again."""
+"""MCP tools for looking up and repeating orders."""
 
 from html import unescape
 

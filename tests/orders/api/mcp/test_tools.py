@@ -139,12 +139,12 @@ class TestPurchase:
     def test_never_charges_a_price_that_the_model_has_not_seen(self, model, charges):
         checkout = model.create()
         Product.objects.filter(merchant_id=model.shop.id).update(unit_amount=2000)
-        refusals = [model.complete(checkout, new_key()) for _ in range(2)]
+        errors = [model.complete(checkout, new_key()) for _ in range(2)]
         change_cart(model.shop, checkout, role="merchant")
-        refusals.append(model.complete(checkout, new_key()))
-        refusals.append(model.complete(checkout, new_key(), expected_amount_total=3000))
+        errors.append(model.complete(checkout, new_key()))
+        errors.append(model.complete(checkout, new_key(), expected_amount_total=3000))
 
-        assert ([code_of(refusal) for refusal in refusals], charges()) == (
+        assert ([code_of(error) for error in errors], charges()) == (
             ["amount_changed"] * 4,
             0,
         )
@@ -286,7 +286,7 @@ class TestAccess:
         assert code_of(manual) == "forbidden"
 
     @pytest.mark.fast
-    def test_bad_arguments_begin_nothing(self, model, charges):
+    def test_bad_arguments_have_no_effect(self, model, charges):
         checkout, payment = {"checkout_id": model.create()}, {"handler": "stripe", "token": "t"}
         cases = [
             ("find_products", {"limit": 0}, "limit"),

@@ -1,4 +1,4 @@
-"""What must hold for a completion when other requests or the merchant get in between."""
+"""Checkout completion stays safe under concurrent requests and merchant changes."""
 
 from __future__ import annotations
 

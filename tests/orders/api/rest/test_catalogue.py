@@ -46,7 +46,7 @@ def send(shop, method, path, body=None, **options):
     return shop.call(method, path, body, **{"role": "merchant"} | options)
 
 
-def ask_catalogue(shop):
+def exercise_catalogue(shop):
     """Use every route once."""
     for collection, (body, change) in BODIES.items():
         location = send(shop, "POST", collection, body).headers["Location"]

@@ -1,11 +1,11 @@
-"""The Idempotency-Key header: which values name an intention, and which name nothing."""
+"""Validation of the Idempotency-Key header."""
 
 from __future__ import annotations
 
 import pytest
 
 from orders.sandbox.client import SandboxControl
-from tests.orders.api.problems import PAY, begins_nothing, complete_raw, create, problem
+from tests.orders.api.problems import PAY, assert_no_effect, complete_raw, create, problem
 from tests.shop import BASKET, Shop, new_key, open_shop
 
 pytestmark = pytest.mark.slow
@@ -41,7 +41,7 @@ INVALID = {
     "two lines, joined by a proxy": "a, b",
 }
 
-# "{}" becomes something that no other test has.
+# "{}" is replaced with a unique value.
 VALID = [
     "{}",
     "k" * 243 + "{}",
@@ -63,38 +63,38 @@ VALID = [
 ]
 
 
-class TestAKeyThatIsNone:
+class TestInvalidKey:
     @pytest.mark.parametrize("key", INVALID.values(), ids=INVALID.keys())
     def test_is_refused(self, quiet: Shop, key: str) -> None:
         checkout = quiet.checkout()
 
-        for told in (
+        for response in (
             complete_raw(quiet, checkout, key, body=PAY),
             create(quiet, BASKET, key=key),
             quiet.call("POST", f"/checkout/{checkout}/cancel", key=key),
         ):
-            problem(told, "idempotency_key_invalid")
-            assert "Idempotency-Key" not in told.headers
-            assert "X-Injected" not in told.headers
-        seen = quiet.call("GET", f"/checkout/{checkout}", role="agent")
-        assert seen.json()["status"] == "open"
+            problem(response, "idempotency_key_invalid")
+            assert "Idempotency-Key" not in response.headers
+            assert "X-Injected" not in response.headers
+        current = quiet.call("GET", f"/checkout/{checkout}", role="agent")
+        assert current.json()["status"] == "open"
 
     def test_is_refused_where_keys_are_optional_too(self, stripe: SandboxControl) -> None:
-        easy = open_shop("easy", idempotency="optional")
+        shop = open_shop("easy", idempotency="optional")
 
         for key in ("", '""', "a b", "k" * 256):
-            problem(easy.complete(easy.checkout(), key), "idempotency_key_invalid")
+            problem(shop.complete(shop.checkout(), key), "idempotency_key_invalid")
 
-        assert stripe.requests(account=easy.account) == []
+        assert stripe.requests(account=shop.account) == []
 
-    def test_is_missing_when_no_header_came(self, quiet: Shop) -> None:
+    def test_absent_header_is_reported_as_missing(self, quiet: Shop) -> None:
         response = quiet.call("POST", f"/checkout/{quiet.checkout()}/complete", PAY)
 
         assert "reuse the same value" in problem(response, "idempotency_key_missing")["detail"]
 
 
-class TestAnOddKey:
-    def test_names_one_intention_like_any_other(self, acme: Shop, stripe: SandboxControl) -> None:
+class TestUnusualKey:
+    def test_replays_like_any_other(self, acme: Shop, stripe: SandboxControl) -> None:
         for number, form in enumerate(VALID):
             unique = new_key()[-12:]
             key = form.format(*[unique] * 3) if number < 16 else form + unique
@@ -113,14 +113,14 @@ class TestAnOddKey:
     ) -> None:
         first, second = new_key().ljust(255, "a"), new_key().ljust(255, "b")
 
-        told = [acme.complete(acme.checkout(), key).status for key in (first, second)]
+        statuses = [acme.complete(acme.checkout(), key).status for key in (first, second)]
 
-        sent = [one["idempotency_key"] for one in stripe.requests(account=acme.account)]
-        assert told == [200, 200]
+        sent = [request["idempotency_key"] for request in stripe.requests(account=acme.account)]
+        assert statuses == [200, 200]
         assert len(set(sent)) == 2
-        assert all(len(one) <= 255 for one in sent)
+        assert all(len(sent_key) <= 255 for sent_key in sent)
 
-    def test_loses_one_pair_of_quotes_and_only_a_pair(
+    def test_is_stripped_of_one_pair_of_quotes_only(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -136,12 +136,12 @@ class TestAnOddKey:
         assert twice.headers["Idempotency-Key"] == f'"{key}"'
         problem(opened, "checkout_already_completed")
 
-    def test_is_another_key_in_another_case(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_is_case_sensitive(self, acme: Shop, stripe: SandboxControl) -> None:
         key = new_key("Key")
 
-        responses = [acme.complete(acme.checkout(), one) for one in (key, key.lower())]
+        responses = [acme.complete(acme.checkout(), variant) for variant in (key, key.lower())]
 
-        assert [one.status for one in responses] == [200, 200]
+        assert [response.status for response in responses] == [200, 200]
         assert responses[0].json()["order_id"] != responses[1].json()["order_id"]
 
     def test_cannot_be_made_to_collide_with_another_merchants(
@@ -156,17 +156,17 @@ class TestAnOddKey:
             (":k", f"{suffix}:k"),
             ("k:1", "k:1"),
         ]
-        for mine, theirs in pairs:
-            first = acme.complete(acme.checkout(), mine)
-            second = other.complete(other.checkout(), theirs)
+        for acme_key, other_key in pairs:
+            first = acme.complete(acme.checkout(), acme_key)
+            second = other.complete(other.checkout(), other_key)
             assert (first.status, second.status) == (200, 200)
             assert not second.replayed
             assert first.json()["order_id"] != second.json()["order_id"]
 
         sent = [
-            one["idempotency_key"]
+            request["idempotency_key"]
             for shop in (acme, other)
-            for one in stripe.requests(account=shop.account)
+            for request in stripe.requests(account=shop.account)
         ]
         assert len(set(sent)) == 2 * len(pairs)
 
@@ -179,8 +179,8 @@ class TestAnOddKey:
             assert response.json()["idempotency_key"] == key
 
 
-class TestAKeyOfARefusedRequest:
-    def test_is_free(self, acme: Shop, stripe: SandboxControl) -> None:
+class TestKeyOfRejectedRequest:
+    def test_can_be_reused(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key = acme.checkout(), new_key()
 
         problem(complete_raw(acme, checkout, key, raw=b"{"), "malformed_json")
@@ -196,4 +196,4 @@ class TestAKeyOfARefusedRequest:
         problem(acme.complete("cs_" + "f" * 32, key), "not_found")
         problem(acme.call("PUT", f"/checkout/{checkout}/complete", key=key), "method_not_allowed")
 
-        begins_nothing(acme, stripe, checkout, key)
+        assert_no_effect(acme, stripe, checkout, key)

@@ -1,4 +1,4 @@
-"""Filters of a list mean what they say."""
+"""Filters of the list endpoints."""
 
 from __future__ import annotations
 
@@ -8,22 +8,25 @@ import pytest
 
 from orders.models import Operation, Order
 from orders.sandbox.client import SandboxControl
-from tests.orders.api.many_rows import A_MOMENT, write_lines, write_operations, write_orders
+from tests.orders.api.many_rows import (
+    FIXED_TIME,
+    write_audit_entries,
+    write_operations,
+    write_orders,
+)
 from tests.orders.api.problems import problem
 from tests.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 
 
-class TestAFilter:
-    def test_finds_an_order_by_anything_that_is_known_of_it(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+class TestFilters:
+    def test_find_an_order_by_its_ids_and_buyer(self, acme: Shop, stripe: SandboxControl) -> None:
         buyer = {"email": "Zoe.100%_Sure@Example.com", "name": "Zo\u00eb O'Hara"}
         checkout, key = acme.checkout(buyer=buyer), new_key()
         order = acme.complete(checkout, key).json()
         acme.complete(acme.checkout(buyer={"email": "other@example.com"}), new_key())
-        found = {
+        queries = {
             "idempotency_key": [key],
             "checkout_session_id": [checkout],
             "email": ["Zoe.100%_Sure@Example.com", "zoe.100%_sure@EXAMPLE.COM"],
@@ -38,16 +41,16 @@ class TestAFilter:
                 "zo\u00eb",
             ],
         }
-        for name, values in found.items():
+        for name, values in queries.items():
             for value in values:
                 orders = acme.orders(**{name: value})
-                assert [one["order_id"] for one in orders] == [order["order_id"]], (name, value)
+                assert [row["order_id"] for row in orders] == [order["order_id"]], (name, value)
         for value in ("100%surely", "oe.100", "hara zoo", "\\", "%", "_"):
             assert acme.orders(q=value) == [], value
         for value in ("example.com", "Zoe", "%", "*"):
             assert acme.orders(email=value) == []
 
-    def test_takes_the_status(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_match_the_status(self, acme: Shop, stripe: SandboxControl) -> None:
         acme.complete(acme.checkout(), new_key())
         acme.complete(acme.checkout(capture="manual"), new_key())
 
@@ -57,26 +60,30 @@ class TestAFilter:
         assert len(acme.operations(status="succeeded")) == 2
         assert acme.operations(status="failed") == []
 
-    def test_takes_times_exclusively_and_in_any_zone(self, acme: Shop) -> None:
-        early, late = write_orders(acme, 1), write_orders(acme, 1, at=A_MOMENT + timedelta(hours=1))
-
-        def seen(**filters: str) -> list[object]:
-            orders = acme.orders(**filters)
-            return [one["order_id"] for one in orders]
-
-        assert seen(created_after="2026-01-31T12:00:00Z") == late
-        assert seen(created_after="2026-01-31T11:59:59.999Z") == late + early
-        assert seen(created_before="2026-01-31T13:00:00+00:00") == early
-        assert seen(created_before="2026-01-31T15:00:00.001+02:00") == late + early
-        assert (
-            seen(created_after="2026-01-31T12:30:00Z", created_before="2026-02-01T00:00Z") == late
+    def test_time_bounds_are_exclusive_and_accept_any_zone(self, acme: Shop) -> None:
+        early, late = (
+            write_orders(acme, 1),
+            write_orders(acme, 1, at=FIXED_TIME + timedelta(hours=1)),
         )
-        assert seen(created_after="0001-01-01T00:00:00Z") == late + early
-        assert seen(created_before="9999-12-31T23:59:59Z") == late + early
-        assert seen(created_after="2026-02-01T09:00:00+20:30") == late
 
-    def test_takes_an_orders_own_time_as_neither_before_nor_after_it(self, acme: Shop) -> None:
-        write_orders(acme, 1, at=A_MOMENT + timedelta(microseconds=123_456))
+        def order_ids(**filters: str) -> list[object]:
+            orders = acme.orders(**filters)
+            return [row["order_id"] for row in orders]
+
+        assert order_ids(created_after="2026-01-31T12:00:00Z") == late
+        assert order_ids(created_after="2026-01-31T11:59:59.999Z") == late + early
+        assert order_ids(created_before="2026-01-31T13:00:00+00:00") == early
+        assert order_ids(created_before="2026-01-31T15:00:00.001+02:00") == late + early
+        assert (
+            order_ids(created_after="2026-01-31T12:30:00Z", created_before="2026-02-01T00:00Z")
+            == late
+        )
+        assert order_ids(created_after="0001-01-01T00:00:00Z") == late + early
+        assert order_ids(created_before="9999-12-31T23:59:59Z") == late + early
+        assert order_ids(created_after="2026-02-01T09:00:00+20:30") == late
+
+    def test_time_bounds_exclude_an_orders_displayed_timestamp(self, acme: Shop) -> None:
+        write_orders(acme, 1, at=FIXED_TIME + timedelta(microseconds=123_456))
         [order] = acme.orders()
 
         assert order["created_at"].endswith(".123Z")
@@ -110,13 +117,13 @@ class TestAFilter:
             "status=created&status=confirmed",
         ],
     )
-    def test_that_cannot_be_meant_is_refused_and_named(self, quiet: Shop, query: str) -> None:
+    def test_invalid_value_is_rejected_by_name(self, quiet: Shop, query: str) -> None:
         response = quiet.get(f"{{m}}/orders?{query}")
 
         name = query.partition("=")[0]
         assert problem(response, "invalid_request")["errors"].keys() == {name}
 
-    def test_that_nobody_knows_is_refused_and_named(self, quiet: Shop) -> None:
+    def test_unknown_parameter_is_rejected_by_name(self, quiet: Shop) -> None:
         checkout = quiet.checkout()
         for path in (
             "{m}/orders?emial=b@example.com",
@@ -128,10 +135,10 @@ class TestAFilter:
         ):
             response = quiet.get(path)
             name = path.partition("?")[2].partition("=")[0].replace("%00", "\0")
-            found = problem(response, "invalid_request")
-            assert found["errors"] == {name: ["Unknown parameter."]}
+            error = problem(response, "invalid_request")
+            assert error["errors"] == {name: ["Unknown parameter."]}
 
-    def test_takes_any_text_for_an_id_that_is_not_there(self, quiet: Shop) -> None:
+    def test_any_unknown_id_returns_an_empty_list(self, quiet: Shop) -> None:
         for value in (
             "99999999999999999999",
             "x" * 10_000,
@@ -145,12 +152,12 @@ class TestAFilter:
             for path, name in (("operations", "order_id"), ("mutations", "order_id")):
                 assert quiet.get(f"{{m}}/{path}?{name}={value}").json()["data"] == []
 
-    def test_of_the_trail_and_of_operations_picks_what_belongs_together(self, acme: Shop) -> None:
-        lines, operations = write_lines(acme, 3), write_operations(acme, 3)
+    def test_apply_to_audit_entries_and_operations(self, acme: Shop) -> None:
+        entries, operations = write_audit_entries(acme, 3), write_operations(acme, 3)
         key = Operation.objects.get(id=operations[1]).idempotency_key
 
-        assert [one["mutation_id"] for one in acme.mutations(idempotency_key="k1")] == [lines[1]]
-        assert [one["mutation_id"] for one in acme.mutations(order_id=f"{2:024x}")] == [lines[2]]
+        assert [row["mutation_id"] for row in acme.mutations(idempotency_key="k1")] == [entries[1]]
+        assert [row["mutation_id"] for row in acme.mutations(order_id=f"{2:024x}")] == [entries[2]]
         assert len(acme.mutations(mutation_type="refund")) == 3
         assert acme.mutations(mutation_type="capture") == []
-        assert [one["id"] for one in acme.operations(idempotency_key=key)] == [operations[1]]
+        assert [row["id"] for row in acme.operations(idempotency_key=key)] == [operations[1]]

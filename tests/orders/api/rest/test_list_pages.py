@@ -1,4 +1,4 @@
-"""Pages of a list: they stay put while rows arrive, and only their own cursors open them."""
+"""Keyset pagination is stable under inserts, and each list accepts only its own cursors."""
 
 from __future__ import annotations
 
@@ -10,8 +10,13 @@ from datetime import timedelta
 import pytest
 
 from audit.models import MutationAttempt
-from tests.audit.lines import a_line
-from tests.orders.api.many_rows import A_MOMENT, write_lines, write_operations, write_orders
+from tests.audit.lines import an_audit_entry
+from tests.orders.api.many_rows import (
+    FIXED_TIME,
+    write_audit_entries,
+    write_operations,
+    write_orders,
+)
 from tests.orders.api.problems import problem
 from tests.shop import Shop, open_shop
 
@@ -32,49 +37,47 @@ def pages(shop: Shop, path: str, limit: int) -> Iterator[list[dict[str, object]]
 
 class TestPaging:
     @pytest.mark.parametrize("limit", [7, 50, 60, 100])
-    def test_shows_each_of_120_orders_of_one_moment_once_while_new_ones_arrive(
+    def test_lists_orders_with_equal_timestamps_once_during_inserts(
         self, acme: Shop, limit: int
     ) -> None:
-        there = write_orders(acme, 120)
+        existing = write_orders(acme, 120)
 
-        seen: list[object] = []
+        listed: list[object] = []
         for page in pages(acme, "{m}/orders", limit):
             assert len(page) <= limit
-            seen += [one["order_id"] for one in page]
+            listed += [row["order_id"] for row in page]
             write_orders(acme, 2)
-            write_orders(acme, 1, at=A_MOMENT + timedelta(seconds=1))
+            write_orders(acme, 1, at=FIXED_TIME + timedelta(seconds=1))
 
-        old = [one for one in seen if one in set(there)]
-        assert sorted(map(str, old)) == sorted(there)
-        assert len(seen) == len(set(seen))
+        old = [order_id for order_id in listed if order_id in set(existing)]
+        assert sorted(map(str, old)) == sorted(existing)
+        assert len(listed) == len(set(listed))
 
-    def test_is_newest_first_for_orders_and_operations_and_oldest_first_for_the_trail(
-        self, acme: Shop
-    ) -> None:
+    def test_is_newest_first_except_for_the_audit_log(self, acme: Shop) -> None:
         orders = write_orders(acme, 45, spread=timedelta(minutes=1))
-        operations, lines = write_operations(acme, 45), write_lines(acme, 45)
+        operations, entries = write_operations(acme, 45), write_audit_entries(acme, 45)
 
-        def seen(path: str, name: str) -> list[object]:
-            return [one[name] for page in pages(acme, path, 20) for one in page]
+        def listed(path: str, name: str) -> list[object]:
+            return [row[name] for page in pages(acme, path, 20) for row in page]
 
-        assert seen("{m}/orders", "order_id") == orders[::-1]
-        assert seen("{m}/operations", "id") == operations[::-1]
-        assert seen("{m}/mutations", "mutation_id") == lines
+        assert listed("{m}/orders", "order_id") == orders[::-1]
+        assert listed("{m}/operations", "id") == operations[::-1]
+        assert listed("{m}/mutations", "mutation_id") == entries
 
-    def test_has_attempts_in_the_order_of_their_turn_and_not_of_their_coming(
-        self, acme: Shop
-    ) -> None:
-        lines = [
-            a_line(merchant_id=acme.id, attempted_at=A_MOMENT - timedelta(milliseconds=number))
+    def test_sorts_audit_entries_by_id_not_by_attempt_time(self, acme: Shop) -> None:
+        entries = [
+            an_audit_entry(
+                merchant_id=acme.id, attempted_at=FIXED_TIME - timedelta(milliseconds=number)
+            )
             for number in range(45)
         ]
-        MutationAttempt.objects.bulk_create(lines)
+        MutationAttempt.objects.bulk_create(entries)
 
-        seen = [one["mutation_id"] for page in pages(acme, "{m}/mutations", 20) for one in page]
+        listed = [row["mutation_id"] for page in pages(acme, "{m}/mutations", 20) for row in page]
 
-        assert seen == [one.mutation_id for one in lines]
+        assert listed == [row.mutation_id for row in entries]
 
-    def test_shows_twenty_unless_told_otherwise(self, acme: Shop) -> None:
+    def test_defaults_to_twenty_rows(self, acme: Shop) -> None:
         write_orders(acme, 21)
 
         document = acme.get("{m}/orders").json()
@@ -82,7 +85,7 @@ class TestPaging:
         assert len(document["data"]) == 20
         assert document["next_cursor"]
 
-    def test_ends_where_the_last_page_is_full(self, acme: Shop) -> None:
+    def test_ends_after_a_full_last_page(self, acme: Shop) -> None:
         write_orders(acme, 20)
 
         assert [len(page) for page in pages(acme, "{m}/orders", 10)] == [10, 10]
@@ -91,13 +94,13 @@ class TestPaging:
     @pytest.mark.fast
     def test_keeps_its_filters_from_page_to_page(self, acme: Shop) -> None:
         write_orders(acme, 5)
-        late = write_orders(acme, 5, at=A_MOMENT + timedelta(days=1))
+        late = write_orders(acme, 5, at=FIXED_TIME + timedelta(days=1))
         query = "limit=2&created_after=2026-02-01T00:00:00Z"
 
         first = acme.get(f"{{m}}/orders?{query}").json()
         second = acme.get(f"{{m}}/orders?{query}&cursor={first['next_cursor']}").json()
 
-        shown = [one["order_id"] for one in first["data"] + second["data"]]
+        shown = [row["order_id"] for row in first["data"] + second["data"]]
         assert len(set(shown)) == 4
         assert set(shown) <= set(late)
 
@@ -117,11 +120,11 @@ class TestALimit:
 
 
 def cursor_of(*values: object) -> str:
-    """Spell a cursor as a forger would."""
+    """Encode a forged cursor."""
     return urlsafe_b64encode(json.dumps(values).encode()).decode().rstrip("=")
 
 
-NOW = A_MOMENT.isoformat()
+NOW = FIXED_TIME.isoformat()
 FORGED = [
     "x",
     "0",
@@ -162,7 +165,7 @@ FORGED = [
 
 class TestACursor:
     @pytest.mark.fast
-    def test_that_this_list_never_gave_out_is_refused(self, quiet: Shop) -> None:
+    def test_is_rejected_if_forged(self, quiet: Shop) -> None:
         for cursor in FORGED:
             response = quiet.get(f"{{m}}/orders?cursor={cursor}")
             assert problem(response, "invalid_request")["errors"].keys() == {"cursor"}, cursor
@@ -170,17 +173,17 @@ class TestACursor:
     def test_of_another_list_is_refused(self, acme: Shop) -> None:
         write_orders(acme, 2)
         write_operations(acme, 2)
-        write_lines(acme, 2)
-        given = {
+        write_audit_entries(acme, 2)
+        cursors = {
             path: acme.get(f"{{m}}/{path}?limit=1").json()["next_cursor"]
             for path in ("orders", "operations", "mutations")
         }
-        for giver, cursor in given.items():
-            for path in given:
+        for source, cursor in cursors.items():
+            for path in cursors:
                 response = acme.get(f"{{m}}/{path}?cursor={cursor}")
-                assert response.status == (200 if path == giver else 400)
+                assert response.status == (200 if path == source else 400)
 
-    def test_at_the_ends_of_time_is_no_failure(self, quiet: Shop) -> None:
+    def test_accepts_extreme_timestamps(self, quiet: Shop) -> None:
         for text in ("0001-01-01T00:00:00+00:00", "9999-12-31T23:59:59.999999+00:00"):
             response = quiet.get(f"{{m}}/orders?cursor={cursor_of('order', text, 'z')}")
             assert (response.status, response.json()["data"]) == (200, [])

@@ -41,7 +41,8 @@ def test_every_post_with_an_api_key_documents_the_header():
         for path, methods in paths.items()
         if "post" in methods
         and not path.startswith("/handlers/")
-        and "Idempotency-Key" not in [one["name"] for one in methods["post"].get("parameters", [])]
+        and "Idempotency-Key"
+        not in [parameter["name"] for parameter in methods["post"].get("parameters", [])]
     ]
     assert without == []
 
@@ -51,7 +52,9 @@ def test_concurrent_requests_create_one_endpoint(acme):
 
     [endpoint] = WebhookEndpoint.objects.filter(merchant=acme.id)
     [secret] = endpoint.secrets_at(timezone.now())
-    assert {(one.status, one.json()["secret"]) for one in responses} == {(201, secret)}
+    assert {(response.status, response.json()["secret"]) for response in responses} == {
+        (201, secret)
+    }
     assert secret.encode() not in IdempotencyRecord.objects.get(merchant=acme.id).answer_body
     other = post(acme, "webhook-endpoints", {"url": "https://other.invalid/"}, key="k")
     assert other.json()["code"] == "idempotency_key_reused"

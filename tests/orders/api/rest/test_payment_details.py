@@ -1,4 +1,4 @@
-"""What people need besides the money: the card, a bank's reference, a dispute's last day."""
+"""Stored payment details: the card, a refund's bank reference and a dispute's deadline."""
 
 from __future__ import annotations
 
@@ -19,18 +19,18 @@ def charge_of(shop: Shop) -> Operation:
 
 
 class TestACharge:
-    def test_keeps_the_card_that_it_was_paid_with(self, acme: Shop) -> None:
+    def test_stores_the_card(self, acme: Shop) -> None:
         acme.bought("pm_sandbox_google_pay")
 
         method = {"type": "card", "brand": "visa", "last4": "4242", "wallet": "google_pay"}
         assert charge_of(acme).payment_method == method
 
-    def test_keeps_the_card_that_was_refused(self, acme: Shop) -> None:
+    def test_stores_a_declined_card(self, acme: Shop) -> None:
         assert acme.complete(acme.checkout(), "buy", "pm_card_chargeDeclined").status == 402
 
         assert charge_of(acme).payment_method["last4"] == "0002"
 
-    def test_keeps_the_card_of_an_answer_that_was_lost(self, acme: Shop) -> None:
+    def test_stores_the_card_after_a_lost_response(self, acme: Shop) -> None:
         checkout = acme.checkout()
         assert acme.complete(checkout, "buy", "pm_sandbox_drop_after").status == 202
         assert charge_of(acme).payment_method == {}
@@ -40,13 +40,13 @@ class TestACharge:
 
 
 class TestARefund:
-    def test_keeps_by_what_the_bank_finds_it(self, acme: Shop) -> None:
+    def test_stores_the_bank_reference(self, acme: Shop) -> None:
         assert acme.ask(acme.bought(), "refund").status == 200
 
         refund = Operation.objects.get(merchant=acme.id, type="refund")
         assert len(refund.trace_reference) == 23
 
-    def test_gets_it_from_an_event_where_the_provider_knows_it_later(
+    def test_gets_a_late_bank_reference_from_an_event(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         assert acme.ask(acme.bought(), "refund").status == 200
@@ -58,7 +58,9 @@ class TestARefund:
 
         assert len(refunds.get().trace_reference) == 23
 
-    def test_from_elsewhere_has_one_too(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_external_refund_stores_the_bank_reference(
+        self, acme: Shop, stripe: SandboxControl
+    ) -> None:
         order_id = acme.bought()
         stripe.dashboard_refund(payment_of(acme, order_id), 500, account=acme.account)
         acme.hear_all(stripe)
@@ -67,7 +69,7 @@ class TestARefund:
 
 
 class TestADispute:
-    def test_says_until_when_it_can_be_answered(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_stores_the_evidence_deadline(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought()
         dispute = stripe.dispute(payment_of(acme, order_id), account=acme.account)
         acme.hear_all(stripe)

@@ -25,7 +25,7 @@ class TestAPurchase:
         assert by_order["status_message"] == "Paid: 35.00 USD."
 
     @pytest.mark.fast
-    def test_that_was_refused_says_why(self, acme: Shop) -> None:
+    def test_shows_the_decline_reason(self, acme: Shop) -> None:
         checkout = acme.checkout()
         acme.complete(checkout, new_key(), "pm_card_chargeDeclinedInsufficientFunds")
 
@@ -34,7 +34,7 @@ class TestAPurchase:
         assert (purchase["order"], purchase["status_detail"]) == (None, "refused")
         assert "insufficient funds" in purchase["status_message"]
 
-    def test_says_that_it_is_disputed(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_shows_a_dispute(self, acme: Shop, stripe: SandboxControl) -> None:
         order = acme.order(acme.bought())
         stripe.dispute(order["payment"]["reference"], account=acme.account)
         acme.hear_all(stripe, "charge.dispute.created")
@@ -43,7 +43,7 @@ class TestAPurchase:
 
         assert purchase["status_detail"] == "disputed"
 
-    def test_of_another_merchant_is_not_there(self, acme: Shop, rival: Shop) -> None:
+    def test_of_another_merchant_is_not_found(self, acme: Shop, rival: Shop) -> None:
         order_id = acme.bought()
         checkout = acme.order(order_id)["checkout_session_id"]
 
@@ -53,7 +53,7 @@ class TestAPurchase:
             )
             assert response.status == 404
 
-    def test_that_is_paid_for_again_is_not_told_by_its_cancelled_order(
+    def test_shows_a_new_attempt_instead_of_its_cancelled_order(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout = acme.checkout(capture="manual")

@@ -1,4 +1,4 @@
-"""Who may do what: every route, as every role, at one's own merchant and at another's."""
+"""Authorisation of every route, for every role, at the caller's merchant and at another."""
 
 from __future__ import annotations
 
@@ -26,24 +26,24 @@ from tests.shop import BASKET, Reply, Shop, new_key
 pytestmark = pytest.mark.slow
 
 AGENT, MERCHANT, OPERATOR = "agent", "merchant", "operator"
-EVERYBODY = {AGENT, MERCHANT, OPERATOR}
+ALL_ROLES = {AGENT, MERCHANT, OPERATOR}
 
 
 class Route(NamedTuple):
-    """A route and what each role is answered there: at its own merchant, and at another's."""
+    """A route and its expected statuses, at the caller's merchant and at another."""
 
     method: str
     path: str
     allowed: set[str]
-    own: int  # for those who may
+    own: int  # for allowed roles
     foreign: int = 404
-    foreign_role: int = 403  # for those who may not, where the path does not name the merchant
+    foreign_role: int = 403  # for other roles, if the path does not name the merchant
 
 
 M = "/merchants/{m}"
 ROUTES = {
     "checkout": Route("POST", "/checkout", {MERCHANT}, 201, 201),
-    "checkout/<checkout:checkout_id>": Route("GET", "/checkout/{checkout}", EVERYBODY, 200),
+    "checkout/<checkout:checkout_id>": Route("GET", "/checkout/{checkout}", ALL_ROLES, 200),
     "checkout/<checkout:checkout_id>/complete": Route(
         "POST", "/checkout/{checkout}/complete", {AGENT, MERCHANT}, 409
     ),
@@ -54,7 +54,7 @@ ROUTES = {
         "GET", f"{M}/orders", {MERCHANT, OPERATOR}, 200, 404, 404
     ),
     "merchants/<merchant:merchant_id>/orders/<order:order_id>": Route(
-        "GET", f"{M}/orders/{{order}}", EVERYBODY, 200
+        "GET", f"{M}/orders/{{order}}", ALL_ROLES, 200
     ),
     "merchants/<merchant:merchant_id>/orders/<order:order_id>/evidence": Route(
         "GET", f"{M}/orders/{{order}}/evidence", {MERCHANT, OPERATOR}, 200, 404, 404
@@ -62,8 +62,8 @@ ROUTES = {
     "merchants/<merchant:merchant_id>/purchases/<purchase:purchase_id>": Route(
         "GET", f"{M}/purchases/{{order}}", {MERCHANT, OPERATOR}, 200, 404, 404
     ),
-    REQUESTS: Route("GET", f"{M}/orders/{{order}}/requests", EVERYBODY, 200),
-    REQUEST: Route("GET", f"{M}/orders/{{order}}/requests/{{request}}", EVERYBODY, 200),
+    REQUESTS: Route("GET", f"{M}/orders/{{order}}/requests", ALL_ROLES, 200),
+    REQUEST: Route("GET", f"{M}/orders/{{order}}/requests/{{request}}", ALL_ROLES, 200),
     **{
         f"{REQUEST}/{verb}": Route(
             "POST", f"{M}/orders/{{order}}/requests/{{request}}/{verb}", {MERCHANT}, own, 404, 404
@@ -74,7 +74,7 @@ ROUTES = {
         f"merchants/<merchant:merchant_id>/orders/<order:order_id>/{verb}": Route(
             "POST", f"{M}/orders/{{order}}/{verb}", {MERCHANT}, own, 404, 404
         )
-        # In the order in which they are asked: the order is shipped before it is refunded.
+        # In request order: the order is shipped before it is refunded.
         for verb, own in (
             ("confirm", 409),
             ("capture", 409),
@@ -91,9 +91,9 @@ ROUTES = {
     "merchants/<merchant:merchant_id>/mutations": Route(
         "GET", f"{M}/mutations", {MERCHANT, OPERATOR}, 200, 404, 404
     ),
-    "merchants/<merchant:merchant_id>/operations": Route("GET", f"{M}/operations", EVERYBODY, 200),
+    "merchants/<merchant:merchant_id>/operations": Route("GET", f"{M}/operations", ALL_ROLES, 200),
     "merchants/<merchant:merchant_id>/operations/<operation:operation_id>": Route(
-        "GET", f"{M}/operations/{{operation}}", EVERYBODY, 200
+        "GET", f"{M}/operations/{{operation}}", ALL_ROLES, 200
     ),
     "merchants/<merchant:merchant_id>/operations/<operation:operation_id>/cancel": Route(
         "POST", f"{M}/operations/{{operation}}/cancel", {MERCHANT}, 409, 404, 404
@@ -120,18 +120,18 @@ ROUTES = {
         f"{WEBHOOK_ENDPOINT}{verb}": Route(
             method, f"{M}/webhook-endpoints/{{endpoint}}{verb}", {MERCHANT}, own, 404, 404
         )
-        # In the order in which they are asked: the endpoint is deleted last.
+        # In request order: the endpoint is deleted last.
         for method, verb, own in (
             ("POST", "/test", 202),
             ("POST", "/rotate-secret", 200),
             ("POST", "/disable", 200),
             ("POST", "/enable", 200),
-            ("POST", "/redeliver", 400),  # it names no time
+            ("POST", "/redeliver", 400),  # the body lacks a start time
             ("DELETE", "", 200),
         )
     },
     "merchants/<merchant:merchant_id>/idempotency-keys/<path:key>": Route(
-        "GET", f"{M}/idempotency-keys/{{key}}", EVERYBODY, 200
+        "GET", f"{M}/idempotency-keys/{{key}}", ALL_ROLES, 200
     ),
 }
 OPEN_TO_ALL = {
@@ -155,39 +155,39 @@ OPEN_TO_ALL = {
     "metrics",  # has a token of its own
     "openapi.json",
     "docs",
-    "",  # whatever is not found
+    "",  # the catch-all 404
 }
 # These check the role themselves: see tests/protocols.
 PROTOCOLS = ("^mcp", "^merchants/", "ucp/", "^ucp", "acp/", "^acp", ".well-known/")
 # These take no API key: see tests/orders/api/oauth and tests/orders/api/buyer/account.
 BUYERS = ("oauth/", r"^\.well-known/oauth-", "account/")
-PEOPLE = ("admin/", "orders/", "^orders$", "^admin$")
+UI_PREFIXES = ("admin/", "orders/", "^orders$", "^admin$")
 
 
 def all_routes() -> set[str]:
-    """Return the pattern of every route that is not for people, who come in at other doors."""
+    """Return every route pattern, except those of the UIs, agent protocols and buyer accounts."""
 
-    def walk(patterns: list[URLPattern | URLResolver], before: str) -> set[str]:
+    def walk(patterns: list[URLPattern | URLResolver], prefix: str) -> set[str]:
         found = set()
-        for one in patterns:
-            route = before + str(one.pattern)
-            if isinstance(one, URLResolver):
-                found |= walk(one.url_patterns, route)
+        for pattern in patterns:
+            route = prefix + str(pattern.pattern)
+            if isinstance(pattern, URLResolver):
+                found |= walk(pattern.url_patterns, route)
             else:
                 found.add(route)
         return found
 
     routes = walk(get_resolver().url_patterns, "")
-    return {route for route in routes if not route.startswith(PEOPLE + PROTOCOLS + BUYERS)}
+    return {route for route in routes if not route.startswith(UI_PREFIXES + PROTOCOLS + BUYERS)}
 
 
 class TestARole:
-    def test_is_asked_for_at_every_route_but_a_few(self) -> None:
+    def test_is_required_on_every_non_public_route(self) -> None:
         missing = all_routes() - set(ROUTES) - set(SPENDING_ROUTES) - CATALOGUE_ROUTES - OPEN_TO_ALL
 
         assert missing == set()
 
-    def test_may_do_what_the_table_says_and_nothing_at_another_merchant(
+    def test_has_the_listed_access_and_none_at_another_merchant(
         self, acme: Shop, rival: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -195,7 +195,7 @@ class TestARole:
         webhooks = f"/merchants/{acme.id}/webhook-endpoints"
         url = {"url": "https://shop.invalid/"}
         endpoint = acme.call("POST", webhooks, url, role=MERCHANT).json()["id"]
-        facts = {
+        ids = {
             "m": acme.id,
             "checkout": checkout,
             "order": order,
@@ -208,14 +208,14 @@ class TestARole:
             ],
         }
         for route in ROUTES.values():
-            path = route.path.format(**facts)
-            for role in EVERYBODY:
-                own, foreign = ask(acme, route, path, role), ask(rival, route, path, role)
-                may = role in route.allowed
-                assert own.status == (route.own if may else 403), (route, role, own.content)
-                expected = route.foreign if may else route.foreign_role
+            path = route.path.format(**ids)
+            for role in ALL_ROLES:
+                own, foreign = send(acme, route, path, role), send(rival, route, path, role)
+                is_allowed = role in route.allowed
+                assert own.status == (route.own if is_allowed else 403), (route, role, own.content)
+                expected = route.foreign if is_allowed else route.foreign_role
                 assert foreign.status == expected, (route, role, foreign.content)
-                if not may:
+                if not is_allowed:
                     # An agent may use this route too, but not with the prices that are sent here.
                     agents = {AGENT} if path == "/checkout" and role != AGENT else set()
                     roles = " or ".join(sorted(route.allowed | agents))
@@ -228,13 +228,13 @@ class TestARole:
         assert stripe.summary(acme.account).charges == 1
         assert stripe.requests(account=rival.account) == []
 
-    def test_that_is_wrong_is_told_before_the_body_is_looked_at(self, acme: Shop) -> None:
+    def test_is_checked_before_the_body(self, acme: Shop) -> None:
         path = f"/checkout/{acme.checkout()}/complete"
 
         problem(acme.call("POST", path, raw=b"{", role="operator"), "forbidden")
 
 
-def ask(shop: Shop, route: Route, path: str, role: str) -> Reply:
+def send(shop: Shop, route: Route, path: str, role: str) -> Reply:
     """Send the route's request as a role."""
     if route.method == "GET":
         return shop.call("GET", path, role=role)
@@ -247,46 +247,52 @@ class TestTwoAgentsOfOneMerchant:
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         names = {"ann": acme.another_key("agent", "ann"), "bob": acme.another_key("agent", "bob")}
-        done = {}
+        paths_by_agent = {}
         for name, token in names.items():
             key = new_key(name)
             order = acme.complete(acme.checkout(), key, token=token).json()
             operation = acme.operations(idempotency_key=key)[0]["id"]
-            done[name] = [
+            paths_by_agent[name] = [
                 f"/merchants/{acme.id}/orders/{order['order_id']}",
                 f"/merchants/{acme.id}/operations/{operation}",
                 f"/merchants/{acme.id}/idempotency-keys/{key}",
             ]
         for name, token in names.items():
-            for owner, paths in done.items():
-                told = [acme.call("GET", path, token=token).status for path in paths]
-                assert told == [200 if owner == name else 404] * 3
+            for owner, paths in paths_by_agent.items():
+                statuses = [acme.call("GET", path, token=token).status for path in paths]
+                assert statuses == [200 if owner == name else 404] * 3
             listed = acme.call("GET", f"/merchants/{acme.id}/operations", token=token).json()
-            assert [one["id"] for one in listed["data"]] == [done[name][1].rsplit("/", 1)[1]]
+            assert [row["id"] for row in listed["data"]] == [
+                paths_by_agent[name][1].rsplit("/", 1)[1]
+            ]
         for role in ("merchant", "operator"):
-            told = [acme.get(path, role=role).status for paths in done.values() for path in paths]
-            assert told == [200] * 6
+            statuses = [
+                acme.get(path, role=role).status
+                for paths in paths_by_agent.values()
+                for path in paths
+            ]
+            assert statuses == [200] * 6
 
-    def test_are_not_told_in_a_checkout_what_the_other_did(
+    def test_do_not_see_each_others_attempts_on_a_checkout(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout = acme.checkout()
         order = acme.complete(checkout, new_key(), token=acme.another_key("agent", "ann")).json()
 
-        seen = acme.call("GET", f"/checkout/{checkout}", token=acme.another_key("agent", "bob"))
+        response = acme.call("GET", f"/checkout/{checkout}", token=acme.another_key("agent", "bob"))
 
-        assert seen.json()["status"] == "completed"
-        assert seen.json()["order_id"] is None
-        assert seen.json()["operation"] is None
-        assert order["order_id"] not in seen.content.decode()
-        assert "complete_attempts" not in seen.json()
+        assert response.json()["status"] == "completed"
+        assert response.json()["order_id"] is None
+        assert response.json()["operation"] is None
+        assert order["order_id"] not in response.content.decode()
+        assert "complete_attempts" not in response.json()
 
 
 class TestAnApiKey:
-    def test_tells_when_it_was_last_used(self, acme: Shop) -> None:
+    def test_records_its_last_use(self, acme: Shop) -> None:
         def last_uses() -> set[object]:
-            found = ApiKey.objects.filter(merchant_id=acme.id, role="operator")
-            return set(found.values_list("last_used_at", flat=True))
+            keys = ApiKey.objects.filter(merchant_id=acme.id, role="operator")
+            return set(keys.values_list("last_used_at", flat=True))
 
         before = last_uses()
         acme.get("{m}/orders", role="operator")
@@ -303,16 +309,16 @@ class TestAnApiKey:
         token = quiet.another_key("merchant", "leaked")
         path = f"/merchants/{quiet.id}/orders"
         assert quiet.call("GET", path, token=token).status == 200
-        remembered = authentication._remembered.copy()
+        cached = authentication._remembered.copy()
 
         call_command("revoke_api_key", "_".join(token.split("_")[:3]), verbosity=0)
-        # As in every other process, which hears nothing of the command.
-        authentication._remembered.update(remembered)
+        # Other processes still have the key cached.
+        authentication._remembered.update(cached)
         clock.monotonic = lambda: 1005.0
 
         problem(quiet.call("GET", path, token=token), "unauthenticated")
 
-    def test_is_not_remembered_for_longer_by_a_process_that_stood_still(
+    def test_is_not_cached_longer_by_a_stalled_process(
         self, quiet: Shop, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         clock = SimpleNamespace(monotonic=lambda: 1000.0)
@@ -320,30 +326,26 @@ class TestAnApiKey:
         token = quiet.another_key("merchant", "leaked")
         path = f"/merchants/{quiet.id}/orders"
 
-        def stand_still(execute: Any, sql: str, *rest: Any) -> Any:
+        def stall(execute: Any, sql: str, *rest: Any) -> Any:
             result = execute(sql, *rest)
             clock.monotonic = lambda: 1010.0
             return result
 
-        with connection.execute_wrapper(stand_still):
+        with connection.execute_wrapper(stall):
             assert quiet.call("GET", path, token=token).status == 200
         ApiKey.objects.filter(name="leaked", merchant_id=quiet.id).update(revoked_at=Now())
 
         problem(quiet.call("GET", path, token=token), "unauthenticated")
 
     @pytest.mark.parametrize("change", ["x", "-", ""])
-    def test_is_refused_when_any_of_it_is_missing_or_changed(
-        self, quiet: Shop, change: str
-    ) -> None:
+    def test_is_rejected_if_truncated_or_changed(self, quiet: Shop, change: str) -> None:
         token = quiet.keys["merchant"][:-1] + change
 
         problem(quiet.call("GET", f"/merchants/{quiet.id}/orders", token=token), "unauthenticated")
 
 
-class TestReading:
-    def test_changes_nothing_by_whatever_safe_method(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
+class TestSafeMethods:
+    def test_change_nothing(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout = acme.checkout()
         paths = [
             "/checkout",
@@ -351,7 +353,7 @@ class TestReading:
             f"/checkout/{checkout}/cancel",
             f"/merchants/{acme.id}/operations/op_{'0' * 32}/cancel",
         ]
-        trail = acme.mutations()
+        entries = acme.mutations()
         headers = {
             "Origin": "https://evil.example",
             "Access-Control-Request-Method": "POST",
@@ -363,7 +365,7 @@ class TestReading:
                 assert response.status == (200 if method == "OPTIONS" else 405)
                 assert not any(name.startswith("Access-Control") for name in response.headers)
 
-        assert acme.mutations() == trail
+        assert acme.mutations() == entries
         assert acme.get(f"/checkout/{checkout}").json()["status"] == "open"
         assert acme.get("{m}/idempotency-keys/k").status == 404
         assert stripe.requests(account=acme.account) == []

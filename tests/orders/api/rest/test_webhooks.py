@@ -1,4 +1,4 @@
-"""Webhook endpoints, deliveries and events, as a merchant's shop uses them."""
+"""The API for webhook endpoints, deliveries and events."""
 
 from __future__ import annotations
 
@@ -24,15 +24,15 @@ pytestmark = pytest.mark.slow
 
 
 def ask(shop: Shop, path: str, body: Any = None, *, method: str = "POST") -> Reply:
-    """Ask something of a merchant's webhooks."""
+    """Send a request to one of the merchant's webhook routes."""
     return shop.call(method, f"/merchants/{shop.id}/{path}", body, role="merchant")
 
 
 def created(shop: Shop, **fields: Any) -> dict[str, Any]:
     """Create an endpoint and return it with its secret."""
-    answer = ask(shop, "webhook-endpoints", {"url": "https://shop.invalid/", **fields})
-    assert answer.status == 201, answer.content
-    endpoint: dict[str, Any] = answer.json()
+    response = ask(shop, "webhook-endpoints", {"url": "https://shop.invalid/", **fields})
+    assert response.status == 201, response.content
+    endpoint: dict[str, Any] = response.json()
     return endpoint
 
 
@@ -52,7 +52,7 @@ class TestAnEndpoint:
         assert listed(acme, "webhook-endpoints") == [endpoint]
 
     @pytest.mark.parametrize(
-        ("body", "member"),
+        ("body", "field"),
         [
             ({}, "url"),
             ({"url": 1}, "url"),
@@ -63,22 +63,22 @@ class TestAnEndpoint:
             ({"url": "https://shop.invalid/", "event": []}, "event"),
         ],
     )
-    def test_is_refused_where_something_is_wrong(
-        self, acme: Shop, monkeypatch: pytest.MonkeyPatch, body: dict[str, Any], member: str
+    def test_rejects_invalid_fields(
+        self, acme: Shop, monkeypatch: pytest.MonkeyPatch, body: dict[str, Any], field: str
     ) -> None:
         monkeypatch.setattr(settings, "SARVEX_WEBHOOK_ALLOW_PRIVATE", False)
 
         refused = problem(ask(acme, "webhook-endpoints", body), "invalid_request")
 
-        assert list(refused["errors"]) == [member]
+        assert list(refused["errors"]) == [field]
 
-    def test_is_one_of_sixteen_at_the_most(self, acme: Shop) -> None:
+    def test_is_limited_to_sixteen_per_merchant(self, acme: Shop) -> None:
         for _ in range(16):
             created(acme)
 
         problem(ask(acme, "webhook-endpoints", {"url": "https://a.example"}), "invalid_request")
 
-    def test_can_be_tried_rotated_and_deleted(self, acme: Shop) -> None:
+    def test_can_be_tested_rotated_and_deleted(self, acme: Shop) -> None:
         with receiver() as shop:
             endpoint = created(acme, url=shop.url)
             path = f"webhook-endpoints/{endpoint['id']}"
@@ -106,7 +106,7 @@ class TestAnEndpoint:
         problem(ask(acme, f"{path}/test"), "not_found")
 
     @pytest.mark.fast
-    def test_that_was_gone_gets_what_it_missed_when_it_is_enabled(self, acme: Shop) -> None:
+    def test_receives_missed_events_when_enabled_again(self, acme: Shop) -> None:
         with receiver(status=410) as shop:
             endpoint = created(acme, url=shop.url)
             acme.bought()
@@ -124,7 +124,7 @@ class TestAnEndpoint:
 
 class TestADelivery:
     @pytest.mark.fast
-    def test_tells_what_was_answered_and_can_be_sent_again(self, acme: Shop) -> None:
+    def test_shows_the_response_and_can_be_redelivered(self, acme: Shop) -> None:
         with receiver(status=422, body=b"unknown order") as shop:
             endpoint = created(acme, url=shop.url, events=["sync.order.created"])
             acme.bought()
@@ -145,7 +145,7 @@ class TestADelivery:
 
 
 class TestEvents:
-    def test_are_read_in_order_from_where_one_stopped(self, acme: Shop, rival: Shop) -> None:
+    def test_are_listed_in_order_from_a_position(self, acme: Shop, rival: Shop) -> None:
         for shop in (acme, rival):
             for _ in range(3):
                 shop.ask(shop.bought(), "ship")
@@ -162,10 +162,10 @@ class TestEvents:
         assert seen == listed(acme, "events?limit=100")
 
     @pytest.mark.parametrize("after", ["-1", "x", "1.0", "9" * 30])
-    def test_come_after_a_number(self, acme: Shop, after: str) -> None:
+    def test_after_must_be_a_number(self, acme: Shop, after: str) -> None:
         problem(acme.get(f"{{m}}/events?after={after}"), "invalid_request")
 
-    def test_say_what_the_openapi_document_says(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_match_the_openapi_document(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought()
         assert acme.ask(order_id, "requests", {"type": "cancel"}).status == 201
         assert acme.ask(order_id, "refund", {"amount": 500}).status == 200

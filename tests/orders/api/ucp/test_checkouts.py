@@ -99,12 +99,12 @@ def test_an_update_replaces_everything_and_lines_keep_their_ids(ucp):
 
 
 def test_only_a_single_code_is_allocated_to_lines(ucp):
-    one = ucp.create(cart(codes=["FIVE"])).json()
-    two = ucp.create(cart(codes=["FIVE", "WELCOME10"])).json()
+    one_code = ucp.create(cart(codes=["FIVE"])).json()
+    two_codes = ucp.create(cart(codes=["FIVE", "WELCOME10"])).json()
     allocations = [{"path": "$.line_items[0]", "amount": 500}]
-    assert one["discounts"]["applied"][0]["allocations"] == allocations
-    assert totals(one) == {"subtotal": 3000, "items_discount": -500, "total": 2500}
-    assert totals(two) == {"subtotal": 3000, "discount": -800, "total": 2200}
+    assert one_code["discounts"]["applied"][0]["allocations"] == allocations
+    assert totals(one_code) == {"subtotal": 3000, "items_discount": -500, "total": 2500}
+    assert totals(two_codes) == {"subtotal": 3000, "discount": -800, "total": 2200}
 
 
 @pytest.mark.fast
@@ -202,7 +202,7 @@ def test_a_new_price_is_returned_and_not_charged(ucp):
     assert (totals(document)["total"], charges(ucp.shop)) == (4000, 0)
 
 
-def test_what_the_shop_refuses_is_a_message(ucp):
+def test_store_rejections_are_returned_as_messages(ucp):
     for sku, code, path in (
         ("NOPE", "item_unavailable", "$.line_items[0].item.id"),
         ("SOLD-OUT", "out_of_stock", "$.line_items[0].quantity"),
@@ -227,7 +227,7 @@ def test_what_the_shop_refuses_is_a_message(ucp):
     assert charges(ucp.shop) == 0
 
 
-def test_bad_input_names_its_field_and_begins_nothing(ucp):
+def test_bad_input_names_its_field_and_has_no_effect(ucp):
     by_drone = {"methods": [{"type": "drone"}]}
     for body, path in (
         ([1], "$"),

@@ -98,7 +98,7 @@ def test_a_registered_platform_signs_instead_of_sending_a_key(tools, settings):
     assert result_of(signed)["status"] == "ready_for_complete"
 
 
-def test_protocol_errors_are_json_rpc_errors_and_begin_nothing(tools):
+def test_protocol_errors_are_json_rpc_errors_and_have_no_effect(tools):
     shop, checkout = tools.ucp.shop, tools.call("create_checkout", checkout=cart())["id"]
     old = UcpTools(Ucp.of(shop, profile("2020-01-01")))
     stranger = UcpTools(Ucp(shop, tools.ucp.profile_url, api_key="wrong"))

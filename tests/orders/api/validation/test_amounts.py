@@ -1,4 +1,4 @@
-"""Amounts, quantities, totals and currencies: integers that can be charged."""
+"""Validation of amounts, quantities, totals and currencies."""
 
 from __future__ import annotations
 
@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from orders.sandbox.client import SandboxControl
-from tests.orders.api.members import NO_AMOUNT, with_member
-from tests.orders.api.problems import PAY, begins_nothing, create, problem
+from tests.orders.api.members import INVALID_AMOUNTS, with_field
+from tests.orders.api.problems import PAY, assert_no_effect, create, problem
 from tests.shop import BASKET, Shop, new_key
 
 pytestmark = pytest.mark.slow
@@ -17,32 +17,32 @@ AMOUNTS = ["shipping_amount", "tax_amount", "discount_amount"]
 
 
 class TestAnAmount:
-    @pytest.mark.parametrize("member", [*AMOUNTS, "line_items.0.unit_amount"])
-    def test_is_an_integer_of_at_most_twelve_digits(self, quiet: Shop, member: str) -> None:
-        for text in NO_AMOUNT:
-            response = create(quiet, raw=with_member(BASKET, member, text))
-            assert member in problem(response, "invalid_request")["errors"], text
+    @pytest.mark.parametrize("field", [*AMOUNTS, "line_items.0.unit_amount"])
+    def test_is_an_integer_of_at_most_twelve_digits(self, quiet: Shop, field: str) -> None:
+        for text in INVALID_AMOUNTS:
+            response = create(quiet, raw=with_field(BASKET, field, text))
+            assert field in problem(response, "invalid_request")["errors"], text
 
-    def test_may_be_nought_also_when_it_is_minus_nought(self, quiet: Shop) -> None:
-        for member in AMOUNTS:
+    def test_accepts_zero_and_negative_zero(self, quiet: Shop) -> None:
+        for field in AMOUNTS:
             for text in ("0", "-0"):
-                response = create(quiet, raw=with_member(BASKET, member, text))
+                response = create(quiet, raw=with_field(BASKET, field, text))
                 assert response.status == 201
-                assert response.json()[member] == 0
+                assert response.json()[field] == 0
 
-    def test_is_expected_as_an_integer_too(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_expected_total_must_be_an_integer(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key = acme.checkout(), new_key()
         path = f"/checkout/{checkout}/complete"
-        for text in NO_AMOUNT:
-            raw = with_member(PAY, "expected_amount_total", text)
+        for text in INVALID_AMOUNTS:
+            raw = with_field(PAY, "expected_amount_total", text)
             response = acme.call("POST", path, key=key, raw=raw)
             assert "expected_amount_total" in problem(response, "invalid_request")["errors"], text
 
-        begins_nothing(acme, stripe, checkout, key)
+        assert_no_effect(acme, stripe, checkout, key)
 
-    def test_is_not_the_price_of_a_refused_key(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_invalid_value_leaves_the_key_unused(self, acme: Shop, stripe: SandboxControl) -> None:
         key = new_key()
-        refused = create(acme, raw=with_member(BASKET, "tax_amount", "-1"), key=key)
+        refused = create(acme, raw=with_field(BASKET, "tax_amount", "-1"), key=key)
 
         response = create(acme, BASKET, key=key)
 
@@ -51,13 +51,13 @@ class TestAnAmount:
 
 
 class TestAQuantity:
-    def test_is_an_integer_from_one(self, quiet: Shop) -> None:
-        for text in [*NO_AMOUNT, "0", "-0", "1000001"]:
-            response = create(quiet, raw=with_member(BASKET, "line_items.0.quantity", text))
+    def test_is_a_positive_integer(self, quiet: Shop) -> None:
+        for text in [*INVALID_AMOUNTS, "0", "-0", "1000001"]:
+            response = create(quiet, raw=with_field(BASKET, "line_items.0.quantity", text))
             errors = problem(response, "invalid_request")["errors"]
             assert "line_items.0.quantity" in errors, text
 
-    def test_is_needed_as_a_price_is(self, quiet: Shop) -> None:
+    def test_is_required_like_the_price(self, quiet: Shop) -> None:
         response = create(quiet, {"currency": "usd", "line_items": [{"sku": "x"}]})
 
         errors = problem(response, "invalid_request")["errors"]
@@ -76,13 +76,13 @@ class TestATotal:
     def test_out_of_range_is_refused(
         self, quiet: Shop, change: dict[str, Any], total: int | None
     ) -> None:
-        found = problem(create(quiet, {**BASKET, **change}), "invalid_request")
+        error = problem(create(quiet, {**BASKET, **change}), "invalid_request")
 
-        assert "amount_total" in found["errors"]
+        assert "amount_total" in error["errors"]
         if total is not None:
-            assert f"total is {total}." in found["detail"]
+            assert f"total is {total}." in error["detail"]
 
-    def test_in_range_is_charged_to_the_last_unit(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_maximum_is_charged_exactly(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout = acme.checkout(shipping_amount=99_996_999)
 
         order = acme.complete(checkout, new_key(), expected_amount_total=99_999_999).json()
@@ -91,14 +91,16 @@ class TestATotal:
         assert stripe.summary(acme.account).amount_captured == 99_999_999
 
     @pytest.mark.parametrize(
-        ("currency", "least"),
+        ("currency", "minimum"),
         [("usd", 1), ("gbp", 1), ("jpy", 1), ("kwd", 10), ("isk", 100), ("xof", 1)],
     )
-    def test_may_be_one_step_of_the_currency(self, quiet: Shop, currency: str, least: int) -> None:
-        exact = {**BASKET, "currency": currency, "discount_amount": 3500 - least}
-        below = {**exact, "discount_amount": 3501 - least if least > 1 else 3501}
+    def test_may_be_one_step_of_the_currency(
+        self, quiet: Shop, currency: str, minimum: int
+    ) -> None:
+        exact = {**BASKET, "currency": currency, "discount_amount": 3500 - minimum}
+        below = {**exact, "discount_amount": 3501 - minimum if minimum > 1 else 3501}
 
-        assert create(quiet, exact).json()["amount_total"] == least
+        assert create(quiet, exact).json()["amount_total"] == minimum
         assert "amount_total" in problem(create(quiet, below), "invalid_request")["errors"]
 
     @pytest.mark.parametrize(
@@ -110,19 +112,19 @@ class TestATotal:
             ("ugx", 99_999_999, "1 UGX"),
         ],
     )
-    def test_has_no_digits_that_cards_do_not_know(
+    def test_must_be_a_multiple_of_the_card_increment(
         self, quiet: Shop, currency: str, total: int, step: str
     ) -> None:
         basket = {"currency": currency, "line_items": [{"quantity": 1, "unit_amount": total}]}
         response = create(quiet, basket)
 
-        [said] = problem(response, "invalid_request")["errors"]["amount_total"]
-        assert said.startswith(f"Must be a multiple of {step} for card payments, not ")
+        [message] = problem(response, "invalid_request")["errors"]["amount_total"]
+        assert message.startswith(f"Must be a multiple of {step} for card payments, not ")
 
     @pytest.mark.parametrize(
         ("currency", "total"), [("jpy", 9_899), ("kwd", 12_340), ("isk", 3_500), ("mga", 51)]
     )
-    def test_goes_to_the_provider_as_it_came(
+    def test_reaches_the_provider_unchanged(
         self, acme: Shop, stripe: SandboxControl, currency: str, total: int
     ) -> None:
         items = [{"quantity": 1, "unit_amount": total}]
@@ -133,7 +135,7 @@ class TestATotal:
         assert (order["currency"], order["amount_captured"]) == (currency, total)
         assert stripe.summary(acme.account).amount_charged == total
 
-    def test_sums_what_the_parts_say(self, quiet: Shop) -> None:
+    def test_is_the_sum_of_its_components(self, quiet: Shop) -> None:
         items = [{"quantity": 3, "unit_amount": 1999}, {"quantity": 1, "unit_amount": 0}]
         document = create(
             quiet,
@@ -154,16 +156,16 @@ class TestACurrency:
         "text",
         ["USD", "Usd", "us", "usdd", "zzz", "xau", "xxx", "xts", "", " usd", "usd ", "u$d", "₿"],
     )
-    def test_that_is_none_is_refused(self, quiet: Shop, text: str) -> None:
+    def test_invalid_code_is_rejected(self, quiet: Shop, text: str) -> None:
         response = create(quiet, {**BASKET, "currency": text})
 
         assert problem(response, "invalid_request")["errors"].keys() == {"currency"}
 
     @pytest.mark.parametrize("text", ["usd", "eur", "jpy", "kwd", "isk", "ugx"])
-    def test_that_is_one_is_kept(self, quiet: Shop, text: str) -> None:
+    def test_valid_code_is_stored(self, quiet: Shop, text: str) -> None:
         assert create(quiet, {**BASKET, "currency": text}).json()["currency"] == text
 
-    def test_is_text(self, quiet: Shop) -> None:
+    def test_must_be_a_string(self, quiet: Shop) -> None:
         values: list[Any] = [None, 840, ["usd"], {}, True]
         for value in values:
             response = create(quiet, {**BASKET, "currency": value})

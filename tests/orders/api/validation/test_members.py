@@ -1,4 +1,4 @@
-"""What a body may say: known members only, of the right kind, and no more than can be kept."""
+"""Validation of request fields: unknown names, wrong types and size limits."""
 
 from __future__ import annotations
 
@@ -7,14 +7,14 @@ from typing import Any
 import pytest
 
 from orders.sandbox.client import SandboxControl
-from tests.orders.api.members import NO_AMOUNT, with_member
-from tests.orders.api.problems import PAY, begins_nothing, complete_raw, create, problem
+from tests.orders.api.members import INVALID_AMOUNTS, with_field
+from tests.orders.api.problems import PAY, assert_no_effect, complete_raw, create, problem
 from tests.shop import BASKET, TEE, Shop, new_key
 
 pytestmark = pytest.mark.slow
 
 
-class TestAnUnknownMember:
+class TestUnknownField:
     @pytest.mark.parametrize(
         "path",
         [
@@ -31,14 +31,14 @@ class TestAnUnknownMember:
             "non_field_errors",
         ],
     )
-    def test_is_refused_when_a_checkout_is_made(self, quiet: Shop, path: str) -> None:
+    def test_is_rejected_on_creation(self, quiet: Shop, path: str) -> None:
         address = {"line1": "1 Road", "country": "GB"}
         body = {**BASKET, "buyer": {}, "shipping_address": address}
-        named = path.replace("non_field_errors", "body")
+        field = path.replace("non_field_errors", "body")
 
-        response = create(quiet, raw=with_member(body, path, "1"))
+        response = create(quiet, raw=with_field(body, path, "1"))
 
-        assert problem(response, "invalid_request")["errors"] == {named: ["Unknown field."]}
+        assert problem(response, "invalid_request")["errors"] == {field: ["Unknown field."]}
 
     @pytest.mark.parametrize(
         "path",
@@ -51,14 +51,14 @@ class TestAnUnknownMember:
             "buyer.mail",
         ],
     )
-    def test_is_refused_when_a_checkout_is_completed(self, quiet: Shop, path: str) -> None:
+    def test_is_rejected_on_completion(self, quiet: Shop, path: str) -> None:
         body = {**PAY, "buyer": {}}
 
-        response = complete_raw(quiet, quiet.checkout(), raw=with_member(body, path, "1"))
+        response = complete_raw(quiet, quiet.checkout(), raw=with_field(body, path, "1"))
 
         assert problem(response, "invalid_request")["errors"] == {path: ["Unknown field."]}
 
-    def test_is_refused_where_no_member_is_known(self, quiet: Shop) -> None:
+    def test_is_rejected_by_a_route_without_fields(self, quiet: Shop) -> None:
         checkout = quiet.checkout()
 
         response = quiet.call("POST", f"/checkout/{checkout}/cancel", {"reason": "none"})
@@ -97,14 +97,14 @@ class TestMetadata:
 
 class TestATimeToLive:
     def test_is_from_a_second_to_thirty_days(self, quiet: Shop) -> None:
-        for text in [*NO_AMOUNT, "0", str(30 * 86_400 + 1)]:
-            response = create(quiet, raw=with_member(BASKET, "expires_in", text))
+        for text in [*INVALID_AMOUNTS, "0", str(30 * 86_400 + 1)]:
+            response = create(quiet, raw=with_field(BASKET, "expires_in", text))
             assert "expires_in" in problem(response, "invalid_request")["errors"], text
         for seconds in (1, 30 * 86_400):
             assert create(quiet, {**BASKET, "expires_in": seconds}).status == 201
 
 
-WRONG_MEMBERS: list[tuple[str, str]] = [
+INVALID_FIELDS: list[tuple[str, str]] = [
     ("line_items", "[]"),
     ("line_items", "{}"),
     ("line_items", "null"),
@@ -136,7 +136,7 @@ WRONG_MEMBERS: list[tuple[str, str]] = [
 ]
 
 
-WHAT_IT_MUST_BE = [
+ERROR_MESSAGES = [
     ("line_items.0.quantity", "'2'", "Must be an integer."),
     ("line_items.0.quantity", "0", "Must be 1 or more."),
     ("line_items.0.unit_amount", "15.00", "minor unit: 1500 is 15.00 USD."),
@@ -150,30 +150,30 @@ WHAT_IT_MUST_BE = [
 ]
 
 
-class TestAnyMember:
-    @pytest.mark.parametrize(("path", "text", "message"), WHAT_IT_MUST_BE)
-    def test_that_is_wrong_says_what_it_must_be(
+class TestInvalidField:
+    @pytest.mark.parametrize(("path", "text", "message"), ERROR_MESSAGES)
+    def test_error_states_the_requirement(
         self, quiet: Shop, path: str, text: str, message: str
     ) -> None:
-        response = create(quiet, raw=with_member({**BASKET, "line_items": [TEE]}, path, text))
+        response = create(quiet, raw=with_field({**BASKET, "line_items": [TEE]}, path, text))
 
-        refused = problem(response, "invalid_request")
-        [[reason]] = refused["errors"].values()
+        error = problem(response, "invalid_request")
+        [[reason]] = error["errors"].values()
         assert reason.endswith(message)
-        assert refused["detail"].startswith(f"{path}: ")
+        assert error["detail"].startswith(f"{path}: ")
 
-    @pytest.mark.parametrize(("path", "text"), WRONG_MEMBERS)
-    def test_that_is_wrong_is_named(self, quiet: Shop, path: str, text: str) -> None:
+    @pytest.mark.parametrize(("path", "text"), INVALID_FIELDS)
+    def test_error_names_the_field(self, quiet: Shop, path: str, text: str) -> None:
         body = {**BASKET, "line_items": [TEE]}
         if path.startswith("shipping_address."):
             body["shipping_address"] = {"line1": "1 Road", "country": "GB"}
 
-        response = create(quiet, raw=with_member(body, path, text))
+        response = create(quiet, raw=with_field(body, path, text))
 
         errors = problem(response, "invalid_request")["errors"]
         assert any(name.startswith(path) for name in errors), errors
 
-    def test_of_a_payment_that_is_wrong_is_named_and_begins_nothing(
+    def test_in_a_payment_is_named_and_has_no_effect(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
@@ -195,7 +195,7 @@ class TestAnyMember:
             ("buyer", "null"),
         ]
         for path, text in wrong:
-            response = complete_raw(acme, checkout, key, raw=with_member(PAY, path, text))
+            response = complete_raw(acme, checkout, key, raw=with_field(PAY, path, text))
             assert path in problem(response, "invalid_request")["errors"], (path, text)
 
-        begins_nothing(acme, stripe, checkout, key)
+        assert_no_effect(acme, stripe, checkout, key)

@@ -168,7 +168,7 @@ class TestABuyer:
         assert ada.status == 403
         assert "100.00 USD a month Active" in ada.go(ada.home)
 
-    def test_is_a_stranger_everywhere_else(self, acme, rival, assistant):
+    def test_session_is_not_valid_elsewhere(self, acme, rival, assistant):
         Assistant.of(rival)
         ada, cookie = account_of(assistant), sessions.cookie_value(assistant.connection.buyer)
         for name in (sessions.cookie_name(rival.id), "sessionid"):
