@@ -12,7 +12,7 @@ from tests.patience import PATIENCE
 from tests.shop import Shop
 
 
-def at_the_provider(stripe: SandboxControl, shop: Shop, payment: str) -> dict[str, Any]:
+def provider_payment(stripe: SandboxControl, shop: Shop, payment: str) -> dict[str, Any]:
     """Return a payment intent from the simulator, with its charge."""
     response = requests.get(
         f"{stripe.base_url}/v1/payment_intents/{payment}",
@@ -25,10 +25,10 @@ def at_the_provider(stripe: SandboxControl, shop: Shop, payment: str) -> dict[st
     return intent
 
 
-def hold_together(stripe: SandboxControl, shop: Shop, order_id: str) -> Order:
+def assert_matches_provider(stripe: SandboxControl, shop: Shop, order_id: str) -> Order:
     """Assert that an order with no pending operation matches its payment, and return it."""
     order = Order.objects.get(id=order_id)
-    intent = at_the_provider(stripe, shop, order.payment_reference)
+    intent = provider_payment(stripe, shop, order.payment_reference)
     charge = intent["latest_charge"]
     status = {"succeeded": "captured", "requires_capture": "authorized", "canceled": "voided"}
     payment_status = order.payment_status if order.amount_captured == 0 else "captured"

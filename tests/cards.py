@@ -140,14 +140,14 @@ class IssuedCard:
         headers = {"Stripe-Signature": request.headers["Stripe-Signature"]}
         return self.shop.call("POST", path, raw=request.body, headers=headers)
 
-    def ask(self, authorization):
+    def approves(self, authorization):
         """Return Sarvex's decision on a waiting authorisation, without telling Stripe."""
         response = self.send(self.issuing.pending_request(authorization))
         assert (response.status, "Stripe-Version" in response.headers) == (200, True)
         return response.json()["approved"]
 
     def decide(self, authorization):
-        approved = self.ask(authorization)
+        approved = self.approves(authorization)
         self.issuing.decide(authorization, approved=approved)
         return approved
 

@@ -126,7 +126,7 @@ def settable_clock() -> Iterator[Callable[[timedelta], None]]:
             _connect_to(str(django_connection.settings_dict["NAME"]))
 
 
-def take_over() -> None:
+def switch_timeline() -> None:
     """Make the database report a new timeline, as after a failover or a restore.
 
     This shadows `pg_walfile_name()` through the search path.

@@ -11,7 +11,7 @@ def send_request(shop: Shop, order_id: str, *quantities: int, key="", **fields) 
     body = (
         {"type": "return", "line_items": units(*quantities)} if quantities else {"type": "cancel"}
     )
-    return shop.ask(order_id, "requests", body | fields, key=key, role="agent")
+    return shop.order_action(order_id, "requests", body | fields, key=key, role="agent")
 
 
 def ask_for_address(shop: Shop, order_id: str, **fields) -> Reply:
@@ -25,7 +25,7 @@ def requested(shop: Shop, order_id: str, *quantities: int, **fields) -> dict:
 
 
 def decide(shop: Shop, request: dict, decision: str, **fields) -> Reply:
-    return shop.ask(request["order_id"], f"requests/{request['id']}/{decision}", fields)
+    return shop.order_action(request["order_id"], f"requests/{request['id']}/{decision}", fields)
 
 
 def current(shop: Shop, request: dict) -> dict:
@@ -36,5 +36,5 @@ def current(shop: Shop, request: dict) -> dict:
 def shipped_items(shop: Shop, pm="pm_card_visa") -> str:
     """Buy and ship three mugs at 9.99 and a tee at 20.00, with 4.95 of postage."""
     order_id = buy_items(shop, pm)
-    assert shop.ask(order_id, "ship").status == 200
+    assert shop.order_action(order_id, "ship").status == 200
     return order_id

@@ -13,7 +13,7 @@ from django.utils import timezone
 
 from orders.models import Merchant
 from orders.reconciliation.after_restore import close_merchants
-from tests.databases import take_over
+from tests.databases import switch_timeline
 from tests.shop import Reply, Shop, new_key
 
 # A purchase's tables in deletion order, each with the condition that selects the checkout's rows.
@@ -76,7 +76,7 @@ def _lose(checkout_id: str, conditions: dict[str, str], change: str) -> None:
         cursor.execute("SET CONSTRAINTS ALL IMMEDIATE")
         for table in tables:
             cursor.execute(f"ALTER TABLE {table} ENABLE TRIGGER USER")
-    take_over()
+    switch_timeline()
 
 
 def bought(shop: Shop, **changes: Any) -> tuple[str, str, dict[str, Any]]:

@@ -147,7 +147,7 @@ class Shop:
         self.provider(handler).settle()
         self.deliver_events(handler)
         if ProviderEvent.objects.filter(merchant=self.id, processed_at=None).exists():
-            self.take_up_events()
+            self.apply_due_events()
 
     def call(
         self,
@@ -240,7 +240,7 @@ class Shop:
         order_id: str = response.json()["order_id"]
         return order_id
 
-    def ask(
+    def order_action(
         self,
         order_id: str,
         verb: str,
@@ -263,7 +263,7 @@ class Shop:
         body: dict[str, Any] = self.get(f"{{m}}/orders/{order_id}").json()
         return body
 
-    def hear(self, event: dict[str, Any]) -> Reply:
+    def post_event(self, event: dict[str, Any]) -> Reply:
         """Post a Stripe event, signed with the merchant's webhook secret."""
         raw = json.dumps(event).encode()
         return self.call(
@@ -273,21 +273,21 @@ class Shop:
             headers={"Stripe-Signature": signature(raw, "whsec_test", int(time.time()))},
         )
 
-    def hear_all(self, stripe: SandboxControl, *types: str) -> list[Reply]:
+    def post_events(self, stripe: SandboxControl, *types: str) -> list[Reply]:
         """Post all of the account's Stripe events in order, or only those of these types."""
         events = [
             event for event in stripe.events(self.account) if not types or event["type"] in types
         ]
-        return [self.hear(event) for event in events]
+        return [self.post_event(event) for event in events]
 
-    def refund_at_the_desk(
+    def refund_in_dashboard(
         self, stripe: SandboxControl, order_id: str, amount: int | None = None
     ) -> dict[str, Any]:
         """Refund an order's payment in the Stripe dashboard, and return the refund."""
         payment = self.order(order_id)["payment"]["reference"]
         return stripe.dashboard_refund(payment, amount, account=self.account)
 
-    def take_up_events(self) -> None:
+    def apply_due_events(self) -> None:
         """Make the deferred provider events due, and apply them as a worker would."""
         waiting = ProviderEvent.objects.filter(merchant=self.id, processed_at=None)
         waiting.update(due_at=database_now() - timedelta(days=1))
@@ -300,7 +300,7 @@ class Shop:
         )
         return created[0]
 
-    def charge_through(self, account: str) -> None:
+    def set_stripe_key(self, account: str) -> None:
         """Give the merchant another Stripe key, of the same account or of another one."""
         encrypted = encrypt(account)
         Merchant.objects.filter(id=self.id).update(stripe_secret_key_sealed=encrypted)

@@ -19,7 +19,7 @@ TYPES = (
 )
 
 
-def mute(shop, stripe):
+def fail_look_ups(shop, stripe):
     """Make every read at Stripe fail."""
     stripe.fault("error_before", account=shop.account, method="GET", status=500, times=None)
 
@@ -42,7 +42,7 @@ def unknown_operation(shop, stripe, kind, fault="drop_after"):
         post_card(shop, new_mandate(shop))
     elif kind == "card_spend":
         new_card(shop).pay(1200)
-        mute(shop, stripe)
+        fail_look_ups(shop, stripe)
         shop.let_time_pass(90)
         spend = Operation.objects.get(merchant=shop.id, type=kind)
         look_up.look_up(spend.id, actor="system:test", now=database_now())

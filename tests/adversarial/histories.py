@@ -124,7 +124,7 @@ class History:
         self.shop.let_time_pass(seconds)
         for operation in self._unresolved():
             look_up.look_up(operation.id, actor="system:test", now=database_now())
-        self.shop.take_up_events()
+        self.shop.apply_due_events()
         delivery.deliver_due(at_most=timedelta(minutes=1))
 
     def finish(self):
@@ -220,7 +220,9 @@ class History:
         if request.verb == "complete":
             response = self.shop.complete(request.subject, request.key, request.body["token"])
         else:
-            response = self.shop.ask(request.subject, request.verb, request.body, key=request.key)
+            response = self.shop.order_action(
+                request.subject, request.verb, request.body, key=request.key
+            )
         if fault:
             self.provider.sandbox.clear_faults()
         code = response.json().get("code", "")

@@ -33,7 +33,7 @@ from orders.payments.sync import provider_changes
 from orders.reconciliation.receive_event import take_up_due_events
 from orders.sandbox.client import SandboxControl, SandboxRefused
 from tests import proof
-from tests.books import hold_together
+from tests.books import assert_matches_provider
 from tests.patience import PATIENCE
 from tests.shop import Reply, Shop, new_key, open_shop
 
@@ -113,7 +113,7 @@ class AnyOrder(RuleBasedStateMachine):
         key = new_key("verb")
         for order_id in self.orders_of(request):
             for _ in range(times):
-                self.check_response(key, self.ask(order_id, action, key, is_sync=is_sync))
+                self.check_response(key, self.send_action(order_id, action, key, is_sync=is_sync))
 
     @rule(
         request=requests,
@@ -132,9 +132,9 @@ class AnyOrder(RuleBasedStateMachine):
     ) -> None:
         key = new_key("verb")
         for order_id in self.orders_of(request):
-            self.dying(lambda: self.ask(order_id, action, key), crash, after=after)  # noqa: B023
+            self.dying(lambda: self.send_action(order_id, action, key), crash, after=after)  # noqa: B023
             if again:
-                self.check_response(key, self.ask(order_id, action, key))
+                self.check_response(key, self.send_action(order_id, action, key))
 
     @rule(fault=st.sampled_from(FAULTS))
     def let_the_provider_fail_once(self, fault: str) -> None:
@@ -164,12 +164,12 @@ class AnyOrder(RuleBasedStateMachine):
     def deliver_provider_events(self, backwards: bool) -> None:
         events = self.sandbox.events(self.shop.account)
         for event in reversed(events) if backwards else events:
-            assert self.shop.hear(event).status == 200
+            assert self.shop.post_event(event).status == 200
 
     @rule(crash=st.sampled_from(CRASHES), after=st.booleans())
     def deliver_provider_events_and_die(self, crash: tuple[Any, str], after: bool) -> None:
         for event in self.sandbox.events(self.shop.account):
-            self.dying(lambda: self.shop.hear(event), crash, after=after)  # noqa: B023
+            self.dying(lambda: self.shop.post_event(event), crash, after=after)  # noqa: B023
 
     @rule(checkout=checkouts)
     def cancel_the_checkout(self, checkout: str) -> None:
@@ -244,7 +244,7 @@ class AnyOrder(RuleBasedStateMachine):
         for _ in range(3):
             self.run_recovery()
         for event in self.sandbox.events(self.shop.account):
-            assert self.shop.hear(event).status == 200
+            assert self.shop.post_event(event).status == 200
         self.run_recovery()
         assert not ProviderEvent.objects.filter(merchant=self.shop.id, processed_at=None).exists()
         self.no_checkout_is_charged_or_ordered_twice()
@@ -253,7 +253,7 @@ class AnyOrder(RuleBasedStateMachine):
             (operation.type, operation.status) for operation in operations
         ]
         for order in Order.objects.filter(merchant_id=self.shop.id):
-            hold_together(self.sandbox, self.shop, order.id)
+            assert_matches_provider(self.sandbox, self.shop, order.id)
             events = OutboxEvent.objects.filter(subject=order.id).order_by("sequence")
             sequences = list(events.values_list("sequence", flat=True))
             assert sequences == list(range(1, len(sequences) + 1))
@@ -317,7 +317,7 @@ class AnyOrder(RuleBasedStateMachine):
         headers = {} if is_sync else {"Prefer": "respond-async"}
         return self.shop.complete(checkout, key, token, headers=headers)
 
-    def ask(
+    def send_action(
         self,
         order_id: str,
         action: tuple[str, dict[str, int] | None],
@@ -327,7 +327,7 @@ class AnyOrder(RuleBasedStateMachine):
     ) -> Reply:
         """Request an action on an order."""
         headers = {} if is_sync else {"Prefer": "respond-async"}
-        return self.shop.ask(
+        return self.shop.order_action(
             order_id, action[0], action[1], key=f"{key}-{order_id}", headers=headers
         )
 

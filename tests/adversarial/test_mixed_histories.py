@@ -78,7 +78,7 @@ class MixedHistory:
         orders = self.shop.orders()
         if orders := [o for o in orders if o["payment"]["reference"] not in self.test_payments]:
             order, body = self.random.choice(orders), self.random.choice([{}, {"amount": 500}])
-            response = self.shop.ask(order["order_id"], "refund", body)
+            response = self.shop.order_action(order["order_id"], "refund", body)
             self.log.append(f"refund {order['order_id']} {body}: {response.status}")
             assert response.status in (200, 202, 409), response.content
 
@@ -102,7 +102,7 @@ class MixedHistory:
         operations = Operation.objects.filter(merchant=self.shop.id, handler__in=handlers)
         for operation in operations.exclude(status__in=Operation.FINAL).order_by("id"):
             look_up(operation.id, actor="system:test", now=database_now())
-        self.shop.take_up_events()
+        self.shop.apply_due_events()
         self.log.append(f"catch up with {handlers}")
 
     def _entry_point(self):

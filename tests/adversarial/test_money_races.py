@@ -14,7 +14,7 @@ from idempotency.models import OutboxEvent
 from orders.models import ExternalMovement
 from orders.sandbox.client import SandboxControl
 from tests import proof
-from tests.books import at_the_provider, hold_together
+from tests.books import assert_matches_provider, provider_payment
 from tests.patience import PATIENCE
 from tests.shop import Reply, Shop, new_key
 from tests.threads import at_once
@@ -36,13 +36,13 @@ def retry_until_final(send: Callable[[], Reply]) -> Reply:
 def refund(shop: Shop, order_id: str, amount: int | None = None) -> Callable[[], Reply]:
     """Return a callable that refunds an order with its own key."""
     key, body = new_key("race"), None if amount is None else {"amount": amount}
-    return lambda: retry_until_final(lambda: shop.ask(order_id, "refund", body, key=key))
+    return lambda: retry_until_final(lambda: shop.order_action(order_id, "refund", body, key=key))
 
 
 def verb(shop: Shop, order_id: str, name: str) -> Callable[[], Reply]:
     """Return a callable that requests an operation with its own key."""
     key = new_key("race")
-    return lambda: retry_until_final(lambda: shop.ask(order_id, name, key=key))
+    return lambda: retry_until_final(lambda: shop.order_action(order_id, name, key=key))
 
 
 @pytest.mark.timeout(1800)
@@ -59,7 +59,7 @@ class TestARace:
             assert {
                 response.json()["code"] for response in responses if response.status == 409
             } == {"refund_exceeds_captured"}
-            assert hold_together(stripe, acme, order_id).amount_refunded == 3000
+            assert assert_matches_provider(stripe, acme, order_id).amount_refunded == 3000
 
     def test_of_duplicate_refunds_makes_one_refund(
         self, acme: Shop, stripe: SandboxControl, web: str
@@ -67,12 +67,12 @@ class TestARace:
         shop = acme.at(web)
         for _ in range(RUNS):
             order_id, key = shop.bought(), new_key("race")
-            send = partial(shop.ask, order_id, "refund", {"amount": 1000}, key=key)
+            send = partial(shop.order_action, order_id, "refund", {"amount": 1000}, key=key)
             responses = at_once(*[send] * 4)
 
             assert Counter(response.status for response in responses) == {200: 4}
             assert len({response.content for response in responses}) == 1
-            assert hold_together(stripe, acme, order_id).amount_refunded == 1000
+            assert assert_matches_provider(stripe, acme, order_id).amount_refunded == 1000
 
     def test_of_a_void_and_a_capture_has_one_winner(
         self, acme: Shop, stripe: SandboxControl, web: str
@@ -86,14 +86,14 @@ class TestARace:
             )
 
             assert sorted([voided.status, captured.status]) == [200, 409]
-            order = hold_together(stripe, acme, order_id)
+            order = assert_matches_provider(stripe, acme, order_id)
             won = "void" if voided.status == 200 else "capture"
             winners[won] += 1
             assert (order.status, order.payment_status) == {
                 "void": ("cancelled", "voided"),
                 "capture": ("confirmed", "captured"),
             }[won]
-            status = at_the_provider(stripe, acme, order.payment_reference)["status"]
+            status = provider_payment(stripe, acme, order.payment_reference)["status"]
             assert status == {"void": "canceled", "capture": "succeeded"}[won]
             loser = voided if won == "capture" else captured
             assert loser.json()["code"] == "invalid_transition"
@@ -114,9 +114,9 @@ class TestARace:
             )
             response, _ = at_once(refund(shop, order_id, 2000), dispute)
             stripe.webhooks(settled_within=20)
-            acme.take_up_events()
+            acme.apply_due_events()
 
-            order = hold_together(stripe, acme, order_id)
+            order = assert_matches_provider(stripe, acme, order_id)
             assert order.amount_disputed == 3500
             assert order.amount_refundable == 0
             assert ExternalMovement.objects.filter(order_id=order_id).count() == 1
@@ -143,7 +143,7 @@ class TestARace:
                 assert refund(shop, order_id, 1000)().status == 200
             stripe.webhooks(settled_within=20)
 
-            order = hold_together(stripe, acme, order_id)
+            order = assert_matches_provider(stripe, acme, order_id)
             assert order.amount_refunded == (0 if manual else 1000)
             assert not ExternalMovement.objects.filter(order_id=order_id).exists()
             events = [event["sequence"] for event in outbox_events(order_id)]

@@ -24,8 +24,8 @@ from orders.models import Operation, Order, OrphanCharge
 from orders.payments import look_up
 from orders.reconciliation.after_restore import close_merchants
 from orders.sandbox.client import SandboxControl
-from tests.databases import drop_database, take_over
-from tests.orders.api.late_money import let_days_pass, take_back
+from tests.databases import drop_database, switch_timeline
+from tests.orders.api.late_money import let_days_pass, post_cancel
 from tests.patience import PATIENCE
 from tests.restores import after_restore
 from tests.shop import Reply, Shop, new_key, open_shop
@@ -95,7 +95,7 @@ class History:
             self.send(self.sent_requests[-1])
         elif step < 0.9 and self.accepted:
             operation, request = self.random.choice(self.accepted)
-            if take_back(self.shop, operation).status == 200 and request in self.sent_requests:
+            if post_cancel(self.shop, operation).status == 200 and request in self.sent_requests:
                 self.cancelled.add(operation["id"])
                 self.sent_requests.remove(request)
         else:
@@ -146,7 +146,7 @@ class TestRequestsFromBeforeARestore:
             history.take_step()
         copy(f"{database}_backup", database)
         drop_database(f"{database}_backup")
-        take_over()
+        switch_timeline()
         let_days_pass(shop, stripe, random.choice([0, 3]))
 
         close_merchants(since, actor="system:test", now=timezone.now())

@@ -11,7 +11,7 @@ from django.utils import timezone
 from audit.chain import seal_trail
 from audit.models import Link, MutationAttempt
 from audit.prune import PRUNED, prune_trail
-from tests.audit.lines import a_saved_entry
+from tests.audit.factories import a_saved_entry
 from tests.audit.rules import sql
 
 AUDIT_TABLE, LINKS = "audit_mutationattempt", "audit_link"

@@ -34,45 +34,45 @@ FROM pg_trigger WHERE tgname = %(rule)s
 
 @dataclass(frozen=True)
 class Violation:
-    """One way to break a rule; `how` finishes the sentence "this rule is broken by …"."""
+    """One way to break a rule; `label` finishes the sentence "this rule is broken by …"."""
 
     rule: str
-    how: str
-    breaks: Callable[[], object]
+    label: str
+    violate: Callable[[], object]
     # The name in the error, if it differs from `rule`: two triggers can enforce one rule.
-    says: str = ""
+    reported_rule: str = ""
 
     def __str__(self) -> str:
-        return f"{self.rule}: {self.how}"
+        return f"{self.rule}: {self.label}"
 
 
 @contextmanager
-def undone() -> Iterator[None]:
+def rolled_back() -> Iterator[None]:
     """Run a block in a transaction that is rolled back."""
     with transaction.atomic():
         yield
         transaction.set_rollback(True)
 
 
-def refused_by(breaks: Callable[[], object]) -> str:
+def rejected_by(violate: Callable[[], object]) -> str:
     """Return the name of the violated rule, or "" if there is none. Always rolls back."""
     try:
-        with undone():
-            breaks()
+        with rolled_back():
+            violate()
     except IntegrityError as error:
         cause = cast("psycopg.Error", error.__cause__)
         return cause.diag.constraint_name or "nameless"
     return ""
 
 
-def refused_without(violation: Violation) -> str:
-    """Like `refused_by`, but with the violation's rule dropped."""
+def rejected_without(violation: Violation) -> str:
+    """Like `rejected_by`, but with the violation's rule dropped."""
 
     def without_the_rule() -> None:
         drop_rule(violation.rule)
-        violation.breaks()
+        violation.violate()
 
-    return refused_by(without_the_rule)
+    return rejected_by(without_the_rule)
 
 
 def drop_rule(rule: str) -> None:
@@ -100,7 +100,7 @@ def sql(statement: str, *parameters: Any) -> int:
 
 
 def rows_read(table: str) -> int:
-    """Return how many rows of a table this transaction has read."""
+    """Return label many rows of a table this transaction has read."""
     with connection.cursor() as cursor:
         cursor.execute(
             "SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_xact_user_tables WHERE relname = %s",

@@ -14,6 +14,7 @@ from django.utils import timezone
 from audit.chain import digest_of, seal_trail
 from audit.models import Link
 from audit.verify import findings, unsealed_lines
+from tests.audit.factories import a_saved_entry, days_ago
 from tests.audit.forgeries import (
     AUDIT_TABLE,
     LINKS,
@@ -30,8 +31,7 @@ from tests.audit.forgeries import (
     three_sealed_entries,
     verified,
 )
-from tests.audit.lines import a_saved_entry, days_ago
-from tests.audit.rules import sql, undone
+from tests.audit.rules import rolled_back, sql
 from tests.patience import PATIENCE
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
@@ -40,7 +40,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 class TestAppendOnlyRole:
     def test_can_seal_the_log(self) -> None:
         """docs/operators/security.md runs the service with such a role."""
-        with undone():
+        with rolled_back():
             a_saved_entry()
             sql("GRANT SELECT, INSERT ON ALL TABLES IN SCHEMA public TO pg_database_owner")
             sql("GRANT SELECT ON ALL SEQUENCES IN SCHEMA public TO pg_database_owner")
@@ -52,7 +52,7 @@ class TestAppendOnlyRole:
 
 class TestTheChain:
     def test_covers_every_entry_once_and_verifies(self) -> None:
-        with undone():
+        with rolled_back():
             entries = three_sealed_entries()
 
             assert unsealed_lines() == 0
@@ -76,7 +76,7 @@ class TestTheChain:
     def test_reports_the_link_with_tampered_entries(
         self, tamper: Callable[[Entries], None]
     ) -> None:
-        with undone():
+        with rolled_back():
             entries = three_sealed_entries()
             link = Link.objects.get(last_id=entries[2].id)
             a_saved_entry()
@@ -88,7 +88,7 @@ class TestTheChain:
 
     @pytest.mark.parametrize("column", ["digest", "content", "signature", "sealed_at"])
     def test_detects_a_changed_link(self, column: str) -> None:
-        with undone():
+        with rolled_back():
             entries = three_sealed_entries()
             value = "now()" if column == "sealed_at" else "repeat('0', 64)"
             statement = f"UPDATE {LINKS} SET {column} = {value} WHERE last_id = %s"  # noqa: S608
@@ -97,7 +97,7 @@ class TestTheChain:
             assert len(list(findings())) == 1
 
     def test_detects_a_missing_link(self) -> None:
-        with undone():
+        with rolled_back():
             entries = three_sealed_entries()
             a_saved_entry()
             seal_trail()
@@ -106,7 +106,7 @@ class TestTheChain:
             assert next(finding.reason for finding in findings()).startswith("it does not follow")
 
     def test_detects_a_link_copied_over_another(self) -> None:
-        with undone():
+        with rolled_back():
             entries = three_sealed_entries()
             a_saved_entry()
             seal_trail()
@@ -122,7 +122,7 @@ class TestTheChain:
 
     @pytest.mark.fast
     def test_is_not_extended_from_a_forged_link(self) -> None:
-        with undone():
+        with rolled_back():
             entries = three_sealed_entries()
             change(entries)
             link = Link.objects.get(last_id=entries[2].id)
@@ -135,7 +135,7 @@ class TestTheChain:
             assert "not signed by this installation" in verified()
 
     def test_logged_digest_reveals_a_rebuilt_chain(self) -> None:
-        with undone():
+        with rolled_back():
             three_sealed_entries()
             known = Link.objects.order_by("-number")[0].digest
 
@@ -143,7 +143,7 @@ class TestTheChain:
             assert "the chain was rewritten" in verified(digest="f" * 64)
 
     def test_logged_digest_reveals_a_truncated_chain(self) -> None:
-        with undone():
+        with rolled_back():
             entries = three_sealed_entries()
             known = Link.objects.order_by("-number")[0]
             as_owner(LINKS, f"DELETE FROM {LINKS} WHERE number = %s", known.number)  # noqa: S608
@@ -184,14 +184,14 @@ class TestTheChain:
 
 class TestEntriesNotSealedInTime:
     def test_are_reported_while_unsealed(self) -> None:
-        with undone():
+        with rolled_back():
             three_sealed_entries()
             a_saved_entry(recorded_at=timezone.now() - timedelta(minutes=20))
 
             assert "they have been unsealed" in verified()
 
     def test_are_reported_when_links_are_rebuilt_over_changed_entries(self) -> None:
-        with undone():
+        with rolled_back():
             entries = three_sealed_entries()
             as_owner(
                 AUDIT_TABLE,
@@ -208,7 +208,7 @@ class TestEntriesNotSealedInTime:
 
     @pytest.mark.fast
     def test_are_reported_when_backdated(self) -> None:
-        with undone():
+        with rolled_back():
             three_sealed_entries()
             a_saved_entry(recorded_at=days_ago(3))
             seal_trail()
@@ -217,7 +217,7 @@ class TestEntriesNotSealedInTime:
 
     @pytest.mark.parametrize("number", [-5, 0])
     def test_are_reported_when_their_ids_precede_the_first(self, number: int) -> None:
-        with undone():
+        with rolled_back():
             three_sealed_entries()
             a_saved_entry(id=number)
             seal_trail()
@@ -225,7 +225,7 @@ class TestEntriesNotSealedInTime:
             assert f"BROKEN 1 lines ({number} to {number}): their ids are below" in verified()
 
     def test_are_reported_and_never_sealed_when_their_ids_were_not_issued(self) -> None:
-        with undone():
+        with rolled_back():
             three_sealed_entries()
             a_saved_entry(id=10**12)
 
@@ -237,7 +237,7 @@ class TestPreviousSecretKey:
     def test_is_needed_until_the_current_key_has_signed_a_link(
         self, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        with undone():
+        with rolled_back():
             entries = three_sealed_entries()
             old_key = settings.SECRET_KEY
             monkeypatch.setattr(settings, "SECRET_KEY", "another" * 10)

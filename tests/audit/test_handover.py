@@ -14,6 +14,7 @@ from audit.handover import ChainMadeAnew, NotHandedOver, hand_over
 from audit.models import Link
 from audit.tasks import hand_over_digests
 from audit.witness import read_witness
+from tests.audit.factories import a_saved_entry
 from tests.audit.forgeries import (
     AUDIT_TABLE,
     LINKS,
@@ -22,8 +23,7 @@ from tests.audit.forgeries import (
     three_sealed_entries,
     verified,
 )
-from tests.audit.lines import a_saved_entry
-from tests.audit.rules import undone
+from tests.audit.rules import rolled_back
 from tests.orders.sandbox.receiver import receiver
 
 pytestmark = pytest.mark.usefixtures("alone")
@@ -61,7 +61,7 @@ class TestExportFile:
         self, export_file: Path, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setattr(settings, "SARVEX_DIGESTS_TO", str(export_file))
-        with undone():
+        with rolled_back():
             three_sealed_entries()
             hand_over_digests()
             a_saved_entry()
@@ -73,7 +73,7 @@ class TestExportFile:
             assert "; 0 broken" in verified(digests=export_file)
 
     def test_recovers_from_a_truncated_line(self, export_file: Path) -> None:
-        with undone():
+        with rolled_back():
             for _ in range(2):
                 three_sealed_entries()
             hand_over(str(export_file))
@@ -96,7 +96,7 @@ class TestExportFile:
         assert not (tmp_path / "digests").exists()
 
     def test_reveals_a_rewritten_history(self, export_file: Path) -> None:
-        with undone():
+        with rolled_back():
             three_sealed_entries()
             hand_over(str(export_file))
             before = export_file.read_bytes()
@@ -111,7 +111,7 @@ class TestExportFile:
 
     @pytest.mark.slow
     def test_reveals_removed_digests(self, export_file: Path) -> None:
-        with undone():
+        with rolled_back():
             for _ in range(3):
                 three_sealed_entries()
             hand_over(str(export_file))
@@ -125,7 +125,7 @@ class TestExportFile:
         self, export_file: Path, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setattr("audit.witness.GRACE", timedelta(0))
-        with undone():
+        with rolled_back():
             three_sealed_entries()
             hand_over(str(export_file))
             before = verified(digests=export_file)
@@ -141,9 +141,9 @@ class TestExportFile:
 class TestExportEndpoint:
     @pytest.mark.slow
     def test_receives_rejected_digests_again(self, export_file: Path) -> None:
-        with undone(), receiver() as endpoint:
+        with rolled_back(), receiver() as endpoint:
             three_sealed_entries()
-            endpoint.answers = [503, 302]
+            endpoint.statuses = [503, 302]
             for reason in ("503", "302"):
                 with pytest.raises(NotHandedOver, match=reason):
                     hand_over(endpoint.url)
@@ -158,7 +158,7 @@ class TestExportEndpoint:
             assert exported_links(export_file) == chain()
 
     def test_gets_nothing_more_once_history_was_rewritten(self) -> None:
-        with undone(), receiver() as endpoint:
+        with rolled_back(), receiver() as endpoint:
             three_sealed_entries()
             hand_over(endpoint.url)
 

@@ -24,9 +24,9 @@ from audit.prune import PRUNED, prune_trail, renew_evidence
 from audit.rounds import go_on_verifying
 from audit.tasks import verify
 from audit.verify import broken_seals, is_whole, needs_former_secret
+from tests.audit.factories import a_saved_entry
 from tests.audit.forgeries import AUDIT_TABLE, LINKS, as_owner, prune_all, verified
-from tests.audit.lines import a_saved_entry
-from tests.audit.rules import sql, undone
+from tests.audit.rules import rolled_back, sql
 
 pytestmark = pytest.mark.slow
 
@@ -35,11 +35,11 @@ SEALS, ALL_LINKS, NEW_KEY = "audit_seal", 999, "another" * 10
 
 
 @pytest.fixture(autouse=True)
-def rolled_back(alone, clear_caches, monkeypatch):
+def legacy_setup(alone, clear_caches, monkeypatch):
     monkeypatch.setattr(settings, "SECRET_KEY", CHAIN["secret_key"])
     monkeypatch.setattr("audit.chain.MOST_LINES", 4)  # so that links end in the middle of seals
     monkeypatch.setattr("audit.legacy.BATCH_SIZE", 2)
-    with undone():
+    with rolled_back():
         yield
 
 

@@ -10,8 +10,8 @@ import pytest
 from audit.chain import seal_trail
 from audit.evidence import proven
 from audit.proofs import leaf_of, path_of, problems, root_of, root_through
+from tests.audit.factories import a_saved_entry
 from tests.audit.forgeries import verified
-from tests.audit.lines import a_saved_entry
 
 pytestmark = pytest.mark.usefixtures("alone")
 

@@ -9,6 +9,7 @@ from audit.chain import seal_trail
 from audit.models import MutationAttempt
 from audit.prune import PRUNED, prune_trail
 from audit.verify import findings
+from tests.audit.factories import a_saved_entry, days_ago
 from tests.audit.forgeries import (
     AUDIT_TABLE,
     as_owner,
@@ -17,15 +18,14 @@ from tests.audit.forgeries import (
     three_sealed_entries,
     verified,
 )
-from tests.audit.lines import a_saved_entry, days_ago
-from tests.audit.rules import undone
+from tests.audit.rules import rolled_back
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
 class TestPruning:
     def test_deletes_whole_expired_links_and_is_audited(self) -> None:
-        with undone():
+        with rolled_back():
             three_sealed_entries()
             total = MutationAttempt.objects.count()
 
@@ -37,7 +37,7 @@ class TestPruning:
             assert list(findings()) == []
 
     def test_continues_after_the_previous_prune(self) -> None:
-        with undone():
+        with rolled_back():
             three_sealed_entries()
             prune_all()
             three_sealed_entries()
@@ -46,7 +46,7 @@ class TestPruning:
             assert list(findings()) == []
 
     def test_keeps_recent_and_unsealed_entries(self) -> None:
-        with undone():
+        with rolled_back():
             three_sealed_entries()
             old = a_saved_entry(recorded_at=days_ago(100))
 
@@ -54,7 +54,7 @@ class TestPruning:
             assert MutationAttempt.objects.filter(id=old.id).exists()
 
     def test_keeps_tampered_entries_for_review(self) -> None:
-        with undone():
+        with rolled_back():
             change(three_sealed_entries())
 
             prune_all()
@@ -62,7 +62,7 @@ class TestPruning:
             assert "an entry was changed" in verified()
 
     def test_does_not_allow_pruned_ids_to_be_reused(self) -> None:
-        with undone():
+        with rolled_back():
             entries = three_sealed_entries()
             prune_all()
             a_saved_entry(id=entries[1].id)
@@ -71,7 +71,7 @@ class TestPruning:
             assert "their ids are below the first valid id" in verified()
 
     def test_deleting_the_prune_entry_is_detected(self) -> None:
-        with undone():
+        with rolled_back():
             three_sealed_entries()
             prune_all()
             as_owner(AUDIT_TABLE, f"DELETE FROM {AUDIT_TABLE}")  # noqa: S608

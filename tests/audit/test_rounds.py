@@ -15,7 +15,7 @@ from audit.rounds import go_on_verifying
 from audit.tasks import verify
 from audit.verify import is_whole, whole_at
 from tests.audit.forgeries import change, delete_an_entry, prune_all, three_sealed_entries
-from tests.audit.rules import undone
+from tests.audit.rules import rolled_back
 from tests.audit.test_handover import rewrite_history
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
@@ -31,7 +31,7 @@ def advance_one_day() -> datetime | None:
 
 class TestPeriodicVerification:
     def test_records_when_the_log_was_last_intact(self) -> None:
-        with undone():
+        with rolled_back():
             three_sealed_entries()
             before = advance_one_day()
             verify()
@@ -46,7 +46,7 @@ class TestPeriodicVerification:
 
     @pytest.mark.parametrize("forgery", [change, delete_an_entry])
     def test_keeps_reporting_a_tampered_entry(self, forgery) -> None:  # type: ignore[no-untyped-def]
-        with undone():
+        with rolled_back():
             entries = three_sealed_entries()
             three_sealed_entries()
             before = advance_one_day()
@@ -61,7 +61,7 @@ class TestPeriodicVerification:
         self, monkeypatch: pytest.MonkeyPatch, max_links: int, minutes: int
     ) -> None:
         monkeypatch.setattr("audit.rounds.MOST_LINKS", max_links)
-        with undone():
+        with rolled_back():
             for _ in range(3):
                 three_sealed_entries()
             before = advance_one_day()
@@ -75,7 +75,7 @@ class TestPeriodicVerification:
 
     @pytest.mark.fast
     def test_accepts_pruned_entries(self) -> None:
-        with undone():
+        with rolled_back():
             three_sealed_entries()
             prune_all()
             three_sealed_entries()
@@ -89,7 +89,7 @@ class TestPeriodicVerification:
         file = tmp_path / "digests"
         file.touch()
         monkeypatch.setattr(settings, "SARVEX_DIGESTS_TO", str(file))
-        with undone():
+        with rolled_back():
             three_sealed_entries()
             hand_over(str(file))
             verify()

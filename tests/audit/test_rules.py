@@ -8,8 +8,8 @@ import pytest
 from django.utils import timezone
 
 from audit.models import Link
-from tests.audit.lines import Phase, a_saved_entry, days_ago, set_prune_cutoff
-from tests.audit.rules import Violation, refused_by, refused_without, rules_of, sql
+from tests.audit.factories import Phase, a_saved_entry, days_ago, set_prune_cutoff
+from tests.audit.rules import Violation, rejected_by, rejected_without, rules_of, sql
 
 APPEND_ONLY = "audit_trail_is_append_only"
 TRUNCATED = "audit_trail_is_never_truncated"
@@ -108,7 +108,9 @@ VIOLATIONS = [
     Violation("links_hold_lines", "an empty link", lambda: a_link(line_count=0)),
     Violation("links_stand", "a change", a_changed_link),
     Violation("links_stand", "a deletion", a_deleted_link),
-    Violation("links_are_never_truncated", "a truncation", truncated_links, says="links_stand"),
+    Violation(
+        "links_are_never_truncated", "a truncation", truncated_links, reported_rule="links_stand"
+    ),
     Violation("one_line_per_attempt_and_phase", "a second entry", two_entries_for_one_phase),
     Violation(
         "completed_lines_say_when",
@@ -133,12 +135,12 @@ VIOLATIONS = [
 class TestAuditRules:
     @pytest.mark.parametrize("violation", VIOLATIONS, ids=str)
     def test_reject_each_violation(self, violation: Violation) -> None:
-        assert refused_by(violation.breaks) == (violation.says or violation.rule)
+        assert rejected_by(violation.violate) == (violation.reported_rule or violation.rule)
 
     @pytest.mark.slow
     @pytest.mark.parametrize("violation", VIOLATIONS, ids=str)
     def test_violation_passes_without_its_rule(self, violation: Violation) -> None:
-        assert refused_without(violation) == ""
+        assert rejected_without(violation) == ""
 
     def test_every_rule_has_a_violation(self) -> None:
         assert {violation.rule for violation in VIOLATIONS} == rules_of("audit")

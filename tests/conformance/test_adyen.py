@@ -74,9 +74,9 @@ def use_every_call(shop):
     for card in (adyen.act("store_card", shopper="ada")["token"], "UNKNOWN"):
         shop.complete(shop.checkout(provider_customers={"adyen": "ada"}), new_key(), card)
     sale, captured, voided, expired = shop.buy(), *(shop.buy(capture="manual") for _ in range(3))
-    shop.ask(sale, "refund", {"amount": 500, "reason": "requested_by_customer"})
-    shop.ask(captured, "capture", {"amount": 2000})
-    shop.ask(voided, "void")
+    shop.order_action(sale, "refund", {"amount": 500, "reason": "requested_by_customer"})
+    shop.order_action(captured, "capture", {"amount": 2000})
+    shop.order_action(voided, "void")
     adyen.expire(payment_of(shop, expired))
     adyen.act("fail_capture", payment=payment_of(shop, captured))
     adyen.end_refund(adyen.refund_outside(payment_of(shop, sale), 100), succeeded=False)

@@ -13,7 +13,7 @@ def test_the_requests_for_an_old_order_are_valid(schemas, shop):
     order_id = shop.buy()
     payment = shop.order(order_id)["payment"]["reference"]
     shop.provider().act("purge_order", payment=payment)
-    shop.ask(order_id, "refund", {"amount": 500})
+    shop.order_action(order_id, "refund", {"amount": 500})
     shop.provider().settle()
     handler_of(shop).read_payment(payment)
 

@@ -154,7 +154,7 @@ def test_every_state(acme, version):
     order_id = check(ucp.complete(checkout_id), "completed")["order"]["id"]
     check(ucp.get(checkout_id), "completed")
     for verb, body in (("ship", {"tracking_number": "1Z"}), ("refund", {"amount": 500})):
-        assert acme.ask(order_id, verb, body).status == 200
+        assert acme.order_action(order_id, verb, body).status == 200
         order = ucp.order(order_id).json()
         validator(version, "shopping/order.json").validate(order)
         Order.model_validate(order)

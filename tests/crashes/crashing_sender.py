@@ -10,7 +10,7 @@ from django.core.management import call_command, load_command_class
 from django.utils.module_loading import import_string
 
 from sarvex.config.garbage_collection import collect_less_often
-from tests.crashes.again_and_again import again_and_again
+from tests.crashes.respawn import respawn
 
 if __name__ == "__main__":
     collect_less_often()
@@ -19,4 +19,4 @@ if __name__ == "__main__":
     for path in (*settings.STORE_CONNECTORS.values(), f"{settings.ROOT_URLCONF}.urlpatterns"):
         import_string(path)
     gc.freeze()  # a collection in a fork would copy all of this
-    again_and_again(lambda: call_command(command))
+    respawn(lambda: call_command(command))

@@ -12,7 +12,7 @@ from granian import Granian
 from granian.constants import Interfaces, RuntimeModes
 
 from tests.crashes import crashing_wsgi
-from tests.crashes.again_and_again import again_and_again
+from tests.crashes.respawn import respawn
 
 TARGET = f"{crashing_wsgi.__name__}:application"
 
@@ -35,4 +35,4 @@ def serve(port: int) -> NoReturn:
 
 
 if __name__ == "__main__":
-    again_and_again(lambda: serve(int(sys.argv[1])))
+    respawn(lambda: serve(int(sys.argv[1])))

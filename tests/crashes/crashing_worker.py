@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from tests.crashes.again_and_again import again_and_again
 from tests.crashes.crashing_celery import app
+from tests.crashes.respawn import respawn
 
 
 def work() -> None:
@@ -13,4 +13,4 @@ def work() -> None:
 
 
 if __name__ == "__main__":
-    again_and_again(work)
+    respawn(work)

@@ -7,12 +7,12 @@ from django.db.models.functions import Now
 from orders.models import CheckoutSession, Operation, Order
 from tests.crashes.checks import check
 from tests.crashes.steps import (
-    ask_until_final,
-    come_to_rest,
     die,
     let_time_pass,
+    retry_until_final,
     wait_for,
     wait_until_dead,
+    wait_until_idle,
 )
 from tests.shop import new_key
 
@@ -36,10 +36,10 @@ def run_hand_off(stack, purchase, cell):
         _die_ending(stack, shop, cell)
     let_time_pass(stack, shop)
     key = {"same key": purchase.key, "new key": new_key(), "nobody": None}[cell.follow_up]
-    response = ask_until_final(purchase, key) if key else None
+    response = retry_until_final(purchase, key) if key else None
     wait_for(lambda: Operation.objects.get(idempotency_key=purchase.key).is_final)
     let_time_pass(stack, shop)
-    come_to_rest(shop)
+    wait_until_idle(shop)
     stack.wait_until_up()
     if cell.verb == "hand-off expired":
         _check_expired(stack, purchase, cell, response)

@@ -100,7 +100,7 @@ class Intention:
                     self.tokens[key] = self.shop.token()
                 token = self.tokens[key]
                 return self.shop.complete(self.subject, key, token, headers=headers, **body)
-            return self.shop.ask(self.subject, self.verb.name, key=key, headers=headers)
+            return self.shop.order_action(self.subject, self.verb.name, key=key, headers=headers)
         except requests.RequestException:
             return None
 

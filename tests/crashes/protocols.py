@@ -15,7 +15,7 @@ from tests.crashes.cells import CART, PROTOCOLS, Cell
 from tests.crashes.checks import check
 from tests.crashes.intentions import AMOUNT, VERBS, Intention
 from tests.crashes.stack import CrashStack
-from tests.crashes.steps import come_to_rest, die, let_time_pass, wait_for
+from tests.crashes.steps import die, let_time_pass, wait_for, wait_until_idle
 from tests.protocols.buyers import BUYERS, PAID, PENDING, TOO_LATE, Outcome
 from tests.shop import Shop, new_key
 from tests.stores import add_product, open_cart
@@ -75,7 +75,7 @@ def run_protocol_cell(stack: CrashStack, shop: Shop, cell: Cell) -> str:
         key = purchase.key if cell.follow_up == "same key" else new_key("other")
         outcome = purchase.final_outcome(key)
         let_time_pass(stack, shop)
-    come_to_rest(shop)
+    wait_until_idle(shop)
     stack.wait_until_up()
     check(purchase, cell, None)
     if cell.verb == CART:

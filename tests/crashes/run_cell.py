@@ -14,7 +14,7 @@ from tests.crashes.second_requests import run_second_request
 from tests.crashes.spending.run import run_spending_cell
 from tests.crashes.spending.table import SPENDING
 from tests.crashes.stack import CrashStack
-from tests.crashes.steps import ask_until_final, come_to_rest, die, let_time_pass
+from tests.crashes.steps import die, let_time_pass, retry_until_final, wait_until_idle
 from tests.crashes.unproven import proof_of, release_and_retry
 from tests.shop import Shop, new_key, open_shop_at
 
@@ -47,7 +47,7 @@ def run_cell(stack: CrashStack, shop: Shop, cell: Cell) -> Verdict:
     intention = begin(
         "complete" if cell.operation_type == "charge" else cell.verb, shop, cell.variant
     )
-    come_to_rest(shop)  # so that setup cannot trigger the crash
+    wait_until_idle(shop)  # so that setup cannot trigger the crash
     began = time.monotonic()
     if cell.verb in (*HAND_OFFS, SECOND_REQUEST):
         run = run_hand_off if cell.verb in HAND_OFFS else run_second_request
@@ -61,12 +61,12 @@ def run_cell(stack: CrashStack, shop: Shop, cell: Cell) -> Verdict:
         let_time_pass(stack, shop, proof.absence_delay.total_seconds())
     response = None
     if cell.follow_up == "same key":
-        response = ask_until_final(intention, intention.key)
+        response = retry_until_final(intention, intention.key)
     elif cell.follow_up == "new key":
-        response = ask_until_final(intention, new_key("other"))
+        response = retry_until_final(intention, new_key("other"))
     if response is not None:
         let_time_pass(stack, shop)  # make deferred outbox events due
-    come_to_rest(shop, intention.report_outcomes)
+    wait_until_idle(shop, intention.report_outcomes)
     seconds = time.monotonic() - began
     stack.wait_until_up()
     check(intention, cell, response)

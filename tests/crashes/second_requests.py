@@ -11,7 +11,7 @@ import requests
 from orders.models import Operation
 from tests.crashes.checks import check
 from tests.crashes.point_names import NEVER_SENT
-from tests.crashes.steps import ask_until_final, come_to_rest, die, let_time_pass, wait_for
+from tests.crashes.steps import die, let_time_pass, retry_until_final, wait_for, wait_until_idle
 from tests.orders.handlers.adyen.support import DETAILS, answer_challenge, challenge_payment
 from tests.patience import PATIENCE
 from tests.shop import new_key
@@ -34,9 +34,9 @@ def run_second_request(stack, purchase, cell):
     elif not was_sent:
         released, key = operation["id"], new_key()
         _close_offer(purchase, released)
-    response = ask_until_final(purchase, key) if key else None
+    response = retry_until_final(purchase, key) if key else None
     let_time_pass(stack, shop)
-    come_to_rest(shop, purchase.report_outcomes)
+    wait_until_idle(shop, purchase.report_outcomes)
     check(purchase, cell, response, released=released)
     if cell.follow_up != "same key":
         assert len(shop.provider().requests(path=DETAILS)) == was_sent, "Sarvex sent it on its own"
@@ -47,7 +47,7 @@ def _close_offer(purchase, operation_id):
     """The checkout is held until Adyen ends the payment."""
     assert wait_for(lambda: purchase.send(new_key())).status == 409
     purchase.shop.provider().act("close_offers")
-    come_to_rest(purchase.shop, purchase.report_outcomes)
+    wait_until_idle(purchase.shop, purchase.report_outcomes)
     assert Operation.objects.get(id=operation_id).status == "failed"
 
 

@@ -153,7 +153,7 @@ def wait_until_dead(
         time.sleep(0.02)
 
 
-def ask_until_final(intention: Intention, key: str) -> Reply:
+def retry_until_final(intention: Intention, key: str) -> Reply:
     """Repeat the request while its response is lost, pending or retryable."""
     deadline = time.monotonic() + PATIENCE
     while time.monotonic() < deadline:
@@ -178,7 +178,7 @@ def let_time_pass(stack: CrashStack, shop: Shop, seconds: float = LATER) -> None
     shop.let_time_pass(seconds)
 
 
-def come_to_rest(shop: Shop, meanwhile: Callable[[], None] = lambda: None) -> None:
+def wait_until_idle(shop: Shop, meanwhile: Callable[[], None] = lambda: None) -> None:
     """Wait until the shop has no unresolved operations or undelivered outbox events."""
     deadline = time.monotonic() + PATIENCE
     unresolved = Operation.objects.filter(merchant_id=shop.id).exclude(status__in=Operation.FINAL)

@@ -14,7 +14,7 @@ from django.db.models.functions import Now
 from idempotency.models import OutboxEvent
 from orders.models import StoreOrder
 from tests import proof
-from tests.crashes.steps import come_to_rest, let_time_pass, wait_for, wait_until_dead
+from tests.crashes.steps import let_time_pass, wait_for, wait_until_dead, wait_until_idle
 from tests.crashes.store_sender import STALE_AFTER, let_store_time_pass
 from tests.patience import PATIENCE
 from tests.shop import new_key
@@ -83,7 +83,7 @@ class StoreStorm:
         self._drop_requests()
         self._buy_in_rounds(count)
         let_time_pass(self.stack, self.shop)
-        come_to_rest(self.shop)
+        wait_until_idle(self.shop)
         self._finish_syncs()
 
     def _buy_in_rounds(self, count):
@@ -159,7 +159,7 @@ class StoreStorm:
     def _end(self, purchase):
         requests = [("refund", {"amount": amount}) for amount in purchase.refunds]
         for verb, body in requests or [("void", {})]:
-            response = self.shop.ask(purchase.order_id, verb, body)
+            response = self.shop.order_action(purchase.order_id, verb, body)
             assert response.status == 200, response.content
 
     def _buy_and_end(self, purchase):
@@ -172,7 +172,7 @@ class StoreStorm:
         if during_refund:
             self._buy(purchase)
             body = {"amount": purchase.refunds[0]}
-            send = partial(self.shop.ask, purchase.order_id, "refund", body)
+            send = partial(self.shop.order_action, purchase.order_id, "refund", body)
         else:
             self._open_checkout(purchase)
             send = partial(self.shop.complete, purchase.checkout_id, new_key())

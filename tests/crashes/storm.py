@@ -41,7 +41,7 @@ DURATIONS = {
 
 
 @dataclass
-class Sea:
+class StormStack:
     """A stack with dedicated servers, all of which can be killed."""
 
     stack: CrashStack
@@ -90,11 +90,11 @@ class Purchase:
         return reply
 
 
-Strike = Callable[[Sea, random.Random], None]
+Strike = Callable[[StormStack, random.Random], None]
 
 
 @dataclass(frozen=True, kw_only=True)
-class Aftermath:
+class StormResult:
     """A storm's results. `charges`, `orders` and `equal` must each equal `requests`."""
 
     requests: int
@@ -112,7 +112,7 @@ class Aftermath:
 
 
 @contextmanager
-def open_sea(folder: Path, stripe_url: str) -> Iterator[Sea]:
+def storm_stack(folder: Path, stripe_url: str) -> Iterator[StormStack]:
     """Start a dedicated PostgreSQL, Valkey, web server, worker and beat."""
     home = folder / "home"
     home.mkdir(parents=True, exist_ok=True)
@@ -141,12 +141,12 @@ def open_sea(folder: Path, stripe_url: str) -> Iterator[Sea]:
             durations=DURATIONS,
         ) as stack:
             shop = Shop(name, merchant["api_keys"], stack.url, {"account": key})
-            yield Sea(stack, shop, home, CartBuyer(shop))
+            yield StormStack(stack, shop, home, CartBuyer(shop))
     finally:
         servers.stop(home)
 
 
-def kill_processes(site: Sea, rng: random.Random) -> None:
+def kill_processes(site: StormStack, rng: random.Random) -> None:
     """Kill up to three random web or worker processes, and their children."""
     roots = [site.stack.web.pid, site.stack.worker.pid]
     processes = [
@@ -159,7 +159,7 @@ def kill_processes(site: Sea, rng: random.Random) -> None:
                     child.kill()
 
 
-def kill_postgres(site: Sea, rng: random.Random) -> None:
+def kill_postgres(site: StormStack, rng: random.Random) -> None:
     """Kill PostgreSQL as a power cut would, and start it again."""
     running = endpoints.read(site.home)
     assert running is not None
@@ -168,7 +168,7 @@ def kill_postgres(site: Sea, rng: random.Random) -> None:
     servers.start(site.home, kept=False)
 
 
-def kill_redis(site: Sea, rng: random.Random) -> None:
+def kill_redis(site: StormStack, rng: random.Random) -> None:
     """Flush, hang or kill Redis, and bring it back."""
     running = endpoints.read(site.home)
     assert running is not None
@@ -185,14 +185,14 @@ def kill_redis(site: Sea, rng: random.Random) -> None:
         servers.start(site.home, kept=False)
 
 
-def kill_anything(site: Sea, rng: random.Random) -> None:
+def kill_anything(site: StormStack, rng: random.Random) -> None:
     """Kill service processes, PostgreSQL or Redis, at random."""
     rng.choice([kill_processes, kill_processes, kill_postgres, kill_redis])(site, rng)
 
 
-def blow(
-    site: Sea, stripe: SandboxControl, strike: Strike, *, requests: int, rng: random.Random
-) -> Aftermath:
+def run_storm(
+    site: StormStack, stripe: SandboxControl, strike: Strike, *, requests: int, rng: random.Random
+) -> StormResult:
     """Make concurrent purchases while `strike` kills processes, then retry every key twice.
 
     Half of the purchases are an agent's carts, all of one product and under one mandate. Call this
@@ -225,7 +225,7 @@ def blow(
     site.agent.check_counted(site.carts)
     orders = _orders(shop, {purchase.checkout for purchase in purchases})
     responses = zip(during, after, again, strict=True)
-    return Aftermath(
+    return StormResult(
         requests=requests,
         struck=struck,
         heard=sum(response is not None for response in during),

@@ -15,7 +15,7 @@ from tests import proof
 from tests.crashes.intentions import VERBS, Intention
 from tests.crashes.point_names import WEB
 from tests.crashes.stack import CrashStack
-from tests.crashes.steps import come_to_rest, let_time_pass
+from tests.crashes.steps import let_time_pass, wait_until_idle
 from tests.patience import PATIENCE
 from tests.people import Form, Person, staff_of
 from tests.shop import Shop, new_key, open_shop
@@ -88,7 +88,7 @@ def begin(stack: CrashStack, users: Users, verb: str) -> Action:
         request = RefundRequest.objects.get(order_id=order_id)
         path, decision = f"/admin/orders/refundrequest/{request.id}/approve/", "approve_refund"
     let_time_pass(stack, shop)
-    come_to_rest(shop)
+    wait_until_idle(shop)
     forms = (me.opens(path, **fields), colleague.opens(path, **fields))
     return Action(Intention(shop, VERBS[name], order_id), *forms, decision)
 
@@ -147,7 +147,7 @@ def check(stack: CrashStack, action: Action) -> None:
     intention, shop = action.intention, action.intention.shop
     stack.stripe.clear_faults()  # so that a manual resolution can be verified at the provider
     let_time_pass(stack, shop)
-    come_to_rest(shop)
+    wait_until_idle(shop)
     assert set(intention.moved(stack.stripe.summary(shop.account))) == {1}
     order = Order.objects.get(merchant_id=shop.id)
     assert {name: getattr(order, name) for name in intention.verb.done} == intention.verb.done

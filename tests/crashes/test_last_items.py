@@ -9,7 +9,7 @@ from itertools import cycle, islice
 import pytest
 import requests
 
-from tests.crashes.steps import come_to_rest, let_time_pass
+from tests.crashes.steps import let_time_pass, wait_until_idle
 from tests.shop import new_key, open_shop
 from tests.stores import add_product, items, open_cart, stock_of
 from tests.threads import Threads, at_once
@@ -114,7 +114,7 @@ class TestKilledWebProcess:
         stack.wait_until_up()
         while_held = second()
         let_time_pass(stack, shop)
-        come_to_rest(shop)
+        wait_until_idle(shop)
 
         assert outcomes([while_held]) == {"out_of_stock": 1}
         assert len(charges(shop)) == len(shop.orders()) == is_charged

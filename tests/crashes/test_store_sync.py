@@ -123,7 +123,7 @@ def test_a_hanging_store_delays_no_other_merchant_and_loses_nothing(stack, strip
     stuck_woo.fault("drop_after", times=None)
     with Threads(4) as buyers:  # more orders than the sender has threads
         waiting = list(buyers.map(lambda _: stuck.bought(), range(SYNC_THREADS + SHARE)))
-    assert stuck.ask(waiting[0], "refund", {"amount": 100}).status == 200
+    assert stuck.order_action(waiting[0], "refund", {"amount": 100}).status == 200
     assert stripe.waiting_at(gate, at_least=SHARE) >= SHARE
 
     with receiver() as endpoint:

@@ -12,7 +12,7 @@ from django.db.models.functions import Now
 from orders.handlers.registry import handler_for
 from orders.models import Merchant, Operation
 from tests.crashes.checks import check
-from tests.crashes.steps import ask_until_final, come_to_rest, let_time_pass, wait_for
+from tests.crashes.steps import let_time_pass, retry_until_final, wait_for, wait_until_idle
 from tests.people import staff_of
 from tests.shop import new_key
 from tests.staff_actions import mark_failed
@@ -40,15 +40,15 @@ def release_and_retry(stack, intention, cell):
         ending = "resolved by staff"
         mark_failed(staff_at(stack.url), operation.id)
     let_time_pass(stack, shop)  # Sarvex reads the payment again a while after a manual verdict
-    come_to_rest(shop, intention.report_outcomes)
+    wait_until_idle(shop, intention.report_outcomes)
     assert operations.get().status == "failed"
-    assert ask_until_final(intention, intention.key).status == 402
+    assert retry_until_final(intention, intention.key).status == 402
     _check_nothing_moved(intention)
 
-    response = ask_until_final(intention, new_key("other"))
+    response = retry_until_final(intention, new_key("other"))
     assert response.status == 200, response.content
     let_time_pass(stack, shop)
-    come_to_rest(shop, intention.report_outcomes)
+    wait_until_idle(shop, intention.report_outcomes)
     check(intention, cell, response, released=operation.id)
     return ending
 

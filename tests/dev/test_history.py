@@ -114,7 +114,10 @@ def test_is_not_sent_to_a_connected_store(acme, stripe, woo):
 def test_a_past_order_can_be_refunded(shop):
     order = Order.objects.get(merchant=shop.id, serial=1000)
 
-    assert shop.ask(order.id, "refund", {}).json()["order"]["amount_refunded"] == order.amount_total
+    assert (
+        shop.order_action(order.id, "refund", {}).json()["order"]["amount_refunded"]
+        == order.amount_total
+    )
 
 
 def test_the_assistant_can_spend_the_budget(shop):

@@ -6,7 +6,7 @@ import pytest
 import redis
 from django.conf import settings
 
-from tests.idempotency.shelf import wipe
+from tests.idempotency.cache_entries import wipe
 
 
 @pytest.fixture

@@ -98,7 +98,7 @@ def claim_and_store(claim: Claim, response: Answer | None = None) -> Answer:
     return store_response(key.record_id, response or a_response(), result_id="order_1", window=DAY)
 
 
-def let_answers_age(by: timedelta, **filters: str) -> None:
+def backdate_responses(by: timedelta, **filters: str) -> None:
     """Backdate stored responses, bypassing the trigger that makes them immutable."""
     table, rule = IdempotencyRecord._meta.db_table, "stored_answers_stand"
     with transaction.atomic(), connection.cursor() as cursor:
@@ -157,7 +157,7 @@ def an_event(**fields: Any) -> OutboxEvent:
     )
 
 
-def a_written_event(**fields: Any) -> OutboxEvent:
+def a_saved_event(**fields: Any) -> OutboxEvent:
     event = an_event(**fields)
     event.save(force_insert=True)
     return event

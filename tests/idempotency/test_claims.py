@@ -12,16 +12,16 @@ from django.test.utils import CaptureQueriesContext
 from idempotency.claims import ClaimedKey, claim_key, read_key
 from idempotency.models import IdempotencyRecord
 from idempotency.responses import Answer, Claim
-from tests.audit.rules import undone
+from tests.audit.rules import rolled_back
 from tests.idempotency.rows import (
     DAY,
     MANY,
     a_claim,
     a_response,
+    backdate_responses,
     claim_and_store,
     claimed,
     generations_of,
-    let_answers_age,
     store_response,
     with_subject,
 )
@@ -59,14 +59,14 @@ class TestFreshClaim:
 
     def test_rolls_back_with_its_transaction(self) -> None:
         claim = a_claim()
-        with undone():
+        with rolled_back():
             claim_key(claim, operation_id="op_1")
 
         assert read_key(merchant=claim.merchant, key=claim.key) is None
         assert claimed(claim).fresh
 
     def test_costs_one_statement(self) -> None:
-        with undone(), CaptureQueriesContext(connection) as queries:
+        with rolled_back(), CaptureQueriesContext(connection) as queries:
             claim_key(a_claim(), operation_id="op_1")
 
         assert len(queries) == 1
@@ -141,7 +141,7 @@ class TestSecondClaim:
     def test_succeeds_if_the_first_rolls_back(self) -> None:
         claim = a_claim()
         with Threads(1) as threads:
-            with undone():
+            with rolled_back():
                 first = claim_key(claim, operation_id="op_1")
                 other = threads.submit(claim_again, claim)
                 wait_for_blocked_session()
@@ -175,7 +175,7 @@ class TestFiftyConcurrentClaims:
     def test_start_one_new_generation(self, _round: int) -> None:
         claim = a_claim()
         claim_and_store(claim)
-        let_answers_age(DAY, key=claim.key)
+        backdate_responses(DAY, key=claim.key)
         results = at_once(*[partial(claimed, with_subject(claim, "cs_2"))] * MANY)
 
         assert [result.fresh for result in results].count(True) == 1

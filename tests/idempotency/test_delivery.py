@@ -13,7 +13,7 @@ from idempotency.delivery import claim_one, deliver_due
 from idempotency.fair_share import Turns
 from idempotency.models import OutboxEvent
 from tests.audit.rules import rows_read, sql
-from tests.idempotency.rows import a_written_event, an_event
+from tests.idempotency.rows import a_saved_event, an_event
 from tests.threads import at_once
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
@@ -31,7 +31,7 @@ class TestSlowMerchant:
         long_ago = timezone.now() - timedelta(hours=1)
         for number, merchant in enumerate(("busy", "busy", "busy", "quiet")):
             due_at = long_ago + timedelta(seconds=number)
-            a_written_event(merchant=merchant, due_at=due_at)
+            a_saved_event(merchant=merchant, due_at=due_at)
 
         deliver_due(at_most=timedelta(minutes=1))
 
@@ -47,7 +47,7 @@ class TestDueEvent:
         backlog = [an_event(topic="sync.order.updated", due_at=now) for _ in range(2000)]
         OutboxEvent.objects.bulk_create(backlog)
         sql("ANALYZE idempotency_outboxevent")
-        due = a_written_event(due_at=now)
+        due = a_saved_event(due_at=now)
 
         with transaction.atomic():
             before = rows_read("idempotency_outboxevent")
@@ -61,7 +61,7 @@ class TestDueEvent:
 class TestPreparedStatements:
     def test_survive_a_migration_that_adds_a_column(self) -> None:
         for _ in range(8):
-            a_written_event(due_at=timezone.now() - timedelta(hours=1))
+            a_saved_event(due_at=timezone.now() - timedelta(hours=1))
         assert all(claim_one() for _ in range(7))  # by then the statement is prepared
 
         at_once(add_a_column)

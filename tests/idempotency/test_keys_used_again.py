@@ -11,7 +11,7 @@ from django.db import transaction
 
 from idempotency.claims import read_key, take_again
 from idempotency.responses import Claim
-from tests.audit.rules import undone
+from tests.audit.rules import rolled_back
 from tests.idempotency.rows import (
     DAY,
     MANY,
@@ -19,10 +19,10 @@ from tests.idempotency.rows import (
     a_claim,
     a_record,
     a_response,
+    backdate_responses,
     claim_and_store,
     claimed,
     generations_of,
-    let_answers_age,
     release,
     store_response,
     with_subject,
@@ -39,12 +39,12 @@ class TestWindow:
     def test_expires_by_the_database_clock(self) -> None:
         claim = a_claim()
         claim_and_store(claim)
-        let_answers_age(DAY - HOUR, key=claim.key)
+        backdate_responses(DAY - HOUR, key=claim.key)
 
         with time_machine.travel(datetime.now(UTC) + 2 * DAY):
             assert not claimed(claim).fresh
             assert not claimed(with_subject(claim, "cs_2")).fresh
-        let_answers_age(HOUR, key=claim.key)
+        backdate_responses(HOUR, key=claim.key)
         with time_machine.travel(datetime.now(UTC) - 2 * DAY):
             reused = claimed(with_subject(claim, "cs_2"), operation_id="op_2")
         assert (reused.fresh, reused.generation, reused.answer) == (True, 1, None)
@@ -60,7 +60,7 @@ class TestWindow:
     def test_expired_key_accepts_a_new_subject_and_retries_find_their_record(self) -> None:
         claim = a_claim()
         claim_and_store(claim)
-        let_answers_age(DAY, key=claim.key)
+        backdate_responses(DAY, key=claim.key)
         other = with_subject(claim, "cs_2", actor="agent:other")
 
         assert claimed(other).fingerprint == other.fingerprint
@@ -72,7 +72,7 @@ class TestWindow:
     def test_expired_key_is_not_reused_for_its_subject_or_result(self, subject: str) -> None:
         claim = a_claim()
         claim_and_store(claim)
-        let_answers_age(100 * DAY, key=claim.key)
+        backdate_responses(100 * DAY, key=claim.key)
 
         assert claimed(with_subject(claim, subject)).fingerprint == claim.fingerprint
         assert generations_of(claim) == [(0, "answered")]
@@ -80,7 +80,7 @@ class TestWindow:
     def test_expired_key_is_not_reused_for_another_callers_identical_creation(self) -> None:
         claim = a_claim(subject="", content="c" * 64)
         claim_and_store(claim)
-        let_answers_age(DAY, key=claim.key)
+        backdate_responses(DAY, key=claim.key)
         other = a_claim(key=claim.key, subject="", content="c" * 64, fingerprint="0" * 64)
 
         assert not claimed(other).fresh
@@ -91,7 +91,7 @@ class TestWindow:
             result = claimed(with_subject(claim, f"cs_{generation}"))
             assert (result.fresh, result.generation) == (True, generation)
             store_response(result.record_id, a_response(), result_id="", window=DAY)
-            let_answers_age(DAY, key=claim.key)
+            backdate_responses(DAY, key=claim.key)
 
         assert generations_of(claim) == [(generation, "answered") for generation in range(4)]
         newest = read_key(merchant=claim.merchant, key=claim.key)
@@ -155,7 +155,7 @@ class TestReleasedKey:
     def test_stays_released_if_reclaiming_rolls_back(self) -> None:
         claim = a_claim()
         record_id = self.released(claim)
-        with undone():
+        with rolled_back():
             assert take_again(record_id, operation_id="op_2", after="op_1")
 
         assert claimed(claim).state == "released"

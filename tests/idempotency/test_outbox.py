@@ -10,7 +10,7 @@ from django.test.utils import CaptureQueriesContext
 
 from idempotency.models import OutboxEvent, new_event_id
 from idempotency.rows import WrittenOutsideTransaction, write
-from tests.audit.rules import undone
+from tests.audit.rules import rolled_back
 from tests.idempotency.rows import an_event
 
 
@@ -40,7 +40,7 @@ class TestPublish:
         assert sequences(subject) == [1, 2, 3]
 
     def test_rolls_back_with_the_transaction(self, subject: str) -> None:
-        with undone():
+        with rolled_back():
             write([an_event(subject=subject)])
 
         assert sequences(subject) == []

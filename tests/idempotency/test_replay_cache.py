@@ -13,9 +13,9 @@ from hypothesis import strategies as st
 
 from idempotency import replay_cache
 from idempotency.responses import Answer
-from tests.databases import take_over
+from tests.databases import switch_timeline
+from tests.idempotency.cache_entries import NOON, RESPONSE, entries, entry_of, find, keep, put, wipe
 from tests.idempotency.rows import DAY, a_claim, a_response
-from tests.idempotency.shelf import NOON, RESPONSE, entries, entry_of, find, keep, put, wipe
 
 pytestmark = pytest.mark.slow
 
@@ -91,7 +91,7 @@ class TestReplayCache:
     def test_misses_for_a_response_committed_before_a_failover(self) -> None:
         claim = a_claim()
         assert find(claim) is None
-        take_over()
+        switch_timeline()
         put(claim)
 
         assert find(claim) is None

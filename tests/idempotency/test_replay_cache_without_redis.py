@@ -15,8 +15,8 @@ from django.conf import settings
 
 from idempotency import redis_commands, replay_cache
 from idempotency.redis_client import redis_client
+from tests.idempotency.cache_entries import RESPONSE, find, keep
 from tests.idempotency.rows import a_claim
-from tests.idempotency.shelf import RESPONSE, find, keep
 from tests.patience import PATIENCE
 
 pytestmark = pytest.mark.slow

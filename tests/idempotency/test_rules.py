@@ -10,8 +10,8 @@ import pytest
 from django.utils import timezone
 
 from idempotency.models import IdempotencyRecord
-from tests.audit.rules import Violation, refused_by, refused_without, rules_of, sql
-from tests.idempotency.rows import DAY, State, a_record, a_written_event
+from tests.audit.rules import Violation, rejected_by, rejected_without, rules_of, sql
+from tests.idempotency.rows import DAY, State, a_record, a_saved_event
 
 IMMUTABLE_RULE = "stored_answers_stand"
 RESPONSE_STATE_RULE = "only_answered_records_have_an_answer"
@@ -75,13 +75,13 @@ def remove_response() -> None:
 
 
 def duplicate_event_id() -> None:
-    first = a_written_event()
-    a_written_event(event_id=first.event_id)
+    first = a_saved_event()
+    a_saved_event(event_id=first.event_id)
 
 
 def duplicate_sequence() -> None:
-    first = a_written_event()
-    a_written_event(subject=first.subject, sequence=first.sequence)
+    first = a_saved_event()
+    a_saved_event(subject=first.subject, sequence=first.sequence)
 
 
 NOW = timezone.now()
@@ -154,12 +154,12 @@ VIOLATIONS = [
     Violation(
         "delivered_or_parked_not_both",
         "an event that is both",
-        lambda: a_written_event(delivered_at=NOW, parked_at=NOW),
+        lambda: a_saved_event(delivered_at=NOW, parked_at=NOW),
     ),
     Violation(
         "a_lease_counts_as_an_attempt",
         "a lease without an attempt",
-        lambda: a_written_event(lease_until=NOW),
+        lambda: a_saved_event(lease_until=NOW),
     ),
 ]
 
@@ -167,12 +167,12 @@ VIOLATIONS = [
 class TestIdempotencyRules:
     @pytest.mark.parametrize("violation", VIOLATIONS, ids=str)
     def test_reject_each_violation(self, violation: Violation) -> None:
-        assert refused_by(violation.breaks) == violation.rule
+        assert rejected_by(violation.violate) == violation.rule
 
     @pytest.mark.slow
     @pytest.mark.parametrize("violation", VIOLATIONS, ids=str)
     def test_violation_passes_without_its_rule(self, violation: Violation) -> None:
-        assert refused_without(violation) == ""
+        assert rejected_without(violation) == ""
 
     def test_every_rule_has_a_violation(self) -> None:
         # This trigger skips the update without an error. See tests/orders/webhooks/test_publish.py.
@@ -191,7 +191,7 @@ class TestStoredResponses:
             record.refresh_from_db()
             assert (record.answer_body, record.answer_status) == (None, 200)
 
-        assert refused_by(clear_body) == ""
+        assert rejected_by(clear_body) == ""
 
     def test_can_be_added_to_open_and_unresolved_records(self) -> None:
         def add_responses() -> None:
@@ -203,4 +203,4 @@ class TestStoredResponses:
                     record.id,
                 )
 
-        assert refused_by(add_responses) == ""
+        assert rejected_by(add_responses) == ""

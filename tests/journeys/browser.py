@@ -68,7 +68,7 @@ class Visitor:
 
     page: Page
     url: str
-    complaints: list[str] = field(default_factory=list)
+    errors: list[str] = field(default_factory=list)
     clicks: int = 0  # buttons, links and submitted searches
     password: str = ""  # typed into each form that asks for it
 
@@ -209,14 +209,14 @@ def visitor(
 
     def record_external_request(request: Request) -> None:
         if not request.url.startswith(url):
-            session.complaints.append(f"external request: {request.url}")
+            session.errors.append(f"external request: {request.url}")
 
     page.on("request", record_external_request)
-    page.on("pageerror", lambda error: session.complaints.append(f"uncaught exception: {error}"))
+    page.on("pageerror", lambda error: session.errors.append(f"uncaught exception: {error}"))
     page.on(
         "console",
         lambda message: (
-            session.complaints.append(f"console: {message.text}")
+            session.errors.append(f"console: {message.text}")
             if message.type in {"error", "warning"}
             and not message.text.startswith(HTTP_ERROR_PREFIX)
             else None

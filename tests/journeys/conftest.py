@@ -67,7 +67,7 @@ def visit(browser: Browser, web: str, request: pytest.FixtureRequest) -> Iterato
             session.picture(path)
             print(f"{session.page.url}: screenshot saved to {path}")
         session.page.context.close()
-    assert [error for session in sessions for error in session.complaints] == []
+    assert [error for session in sessions for error in session.errors] == []
 
 
 @pytest.fixture

@@ -78,7 +78,7 @@ def buyer(phone, stripe):
     """A phone that may also reach the simulators and the client's loopback callback."""
     yield phone
     loopback = re.compile(r"external request: http://(127\.0\.0\.1|localhost):")
-    phone.complaints[:] = [line for line in phone.complaints if not loopback.match(line)]
+    phone.errors[:] = [line for line in phone.errors if not loopback.match(line)]
 
 
 def pay_and_save(buyer, handler):

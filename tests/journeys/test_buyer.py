@@ -28,4 +28,4 @@ def test_a_buyer_authenticates_after_a_failed_attempt(acme, stripe, phone, monke
     [order] = acme.orders()
     phone.see(f"#{order['number']}")
     bank = f"external request: {stripe.base_url}/"
-    phone.complaints[:] = [line for line in phone.complaints if not line.startswith(bank)]
+    phone.errors[:] = [line for line in phone.errors if not line.startswith(bank)]

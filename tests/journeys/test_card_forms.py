@@ -182,4 +182,4 @@ def test_a_pinned_script_runs_only_if_it_is_unchanged(buyer, stripe, settings):
     buyer.page.reload()
 
     buyer.see("The card fields did not load")
-    buyer.complaints.remove(next(line for line in buyer.complaints if "integrity" in line))
+    buyer.errors.remove(next(line for line in buyer.errors if "integrity" in line))

@@ -10,8 +10,8 @@ from playwright.sync_api import ViewportSize
 
 from tests.journeys.browser import WIDTHS
 from tests.journeys.conftest import Visit
-from tests.orders.ui.faces import SITES, Site
 from tests.orders.ui.purchases.test_comments import comments_path
+from tests.orders.ui.sites import SITES, Site
 from tests.shop import Shop
 
 

@@ -17,8 +17,10 @@ def test_a_failed_refund_is_paid_another_way(
     acme: Shop, stripe: SandboxControl, visit: Visit, size: ViewportSize
 ) -> None:
     order_id, manager = acme.bought(), visit(size=size)
-    stripe.end_refund(acme.ask(order_id, "refund", {"amount": 1000}).json()["reference"], "failed")
-    acme.hear_all(stripe, "refund.failed")
+    stripe.end_refund(
+        acme.order_action(order_id, "refund", {"amount": 1000}).json()["reference"], "failed"
+    )
+    acme.post_events(stripe, "refund.failed")
     member_of(acme, "manager").enter(manager)
 
     def check(name: str) -> None:

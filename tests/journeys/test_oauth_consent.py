@@ -17,4 +17,4 @@ def test_a_buyer_connects_an_assistant_on_a_phone(acme, phone, web, stripe_url, 
     phone.page.wait_for_url(f"{callback}?*")
 
     assert query_of(phone.page.url).keys() == {"code", "state", "iss"}
-    phone.complaints.remove(f"external request: {phone.page.url}")
+    phone.errors.remove(f"external request: {phone.page.url}")

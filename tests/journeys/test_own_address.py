@@ -9,7 +9,7 @@ from playwright.sync_api import ViewportSize
 
 from tests.journeys.browser import WIDTHS
 from tests.journeys.conftest import Visit
-from tests.orders.ui.faces import SITES, Site
+from tests.orders.ui.sites import SITES, Site
 from tests.shop import Shop
 
 

@@ -25,7 +25,7 @@ def buyer(phone, stripe):
     """A phone that may also reach the simulators."""
     yield phone
     simulators = f"external request: {stripe.base_url}/"
-    phone.complaints[:] = [line for line in phone.complaints if not line.startswith(simulators)]
+    phone.errors[:] = [line for line in phone.errors if not line.startswith(simulators)]
 
 
 def new_shop(url, *handlers):

@@ -1,6 +1,6 @@
 """Partial capture, fraud warnings, hand-offs and early releases in a real browser."""
 
-from tests.orders.admin.test_settling_by_hand import settle_page
+from tests.orders.admin.test_manual_resolution import resolve_path
 from tests.orders.ui.purchases.test_fraud_warnings import warn
 from tests.orders.ui.states import hand_off
 from tests.people import member_of, staff_of
@@ -31,7 +31,7 @@ def test_waiting_and_free_purchases_fit_a_phone(acme, stripe, phone):
     checkout, _ = hand_off(acme)
     unfunded, free = acme.bought(), acme.bought(discount_amount=3500)
     stripe.configure_account(acme.account, insufficient_balance=True)
-    acme.ask(unfunded, "refund")
+    acme.order_action(unfunded, "refund")
     phone.act_as(member_of(acme, "viewer"))
     expected = {
         checkout: "Waiting for the buyer",
@@ -51,7 +51,7 @@ def test_finance_releases_a_charge_after_a_stored_500(acme, stripe, visitor):
     operation = acme.complete(acme.checkout(), new_key()).json()
     acme.let_time_pass(63)
     visitor.act_as(staff_of("finance"))
-    visitor.go(settle_page(operation))
+    visitor.go(resolve_path(operation))
 
     visitor.choose("Outcome", "Failed")
     visitor.fill("Evidence", "Stripe support confirms that it will not complete")

@@ -72,7 +72,7 @@ class TestCustomerQuestions:
     @only_for("manager", "support", "viewer", "finance", "auditor")
     def test_where_is_my_money(self, acme: Shop, reader: Visitor, number: str) -> None:
         order_id = acme.bought("pm_card_pendingRefund", metadata={"merchant_order_id": number})
-        assert acme.ask(order_id, "refund").status == 202
+        assert acme.order_action(order_id, "refund").status == 202
 
         reader.search(number)
 

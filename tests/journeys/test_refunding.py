@@ -9,7 +9,7 @@ from tests.journeys.browser import Visitor
 from tests.journeys.conftest import Visit
 from tests.journeys.double_click import double_click_refund
 from tests.journeys.goods import SampleOrder
-from tests.orders.admin.conftest import limit
+from tests.orders.admin.conftest import set_support_limit
 from tests.people import member_of, staff_of
 from tests.shop import Shop
 
@@ -47,7 +47,7 @@ class TestRefunding:
     def test_within_the_support_limit_takes_one_press(
         self, acme: Shop, order: SampleOrder, stripe: SandboxControl, visitor: Visitor
     ) -> None:
-        limit(acme, 2500)
+        set_support_limit(acme, 2500)
         visitor.act_as(staff_of("support"))
         visitor.go(f"/admin/purchases/{order.id}/refund/")
         visitor.see("Ask finance to refund 35.00 USD")

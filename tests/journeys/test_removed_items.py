@@ -18,8 +18,8 @@ def test_an_assigned_line_is_named_with_its_options(acme, http_store, manager, p
         line_items=[tee, {"name": "Mug", "quantity": 2, "unit_amount": 900}], metadata={}
     )
     order_id = acme.complete(checkout_id, new_key()).json()["order_id"]
-    acme.ask(order_id, "refund", {"amount": 2000})
-    acme.ask(order_id, "assign", {"line_items": units(1), "restock": True})
+    acme.order_action(order_id, "refund", {"amount": 2000})
+    acme.order_action(order_id, "assign", {"line_items": units(1), "restock": True})
     sync_due(merchant_id=acme.id)
 
     manager.go(f"/orders/{order_id}")

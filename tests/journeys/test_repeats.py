@@ -51,6 +51,6 @@ def test_a_manager_sees_duplicates_and_a_wrong_amount(
         manager.show(picture)
 
     open_purchase(first.id, "Possible duplicate of order W-2.", "likely-duplicate")
-    acme.ask(second.id, "refund")
+    acme.order_action(second.id, "refund")
     open_purchase(first.id, "Yes; the second charge was refunded.", "refunded-duplicate")
     open_purchase(checkout, REFUNDED, "charged-in-error")

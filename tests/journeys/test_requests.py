@@ -26,9 +26,9 @@ def test_a_new_address_and_a_return_on_arrival(acme, visit):
     manager.press("Accept address change")
     manager.see("The order has the new address.")
 
-    acme.ask(order_id, "ship")
+    acme.order_action(order_id, "ship")
     requested(acme, order_id, 2, 1)
-    acme.ask(order_id, "refund", {"amount": 400})
+    acme.order_action(order_id, "refund", {"amount": 400})
     manager.go(f"/orders/{order_id}")
     manager.examine()
     manager.follow("Approve, refund on arrival")

@@ -10,7 +10,7 @@ from tests.people import member_of
 @pytest.mark.parametrize("width", [1280, 360])
 def test_a_manager_sees_the_holds_and_overrides_them(acme, visit, width):
     order_id = acme.bought(**BEANS_AND_MUGS)
-    acme.ask(order_id, "refund", {"amount": 1800})
+    acme.order_action(order_id, "refund", {"amount": 1800})
     requested(acme, order_id)
     visitor = visit(size={"width": width, "height": 800})
     member_of(acme, "manager").enter(visitor)

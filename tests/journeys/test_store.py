@@ -130,7 +130,7 @@ class TestEveryPage:
         inspect(browser, "product-picture", "Edit LAMP-BRASS")
         browser.go(f"/orders/{sold}")
         expected = f"external request: {LAMP['Image URL']}"
-        browser.complaints[:] = [line for line in browser.complaints if line != expected]
+        browser.errors[:] = [line for line in browser.errors if line != expected]
         inspect(browser, "priced-order", "WELCOME")
 
         browser.follow("Store")

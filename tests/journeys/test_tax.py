@@ -39,7 +39,7 @@ def test_a_shop_files_two_rates_in_two_countries(visit, acme, stripe, size):
     pay_another_way(acme, stripe, buy(acme), MUGS)
     order = buy(acme, "AT", capture="manual", discount_codes=["TEN"])
     charged = {"line_items": units(2, 1), "shipping_amount": 480}
-    assert acme.ask(order.id, "capture", charged).status == 200
+    assert acme.order_action(order.id, "capture", charged).status == 200
 
     browser.go(buyer_path(order.id))
     inspect("order", "10% on 27.28 EUR")

@@ -108,9 +108,11 @@ def print_papers(manager):
 
 
 def answer_a_dispute(manager, shop, stripe, order_id):
-    shop.ask(order_id, "ship", {"carrier": "DHL", "tracking_number": "00340434161094042557"})
+    shop.order_action(
+        order_id, "ship", {"carrier": "DHL", "tracking_number": "00340434161094042557"}
+    )
     stripe.dispute(shop.order(order_id)["payment"]["reference"], account=shop.account)
-    shop.hear_all(stripe)
+    shop.post_events(stripe)
     open_order(manager, "#1004")
     manager.examine()
     manager.show("week-dispute")

@@ -14,10 +14,10 @@ import pytest
 from sarvex.dev import servers
 from tests.databases import own_database
 from tests.metrics.scrapes import TOKEN, Scrape, scrape
-from tests.orders.api.conftest import quiet
+from tests.orders.api.conftest import shared_shop
 from tests.processes import api_bases, running, web_process
 
-__all__ = ["quiet"]
+__all__ = ["shared_shop"]
 
 CELERY = [str(Path(sys.executable).parent / "celery"), "-A", "sarvex", "--skip-checks"]
 

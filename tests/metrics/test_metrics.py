@@ -151,7 +151,7 @@ class TestAScraper:
     @pytest.mark.parametrize(("is_development", "status"), [(True, 200), (False, 401)])
     def test_token_is_optional_only_in_development(
         self,
-        quiet: Shop,
+        shared_shop: Shop,
         monkeypatch: pytest.MonkeyPatch,
         is_development: bool,
         status: int,
@@ -159,7 +159,7 @@ class TestAScraper:
         monkeypatch.setattr(settings, "SARVEX_METRICS_TOKEN", "")
         monkeypatch.setattr(settings, "SARVEX_INSECURE_HTTP", is_development)
 
-        assert quiet.call("GET", "/metrics").status == status
+        assert shared_shop.call("GET", "/metrics").status == status
 
 
 def web_workers(installation: Installation) -> list[psutil.Process]:

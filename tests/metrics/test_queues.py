@@ -39,7 +39,7 @@ def test_refunds_pending_at_the_bank_have_their_own_queue(
     acme: Shop, stripe: SandboxControl, queue_lengths: Callable[..., list[float]]
 ) -> None:
     """They can take days, and would hide other operations with unknown outcomes."""
-    acme.ask(acme.bought("pm_card_pendingRefund"), "refund")
+    acme.order_action(acme.bought("pm_card_pendingRefund"), "refund")
 
     assert queue_lengths("refunds_at_banks", "indeterminate_operations") == [1, 0]
 

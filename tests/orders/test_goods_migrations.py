@@ -15,7 +15,7 @@ from tests.vat_shop import units
 @pytest.mark.usefixtures("alone", "stripe")
 def test_one_request_and_the_standard_rate_survive_migrating_back_and_forth(acme):
     order_id = buy(open_roastery(acme)).id
-    acme.ask(order_id, "ship", {"line_items": units(2)})
+    acme.order_action(order_id, "ship", {"line_items": units(2)})
     approved = decide(acme, requested(acme, order_id, 1), "approve").json()
     address = ask_for_address(acme, order_id, country="DE", postal_code="10115").json()
     requests = [approved, address, requested(acme, order_id)]

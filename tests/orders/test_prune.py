@@ -14,7 +14,7 @@ from django.utils import timezone
 from idempotency.models import Arrival, IdempotencyRecord, OutboxEvent
 from orders.models import Invitation, Operation, Order, ProductImport, StockHold
 from orders.sandbox.client import SandboxControl
-from tests.audit.rules import undone
+from tests.audit.rules import rolled_back
 from tests.orders.models.invitations import an_invitation
 from tests.shop import Shop, new_key
 from tests.stores import add_product, open_cart
@@ -35,7 +35,7 @@ class TestPruning:
         acme.bought()
         entries = acme.mutations()
 
-        with undone():
+        with rolled_back():
             pruned_in(settings.SARVEX_AUDIT_RETENTION.days - 1)
             assert acme.mutations() == entries
 
@@ -43,7 +43,7 @@ class TestPruning:
         an_invitation()
         recent = an_invitation(expires_at=timezone.now() + timedelta(days=7))
 
-        with undone():
+        with rolled_back():
             pruned_in(settings.SARVEX_AUDIT_RETENTION.days + 1)
 
             assert list(Invitation.objects.all()) == [recent]
@@ -54,7 +54,7 @@ class TestPruning:
             acme.complete(open_cart(acme, role="merchant", capture="manual"), new_key()).json()
             for _ in range(2)
         )
-        assert acme.ask(captured["order_id"], "capture").status == 200
+        assert acme.order_action(captured["order_id"], "capture").status == 200
         now, imports = timezone.now(), ProductImport.objects.filter(merchant=acme.id)
         for done, finished_at in [(0, None), (1, None), (2, now)]:
             imports.create(
@@ -62,7 +62,7 @@ class TestPruning:
                 finished_at=finished_at,
             )  # fmt: skip
 
-        with undone():
+        with rolled_back():
             pruned_in(settings.SARVEX_AUDIT_RETENTION.days + 1)
 
             holds = StockHold.objects.filter(merchant=acme.id)
@@ -75,11 +75,11 @@ class TestPruning:
         monkeypatch.setattr(settings, "SARVEX_REPLAY_WINDOW", timedelta(milliseconds=1))
         checkout, key = acme.checkout(), new_key()
         order_id = acme.complete(checkout, key).json()["order_id"]
-        acme.ask(order_id, "ship", key=f"{key}-ship")
+        acme.order_action(order_id, "ship", key=f"{key}-ship")
         unknown = acme.complete(acme.checkout(), f"{key}-unknown", "pm_sandbox_drop_before")
         assert unknown.status == 202
 
-        with undone():
+        with rolled_back():
             output = pruned_in(settings.SARVEX_AUDIT_RETENTION.days + 2)
 
             assert "audit entries" in output

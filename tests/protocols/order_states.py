@@ -23,16 +23,16 @@ def order_states(shop, stripe):
         shop.catch_up()
         return name, Order.objects.get(id=order_id)
 
-    def ask(verb, **body):
-        response = shop.ask(order_id, verb, body)
+    def order_action(verb, **body):
+        response = shop.order_action(order_id, verb, body)
         assert response.status in (200, 202), response.content
         return response.json()
 
     order_id = shop.bought(capture="manual", shipping_address=ADDRESS)
     yield state("authorised")
-    ask("capture", amount=3000)
+    order_action("capture", amount=3000)
     yield state("partly captured")
-    ask("ship", carrier="UPS", tracking_number="1Z9")
+    order_action("ship", carrier="UPS", tracking_number="1Z9")
     yield state("shipped")
     payment = shop.order(order_id)["payment"]["reference"]
     stripe.dashboard_refund(payment, 200, account=shop.account)
@@ -45,17 +45,17 @@ def order_states(shop, stripe):
     yield state("dispute won")
 
     order_id = shop.bought(capture="manual", shipping_address=ADDRESS)
-    ask("void")
+    order_action("void")
     yield state("voided")
 
     order_id = shop.bought("pm_card_pendingRefund")
-    refund = ask("refund", amount=500, reason="fraudulent")
+    refund = order_action("refund", amount=500, reason="fraudulent")
     yield "refund pending", Order.objects.get(id=order_id)
     stripe.end_refund(refund["reference"], "failed")
     yield state("refund failed")
 
     order_id = shop.bought(tax_amount=100, discount_amount=100)
-    ask("refund")
+    order_action("refund")
     yield state("refunded")
 
 
@@ -63,7 +63,7 @@ def parcel_states(shop):
     """Yield an order of three mugs, a tee and a download: half shipped, refunded, and shipped."""
 
     def after(verb, **body):
-        response = shop.ask(order_id, verb, body)
+        response = shop.order_action(order_id, verb, body)
         assert response.status == 200, response.content
         return Order.objects.get(id=order_id)
 

@@ -14,11 +14,11 @@ from sarvex.config.variables import variables
 from sarvex.dev.procfile import PRODUCTION, commands_of
 from sarvex.dev.servers import CHECKOUT
 from tests.databases import database_url_of
-from tests.orders.api.conftest import quiet
+from tests.orders.api.conftest import shared_shop
 from tests.processes import api_bases, free_port, running
 from tests.shop import Shop
 
-__all__ = ["quiet"]
+__all__ = ["shared_shop"]
 
 
 @pytest.fixture(scope="module")

@@ -24,7 +24,7 @@ from orders.management.commands import after_restore
 from orders.models import Merchant, Order
 from sarvex.database import privileges
 from sarvex.management.backups import programs
-from tests.audit.lines import a_saved_entry, days_ago
+from tests.audit.factories import a_saved_entry, days_ago
 from tests.audit.rules import sql
 from tests.database_roles import documented_roles
 from tests.databases import database_url_of, own_database

@@ -20,8 +20,8 @@ from audit.retention import store_retention
 from orders.models import Merchant, Order
 from sarvex.celery import app
 from sarvex.database import privileges
-from tests.audit.lines import a_saved_entry, days_ago
-from tests.audit.rules import sql, undone
+from tests.audit.factories import a_saved_entry, days_ago
+from tests.audit.rules import rolled_back, sql
 from tests.database_roles import as_app_role, as_owner_role, superuser_url
 from tests.people import member_of
 from tests.restores import after_restore, close_all
@@ -57,7 +57,7 @@ def exists(entry):
 # Pruning starts at the oldest entry, so these tests come first and roll back.
 class TestPrune:
     def test_deletes_only_expired_entries(self):
-        with undone():
+        with rolled_back():
             expired, recent = sealed_entry(days_old=91), sealed_entry(days_old=0)
 
             command("prune")
@@ -69,7 +69,7 @@ class TestPrune:
     def test_applies_a_shorter_retention_only_after_the_owner_migrates(self, monkeypatch):
         monkeypatch.setattr(settings, "SARVEX_AUDIT_RETENTION", timedelta(days=30))
         assert not store_retention(timedelta(days=30))
-        with undone(), capture_logs() as logs:
+        with rolled_back(), capture_logs() as logs:
             expired, recent = sealed_entry(days_old=91), sealed_entry(days_old=31)
             command("prune")
             assert (exists(expired), exists(recent)) == (False, True)
@@ -77,7 +77,7 @@ class TestPrune:
 
         with as_owner_role():
             assert "Audit retention set to 30 days." in command("migrate")
-        with undone():
+        with rolled_back():
             recent = sealed_entry(days_old=31)
             command("prune")
             assert not exists(recent)
@@ -155,7 +155,7 @@ class TestTheAppRole:
     )
     def test_cannot_alter_the_audit_log(self, statement, error):
         *preparation, attempt = statement.split(";")
-        with undone():
+        with rolled_back():
             sealed_entry(days_old=89)
             for step in preparation:
                 sql(step)
@@ -180,7 +180,7 @@ class TestTheAppRole:
 
     def test_runs_purchases_scheduled_tasks_and_commands(self, acme, monkeypatch):
         order_id = acme.bought(buyer={"email": "ada@example.com", "name": "Ada Lovelace"})
-        assert acme.ask(order_id, "refund", {"amount": 1000}).status == 200
+        assert acme.order_action(order_id, "refund", {"amount": 1000}).status == 200
         assert member_of(acme, "manager").client.get(f"/orders/{order_id}").status_code == 200
 
         app.loader.import_default_modules()

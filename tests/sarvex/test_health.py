@@ -48,18 +48,20 @@ def without_database(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
 
 class TestWithoutADatabase:
     def test_process_is_alive_but_not_ready_and_returns_503(
-        self, without_database: str, quiet: Shop
+        self, without_database: str, shared_shop: Shop
     ) -> None:
-        shop = quiet.at(without_database)
+        shop = shared_shop.at(without_database)
         checkout = f"/checkout/cs_{'0' * 32}"
 
         with ThreadPoolExecutor(6) as pool:  # each waits for a connection
             ready = pool.submit(shop.call, "GET", "/readyz")
             futures = [
-                pool.submit(shop.call, "GET", f"/merchants/{quiet.id}/orders", role="merchant"),
+                pool.submit(
+                    shop.call, "GET", f"/merchants/{shared_shop.id}/orders", role="merchant"
+                ),
                 pool.submit(shop.call, "POST", "/checkout", BASKET, role="merchant"),
                 pool.submit(shop.call, "POST", f"{checkout}/complete", PAY, key=new_key()),
-                pool.submit(shop.call, "POST", f"/handlers/stripe/{quiet.id}/events", {}),
+                pool.submit(shop.call, "POST", f"/handlers/stripe/{shared_shop.id}/events", {}),
             ]
             alive = requests.get(f"{without_database}/healthz", timeout=PATIENCE)
             anonymous = requests.post(f"{without_database}/checkout", timeout=PATIENCE)
@@ -82,18 +84,18 @@ class TestWithoutADatabase:
 
 class TestHealth:
     def test_does_not_query_the_database(
-        self, quiet: Shop, django_db_blocker: DjangoDbBlocker
+        self, shared_shop: Shop, django_db_blocker: DjangoDbBlocker
     ) -> None:
         with django_db_blocker.block():  # any query fails
-            alive = quiet.call("GET", "/healthz")
-            ready = quiet.call("GET", "/readyz")
+            alive = shared_shop.call("GET", "/healthz")
+            ready = shared_shop.call("GET", "/readyz")
 
         assert (alive.status, ready.status) == (200, 500)
 
 
 class TestReadiness:
-    def test_lists_its_checks(self, quiet: Shop) -> None:
-        response = quiet.call("GET", "/readyz")
+    def test_lists_its_checks(self, shared_shop: Shop) -> None:
+        response = shared_shop.call("GET", "/readyz")
 
         assert response.status == 200
         assert response.json() == {
@@ -124,7 +126,7 @@ class TestReadiness:
         assert stripe.summary(acme.account).charges == 1
 
     def test_fails_while_migrations_are_missing(
-        self, quiet: Shop, monkeypatch: pytest.MonkeyPatch
+        self, shared_shop: Shop, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         class Behind(MigrationExecutor):
             def migration_plan(self, *_: Any, **__: Any) -> list[Any]:
@@ -133,7 +135,7 @@ class TestReadiness:
         monkeypatch.setattr(health, "_migrated", False)
         monkeypatch.setattr(health, "MigrationExecutor", Behind)
 
-        response = quiet.call("GET", "/readyz")
+        response = shared_shop.call("GET", "/readyz")
 
         assert response.status == 503
         assert response.json()["checks"]["database"] == "migrations are missing"

@@ -17,10 +17,10 @@ from idempotency.delivery import deliver_due
 from orders.models import Merchant
 from sarvex import logging
 from sarvex.dev.servers import CHECKOUT
-from tests.audit.lines import days_ago
-from tests.audit.rules import sql, undone
+from tests.audit.factories import days_ago
+from tests.audit.rules import rolled_back, sql
 from tests.databases import database_url_of
-from tests.idempotency.rows import a_written_event
+from tests.idempotency.rows import a_saved_event
 from tests.sarvex.failing_process import EMAIL, NAME, PRIVATE, SECRET
 
 pytestmark = pytest.mark.slow
@@ -92,7 +92,7 @@ def test_an_error_is_reported_after_the_logger_has_shut_down(
 class TestAnError:
     def test_from_the_database_names_the_constraint_but_not_the_row(self) -> None:
         row = Merchant(id="refused", name=NAME, currency="usd", confirm="never")
-        with undone(), pytest.raises(IntegrityError) as caught:
+        with rolled_back(), pytest.raises(IntegrityError) as caught:
             row.save(force_insert=True)
         line, report = error_line(caught.value), error_report(caught.value)
 
@@ -103,7 +103,7 @@ class TestAnError:
         assert NAME not in line + report
 
     def test_about_a_value_does_not_quote_it(self) -> None:
-        with undone(), pytest.raises(DataError) as caught:
+        with rolled_back(), pytest.raises(DataError) as caught:
             sql("SELECT %s::text::integer", NAME)
 
         assert NAME in str(caught.value)
@@ -126,7 +126,7 @@ class TestADelivery:
     def test_that_failed_stores_its_reason_without_the_row(
         self, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        event = a_written_event(topic="test.fails", due_at=days_ago(10_000))
+        event = a_saved_event(topic="test.fails", due_at=days_ago(10_000))
         subscriber = "tests.sarvex.failing_process.failing_subscriber"
         monkeypatch.setattr(settings, "OUTBOX_SUBSCRIBERS", {"test.fails": [subscriber]})
 

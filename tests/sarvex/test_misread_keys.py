@@ -15,7 +15,7 @@ from audit.verify import findings
 from orders.core.buyer_links import buyer_url, read_link
 from orders.models import ProviderCredential
 from orders.models.secrets import decrypt, encrypt, needs_former_key
-from tests.audit.lines import a_saved_entry, days_ago
+from tests.audit.factories import a_saved_entry, days_ago
 
 pytestmark = pytest.mark.slow
 

@@ -147,10 +147,10 @@ class TestOddText:
                 response = client.get(path, HTTP_COOKIE=f"{cookie}={value}")
                 assert response.status_code == 302, (path, value)
 
-    def test_in_api_headers_and_paths_is_rejected(self, quiet: Shop) -> None:
+    def test_in_api_headers_and_paths_is_rejected(self, shared_shop: Shop) -> None:
         client = Client(raise_request_exception=False)
-        bearer: dict[str, Any] = {"HTTP_AUTHORIZATION": f"Bearer {quiet.keys['merchant']}"}
-        merchant = M.format(m=quiet.id)
+        bearer: dict[str, Any] = {"HTTP_AUTHORIZATION": f"Bearer {shared_shop.keys['merchant']}"}
+        merchant = M.format(m=shared_shop.id)
 
         for odd in ODD.values():
             for path in (
@@ -159,7 +159,7 @@ class TestOddText:
                 f"{merchant}/orders/{odd}",
                 f"{merchant}/operations/{odd}",
                 f"{merchant}/idempotency-keys/{odd}",
-                f"/handlers/{odd}/{quiet.id}/events",
+                f"/handlers/{odd}/{shared_shop.id}/events",
                 f"/admin/orders/order/{odd}/",
                 f"/orders/{odd}",
             ):
@@ -176,7 +176,7 @@ class TestOddText:
             "HTTP_USER_AGENT",
         ):
             for value in ("Bearer \xff", "t=1,v1=\xe9", "9" * 5000, "x" * 5000, "\x80"):
-                for path in ("/checkout", f"/handlers/stripe/{quiet.id}/events"):
+                for path in ("/checkout", f"/handlers/stripe/{shared_shop.id}/events"):
                     headers: dict[str, Any] = {**bearer, name: value}
                     response = client.post(path, "{}", content_type="application/json", **headers)
                     assert response.status_code < 500, (name, value, path)
@@ -193,7 +193,7 @@ class TestOddText:
                 event["id"] = f"evt_{number}_{name}{odd}"
                 event["data"]["object"]["metadata"][name] = odd
                 event["data"]["object"]["cancellation_reason"] = odd
-                assert acme.hear(event).status == 200, (name, odd[:5])
+                assert acme.post_event(event).status == 200, (name, odd[:5])
 
         assert ProviderEvent.objects.filter(merchant_id=acme.id).count() == 6
 
@@ -219,7 +219,7 @@ class TestOddText:
                 "data": {"object": payment},
             }
 
-        assert acme.hear(event).status == status
+        assert acme.post_event(event).status == status
 
 
 @pytest.mark.parametrize("content_type", ["multipart/form-data", f"{FORM}; charset=latin-1"])

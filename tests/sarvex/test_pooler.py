@@ -58,7 +58,9 @@ class TestThroughAPooler:
             )
             duplicates = at_once(*[partial(shop.complete, checkouts[0], key)] * 8)
             orders = [reply.json()["order_id"] for reply in bought]
-            refunds = at_once(*(partial(shop.ask, order, "refund", {}) for order in orders[:8]))
+            refunds = at_once(
+                *(partial(shop.order_action, order, "refund", {}) for order in orders[:8])
+            )
             listed = shop.orders()
             manager = member_of(acme, "manager").at(url)
             exported = manager.send("/orders/export", manager.form("/orders/")).text

@@ -15,9 +15,9 @@ TRACE = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 
 class TestARequestId:
     @pytest.mark.parametrize("sent", ["a", "x" * 128, "~!@#$%^&*(){}[]", "3f2a-1"])
-    def test_is_kept(self, quiet: Shop, sent: str) -> None:
-        for path in ("/healthz", "/nothing", f"/merchants/{quiet.id}/orders"):
-            response = quiet.call("GET", path, headers={"Request-Id": sent})
+    def test_is_kept(self, shared_shop: Shop, sent: str) -> None:
+        for path in ("/healthz", "/nothing", f"/merchants/{shared_shop.id}/orders"):
+            response = shared_shop.call("GET", path, headers={"Request-Id": sent})
             assert response.headers["Request-Id"] == sent
             if response.status != 200:
                 assert response.json()["request_id"] == sent
@@ -26,8 +26,10 @@ class TestARequestId:
         "sent",
         ["", " ", "x" * 129, "a b", "clé", "a\tb", "a\0", "a\r\nX-Injected: 1", "a\n", "\x1b[31m"],
     )
-    def test_is_replaced(self, quiet: Shop, sent: str) -> None:
-        responses = [quiet.call("GET", "/nothing", headers={"Request-Id": sent}) for _ in range(2)]
+    def test_is_replaced(self, shared_shop: Shop, sent: str) -> None:
+        responses = [
+            shared_shop.call("GET", "/nothing", headers={"Request-Id": sent}) for _ in range(2)
+        ]
 
         ids = [response.headers["Request-Id"] for response in responses]
         assert all(request_id.startswith("req_") for request_id in ids)

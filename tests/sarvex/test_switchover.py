@@ -171,9 +171,9 @@ class TestAReadOnlyDatabase:
         acme.bought()
         event = stripe.events(acme.account)[0]
         with read_only_database(database):
-            problem(acme.hear(event), "service_unavailable")
+            problem(acme.post_event(event), "service_unavailable")
 
-        assert acme.hear(event).status == 200
+        assert acme.post_event(event).status == 200
 
     @pytest.mark.parametrize("path", ["/orders/sign-in", "/admin/login/"])
     def test_sign_in_works_after_recovery(self, acme: Shop, database: str, path: str) -> None:

@@ -126,7 +126,7 @@ class TestTruncatedBody:
             response = send_truncated(shop, path, how, **{"Idempotency-Key": key})
             assert response.status == 400, how
         assert stripe.summary(shop.account).refunds == 0
-        retry = shop.ask(order_id, "refund", {"amount": 1000}, key=key)
+        retry = shop.order_action(order_id, "refund", {"amount": 1000}, key=key)
 
         assert (retry.status, retry.replayed) == (200, False)
         assert retry.json()["order"]["amount_refunded"] == 1000
@@ -139,14 +139,14 @@ class TestTruncatedBody:
         for how in TRUNCATIONS:
             response = send_truncated(shop, f"{path}/confirm", how, **{"Idempotency-Key": key})
             assert response.status == 400, how
-        missing = shop.ask(order_id, "confirm", {"stock_available": False}, key=key)
+        missing = shop.order_action(order_id, "confirm", {"stock_available": False}, key=key)
         assert problem(missing, "invalid_transition")["violations"]
-        assert shop.ask(order_id, "confirm", {"stock_available": True}).status == 200
+        assert shop.order_action(order_id, "confirm", {"stock_available": True}).status == 200
         for how in TRUNCATIONS:
             response = send_truncated(shop, f"{path}/ship", how, **{"Idempotency-Key": f"{key}-2"})
             assert response.status == 400, how
 
-        shipped = shop.ask(order_id, "ship", {"carrier": "Post"}, key=f"{key}-2")
+        shipped = shop.order_action(order_id, "ship", {"carrier": "Post"}, key=f"{key}-2")
         assert shipped.json()["shipping"]["carrier"] == "Post"
 
     def test_is_rejected_on_optional_body_and_signed_routes(self, shop: Shop) -> None:
@@ -207,7 +207,7 @@ class TestAnOptionalBody:
 
         assert no_length.status == 200
         assert shop.order(order_id)["status"] == status
-        for retry in (zero_length, shop.ask(order_id, action, {}, key=key)):
+        for retry in (zero_length, shop.order_action(order_id, action, {}, key=key)):
             assert (retry.replayed, retry.content) == (True, no_length.content)
 
     def test_must_arrive_if_announced(self, server, stripe, action, confirm, capture, status):
@@ -223,7 +223,7 @@ class TestAnOptionalBody:
 
         problem(empty, "invalid_request")
         assert shop.order(order_id)["status"] != status
-        retry = shop.ask(order_id, action, key=key)
+        retry = shop.order_action(order_id, action, key=key)
         assert (retry.status, retry.replayed) == (200, False)
 
 

@@ -63,4 +63,4 @@ class TestSarvexRun:
         assert text in person.text
         assert "Inter" in person.page.evaluate("getComputedStyle(document.body).fontFamily")
         assert [response.url for response in responses if response.status >= 400] == []
-        assert person.complaints == []
+        assert person.errors == []

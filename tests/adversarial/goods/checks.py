@@ -11,7 +11,7 @@ from django.utils import timezone
 from orders.core.refunds_owed import amounts_owed
 from tests.adversarial.goods.model import FAILED, PENDING, PRICES, RATES, STOCK, SUCCEEDED, counts
 from tests.orders.printing.reading import text_of
-from tests.orders.ui.test_exports import lines
+from tests.orders.ui.test_exports import csv_rows
 
 
 def cents(text):
@@ -109,7 +109,7 @@ def check_receipt(order, page):
 
 
 def check_month_end(manager, receipts, orders):
-    rows = lines(manager.client.post(f"/orders/month-end?month={timezone.now():%Y-%m}"))
+    rows = csv_rows(manager.client.post(f"/orders/month-end?month={timezone.now():%Y-%m}"))
     total = next((row for row in rows if row["type"] == "total"), {})
     names = ("sales", "refunds", "tax_collected", "tax_refunded")
     assert {name: cents(total.get(name)) for name in names} == {n: receipts[n] for n in names}
@@ -126,7 +126,9 @@ def check_month_end(manager, receipts, orders):
 def check_money_movements(manager, receipts):
     """These rows come from the provider's balance, so no refund may be pending."""
     form = {"file": "money-movements", "period": f"{timezone.now():%Y-%m}", "numbers": "point"}
-    rows = [row for row in lines(manager.client.post("/orders/exports", form)) if row["order_id"]]
+    rows = [
+        row for row in csv_rows(manager.client.post("/orders/exports", form)) if row["order_id"]
+    ]
     gross, tax = (sum(cents(row[name]) for row in rows) for name in ("gross", "sales_tax"))
     assert gross == receipts["sales"] - receipts["refunds"]
     assert tax == receipts["tax_collected"] - receipts["tax_refunded"]

@@ -82,7 +82,7 @@ class Sale:
 
     def post(self, verb, body, **options):
         options.setdefault("key", new_key())
-        response = self.shop.ask(self.id, verb, body, **options)
+        response = self.shop.order_action(self.id, verb, body, **options)
         self.log.append(f"    {verb.rpartition('/')[2]} {body}: {response.status}")
         if response.status < 300:
             self.completed.append((verb, body, options))

@@ -23,8 +23,8 @@ from sarvex.dev.tether import follow_parent
 from tests.crashes.cells import CELLS, Cell
 from tests.crashes.matrix import page
 from tests.crashes.matrix.record import Record, code_under_test
-from tests.crashes.matrix.runs import CellDidNotHold, Runs
-from tests.crashes.matrix.stacks import MOST, ground, settings_for, stacks
+from tests.crashes.matrix.runs import CellFailed, Runs
+from tests.crashes.matrix.stacks import MAX_STACKS, settings_for, shared_servers, stacks
 
 PAGE = servers.CHECKOUT / "docs/contributors/crash-matrix.md"
 
@@ -45,7 +45,7 @@ def main() -> None:
             _storms(home, record.path, arguments.storms, arguments.requests)
         elif not arguments.page:
             _run(home, record, cells, arguments)
-    except (Refused, CellDidNotHold) as error:
+    except (Refused, CellFailed) as error:
         sys.exit(f"sarvex: {error}")
     except KeyboardInterrupt:
         sys.exit(130)
@@ -73,7 +73,7 @@ def _run(home: Path, record: Record, cells: list[Cell], arguments: argparse.Name
         say(f"every cell was run {times} times already")
         return
     say(f"{runs.left} runs of {len(cells)} cells remain; starting {count} stacks")
-    with ground(home) as shared, stacks(home, shared, min(count, runs.left)) as running:
+    with shared_servers(home) as shared, stacks(home, shared, min(count, runs.left)) as running:
         record.add("begun", page.surroundings(shared.postgres, len(running)))
         runs.make(running)
 
@@ -101,7 +101,9 @@ def _write_page(record: Record, path: Path) -> None:
 def _arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python -m tests.crashes.matrix", description=__doc__)
     parser.add_argument("--times", type=int, default=50, help="runs of every cell (50)")
-    parser.add_argument("--stacks", type=int, default=8, choices=range(1, MOST + 1), metavar="N")
+    parser.add_argument(
+        "--stacks", type=int, default=8, choices=range(1, MAX_STACKS + 1), metavar="N"
+    )
     parser.add_argument("--only", default="", help="only cells whose name has A or B: A|B")
     parser.add_argument("--keep-going", action="store_true", help="do not stop at a failure")
     parser.add_argument("--page", action="store_true", help="write the page from saved results")

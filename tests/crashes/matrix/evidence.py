@@ -27,7 +27,7 @@ from tests.crashes.cells import Cell
 from tests.shop import Shop
 
 
-class Scene:
+class Diagnostics:
     """The diagnostics of one shop on one stack. Create it before the cell runs."""
 
     def __init__(self, folder: Path, shop: Shop) -> None:

@@ -20,7 +20,7 @@ django.setup()
 
 from sarvex.dev.tether import follow_parent  # noqa: E402
 from tests.crashes.cells import Cell  # noqa: E402
-from tests.crashes.matrix.evidence import Scene  # noqa: E402
+from tests.crashes.matrix.evidence import Diagnostics  # noqa: E402
 from tests.crashes.run_cell import run_cell, shop_for  # noqa: E402
 from tests.crashes.stack import CrashStack, crash_stack  # noqa: E402
 
@@ -46,7 +46,7 @@ def main(folder: Path, sandbox: str) -> None:
 def _run(stack: CrashStack, folder: Path, cell: Cell) -> dict[str, Any]:
     """Run one cell in a new shop. A failure's verdict has the path of its diagnostics."""
     shop = shop_for(stack, cell)
-    scene = Scene(folder, shop)
+    scene = Diagnostics(folder, shop)
     try:
         verdict = run_cell(stack, shop, cell)
     except Exception as error:  # noqa: BLE001 (whatever it was, it is the verdict)

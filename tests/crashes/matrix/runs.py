@@ -17,7 +17,7 @@ from tests.crashes.matrix.stacks import Stack
 EVERY = 15.0  # seconds between progress lines
 
 
-class CellDidNotHold(Exception):
+class CellFailed(Exception):
     """A cell failed. The message has its name, the reason and the path of the diagnostics."""
 
 
@@ -46,7 +46,7 @@ class Runs:
             cell for number in range(times) for cell in cells if counts.get(cell, 0) <= number
         )
         self._lock = threading.Lock()
-        self._failure: CellDidNotHold | None = None
+        self._failure: CellFailed | None = None
         self._progress = Progress(len(self._jobs), time.monotonic())
 
     @property
@@ -58,7 +58,7 @@ class Runs:
         """Do all remaining runs.
 
         Raises:
-            CellDidNotHold: a cell failed. Runs in progress were still finished and recorded.
+            CellFailed: a cell failed. Runs in progress were still finished and recorded.
             Refused: a stack exited unexpectedly.
         """
         self._progress.began = time.monotonic()
@@ -104,7 +104,7 @@ class Runs:
             self._progress.made += run.held
             self._progress.left -= 1
             if not run.held:
-                self._failure = CellDidNotHold(f"{cell}: {run.outcome} (see {verdict['evidence']})")
+                self._failure = CellFailed(f"{cell}: {run.outcome} (see {verdict['evidence']})")
                 if self._keep_going:
                     say(str(self._failure))
                 else:

@@ -23,7 +23,7 @@ from tests import databases
 from tests.crashes.cells import Cell
 from tests.processes import api_bases, sandbox_process
 
-MOST = 15  # Valkey's databases, less the one used for migrating
+MAX_STACKS = 15  # Valkey's databases, less the one used for migrating
 PATIENCE = 20.0  # seconds to wait for a stack to stop
 
 
@@ -80,7 +80,7 @@ class Stack:
 
 
 @dataclass(frozen=True)
-class Ground:
+class SharedServers:
     """The servers and environment that all stacks share."""
 
     environment: dict[str, str]
@@ -91,7 +91,7 @@ class Ground:
 
 
 @contextmanager
-def ground(home: Path) -> Iterator[Ground]:
+def shared_servers(home: Path) -> Iterator[SharedServers]:
     """Start PostgreSQL, Valkey and a sandbox in this home."""
     home.mkdir(parents=True, exist_ok=True)
     with ExitStack() as cleanup:
@@ -108,11 +108,11 @@ def ground(home: Path) -> Iterator[Ground]:
         sandbox = cleanup.enter_context(sandbox_process(home))
         with psycopg.connect(running.database_url) as connection:
             version = connection.info.parameter_status("server_version") or ""
-        yield Ground(environment, running.database_url, running.redis_url, sandbox, version)
+        yield SharedServers(environment, running.database_url, running.redis_url, sandbox, version)
 
 
 @contextmanager
-def stacks(home: Path, shared: Ground, count: int) -> Iterator[list[Stack]]:
+def stacks(home: Path, shared: SharedServers, count: int) -> Iterator[list[Stack]]:
     """Run `count` stacks until the block ends."""
     started: list[Stack] = []
     try:
@@ -129,7 +129,7 @@ def stacks(home: Path, shared: Ground, count: int) -> Iterator[list[Stack]]:
             thread.join()
 
 
-def _start(home: Path, shared: Ground, number: int) -> Stack:
+def _start(home: Path, shared: SharedServers, number: int) -> Stack:
     name = f"sarvex_crash_{number}"
     databases.copy_database(name, server=shared.database_url)
     environment = {

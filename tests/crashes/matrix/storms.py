@@ -39,10 +39,10 @@ def main(results: Path, times: int, requests: int) -> None:
     with (
         tempfile.TemporaryDirectory(prefix="sarvex-storm-") as name,
         sandbox_process(Path(name)) as stripe,
-        storm.open_sea(Path(name), stripe) as site,
+        storm.storm_stack(Path(name), stripe) as site,
     ):
         for number in range(completed, times):
-            result = storm.blow(
+            result = storm.run_storm(
                 site,
                 SandboxControl(stripe),
                 storm.kill_anything,
@@ -55,7 +55,7 @@ def main(results: Path, times: int, requests: int) -> None:
                 sys.exit(f"sarvex: storm {number + 1} failed")
 
 
-def _record_storm(record: Record, number: int, result: storm.Aftermath) -> None:
+def _record_storm(record: Record, number: int, result: storm.StormResult) -> None:
     fields = {
         "strike": STRIKE,
         "run": number,

@@ -43,17 +43,17 @@ def page(order_id: str, action: str = "") -> str:
     )
 
 
-def limit(shop: Shop, amount: int) -> None:
+def set_support_limit(shop: Shop, amount: int) -> None:
     """Set how much support can refund per order without approval."""
     Merchant.objects.filter(id=shop.id).update(support_refund_limits={"usd": amount})
 
 
-def asked_by(person: Person, order_id: str, amount: str = "35.00") -> RefundRequest:
+def refund_request_by(person: Person, order_id: str, amount: str = "35.00") -> RefundRequest:
     """Submit a refund that needs approval, and return the request."""
     person.do(page(order_id, "refund"), amount=amount, reason="Never arrived")
     return RefundRequest.objects.get(order_id=order_id, status="waiting")
 
 
-def step(request: RefundRequest, action: str) -> str:
+def decision_path(request: RefundRequest, action: str) -> str:
     """Return the path of the form that approves or rejects a refund request."""
     return f"/admin/orders/refundrequest/{request.id}/{action}/"

@@ -2,16 +2,22 @@
 
 from __future__ import annotations
 
-from tests.orders.admin.conftest import asked_by, limit, step
+from tests.orders.admin.conftest import decision_path, refund_request_by, set_support_limit
 
 
 def test_refund_requests_show_the_buyer_and_order_number(acme, support, finance):
-    limit(acme, 1000)
+    set_support_limit(acme, 1000)
     buyer = {"name": "Ada <b>Byron", "email": "ada@example.com"}
-    request = asked_by(support, acme.bought(buyer=buyer, metadata={"merchant_order_id": "A-1001"}))
+    request = refund_request_by(
+        support, acme.bought(buyer=buyer, metadata={"merchant_order_id": "A-1001"})
+    )
 
     listed = f"/admin/orders/refundrequest/?merchant={acme.id}"
-    for path in (listed, f"/admin/orders/refundrequest/{request.id}/", step(request, "approve")):
+    for path in (
+        listed,
+        f"/admin/orders/refundrequest/{request.id}/",
+        decision_path(request, "approve"),
+    ):
         shown = finance.see(path)
         assert "Ada &lt;b&gt;Byron" in shown
         assert "ada@example.com" in shown

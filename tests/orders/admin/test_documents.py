@@ -11,7 +11,7 @@ from django.utils import timezone
 from orders.admin.documents import DOCS
 from orders.admin.moved_pages import MOVED
 from sarvex.dev.doclint.checks import anchors
-from tests.idempotency.rows import a_written_event
+from tests.idempotency.rows import a_saved_event
 from tests.people import Person
 from tests.shop import Shop
 
@@ -24,7 +24,7 @@ class TestFrontPage:
         assert "/admin/docs/index.md" in LINK.findall(support.see("/admin/"))
 
     def test_links_to_runbook_sections(self, acme: Shop, support: Person) -> None:
-        a_written_event(merchant=acme.id, parked_at=timezone.now())
+        a_saved_event(merchant=acme.id, parked_at=timezone.now())
 
         links = [link for link in LINK.findall(support.see("/admin/")) if "#" in link]
 

@@ -18,7 +18,7 @@ class TestAnOperation:
         """Create a refund whose outcome is unknown."""
         order_id = order_of(shop)
         stripe.fault(action, account=shop.account, method="POST", path=REFUNDS)
-        response = shop.ask(order_id, "refund", {"amount": 1000})
+        response = shop.order_action(order_id, "refund", {"amount": 1000})
         assert response.status == 202
         operation: dict[str, Any] = response.json()
         return operation
@@ -75,7 +75,7 @@ class TestAnOperation:
     def test_can_be_cancelled_while_queued(self, acme: Shop, support: Person) -> None:
         order_id = order_of(acme)
         headers = {"Prefer": "respond-async"}
-        response = acme.ask(order_id, "refund", {"amount": 1000}, headers=headers)
+        response = acme.order_action(order_id, "refund", {"amount": 1000}, headers=headers)
 
         page_text = support.do(f"/admin/orders/operation/{response.json()['id']}/cancel/")
 

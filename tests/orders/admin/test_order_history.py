@@ -7,7 +7,7 @@ import re
 from idempotency import request_log
 from orders.models import RefundRequest
 from orders.sandbox.client import SandboxControl
-from tests.orders.admin.conftest import asked_by, order_of, step
+from tests.orders.admin.conftest import decision_path, order_of, refund_request_by
 from tests.people import Person
 from tests.shop import Shop
 
@@ -28,7 +28,7 @@ def history(person: Person, request: RefundRequest) -> list[str]:
 
 class TestTheHistory:
     def test_shows_a_pending_request(self, acme: Shop, support: Person) -> None:
-        request = asked_by(support, order_of(acme))
+        request = refund_request_by(support, order_of(acme))
 
         assert history(support, request) == [
             f"{support.username}: Refund of 35.00 USD requested, awaiting approval"
@@ -37,8 +37,8 @@ class TestTheHistory:
     def test_shows_the_approver_and_the_refund(
         self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
     ) -> None:
-        request = asked_by(support, order_of(acme))
-        finance.do(step(request, "approve"))
+        request = refund_request_by(support, order_of(acme))
+        finance.do(decision_path(request, "approve"))
 
         assert history(finance, request)[1:] == [f"{finance.username}: 35.00 USD refunded"]
         page = finance.see(f"/admin/purchases/{request.order_id}/")
@@ -47,10 +47,10 @@ class TestTheHistory:
     def test_shows_who_rejected_or_withdrew_a_request(
         self, acme: Shop, support: Person, finance: Person
     ) -> None:
-        request = asked_by(support, order_of(acme))
-        finance.do(step(request, "refuse"), note="It was delivered.")
-        second_request = asked_by(support, request.order_id)
-        support.do(step(second_request, "refuse"), note="Asked in error.")
+        request = refund_request_by(support, order_of(acme))
+        finance.do(decision_path(request, "refuse"), note="It was delivered.")
+        second_request = refund_request_by(support, request.order_id)
+        support.do(decision_path(second_request, "refuse"), note="Asked in error.")
 
         entries = history(finance, request)
 

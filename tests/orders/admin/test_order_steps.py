@@ -106,7 +106,7 @@ class TestADisputedOrder:
     ) -> None:
         order_id = order_of(acme)
         stripe.dispute(acme.order(order_id)["payment"]["reference"], account=acme.account)
-        acme.hear_all(stripe, "charge.dispute.created")
+        acme.post_events(stripe, "charge.dispute.created")
 
         for html in (
             finance.see(page(order_id)),

@@ -93,7 +93,7 @@ def targets(acme: Shop, stripe: SandboxControl) -> Iterator[dict[str, str]]:
     webhook = a_delivery()
     member = Member.objects.get(user__username=member_of(acme, "viewer").username)
     shipped = acme.bought()
-    acme.ask(shipped, "ship")
+    acme.order_action(shipped, "ship")
     order_request = f"/admin/purchases/{shipped}/requests/{requested(acme, shipped, 1)['id']}"
     payment = f"/admin/purchases/payments/{acme.operations()[0]['id']}"
     yield {

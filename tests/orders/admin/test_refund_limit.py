@@ -9,8 +9,8 @@ import pytest
 from orders.models import Order, RefundRequest
 from orders.refunds.refund_by_person import left_within_limit
 from orders.sandbox.client import SandboxControl
-from tests.orders.admin.conftest import asked_by, limit, order_of, page
-from tests.orders.api.late_money import give_up
+from tests.orders.admin.conftest import order_of, page, refund_request_by, set_support_limit
+from tests.orders.api.late_money import fail_as_not_sent
 from tests.patience import PATIENCE
 from tests.people import Person, staff_of
 from tests.shop import Shop
@@ -19,7 +19,7 @@ from tests.threads import Threads, at_once
 
 class TestARefundWithinTheLimit:
     def test_needs_no_approval(self, acme: Shop, stripe: SandboxControl, support: Person) -> None:
-        limit(acme, 1000)
+        set_support_limit(acme, 1000)
         order_id = order_of(acme)
 
         page_text = support.do(page(order_id, "refund"), amount="10.00", reason="Late")
@@ -34,7 +34,7 @@ class TestARefundWithinTheLimit:
     def test_takes_one_press_without_a_script_unless_the_amount_is_ambiguous(
         self, acme: Shop, support: Person, typed: str, refunded: int, requests: int
     ) -> None:
-        limit(acme, 2500)
+        set_support_limit(acme, 2500)
         order_id = order_of(acme)
         path, label = page(order_id, "refund"), "Refund, or ask finance if above 25.00 USD"
         assert f">{label}</button>" in support.see(path)
@@ -46,7 +46,7 @@ class TestARefundWithinTheLimit:
 
     @pytest.mark.fast
     def test_counts_every_earlier_refund_even_if_its_outcome_is_unknown(self, acme, support):
-        limit(acme, 2500)
+        set_support_limit(acme, 2500)
         order_id = order_of(acme)
         path = page(order_id, "refund")
         acme.provider().fault("drop_before", kind="refund")
@@ -61,7 +61,7 @@ class TestARefundWithinTheLimit:
     def test_is_made_once_when_the_form_is_resubmitted(
         self, acme: Shop, stripe: SandboxControl, support: Person
     ) -> None:
-        limit(acme, 1000)
+        set_support_limit(acme, 1000)
         order_id = order_of(acme)
         form = support.form(page(order_id, "refund"), amount="10.00", reason="Late")
 
@@ -72,7 +72,7 @@ class TestARefundWithinTheLimit:
         assert RefundRequest.objects.filter(order_id=order_id).count() == 0
 
     def test_limit_is_cumulative(self, acme: Shop, stripe: SandboxControl, support: Person) -> None:
-        limit(acme, 1000)
+        set_support_limit(acme, 1000)
         order_id = order_of(acme)
 
         for _ in range(3):
@@ -85,14 +85,14 @@ class TestARefundWithinTheLimit:
     def test_late_refund_is_recovered_even_if_the_limit_is_used_up(
         self, acme: Shop, stripe: SandboxControl, support: Person
     ) -> None:
-        limit(acme, 2000)
+        set_support_limit(acme, 2000)
         order_id = order_of(acme)
         form = support.form(page(order_id, "refund"), amount="20.00", reason="Late")
         with Threads(1) as pool:
             stripe.gate("late", when="before", account=acme.account, method="POST", times=1)
             future = pool.submit(support.send, page(order_id, "refund"), form)
             assert stripe.waiting_at("late", at_least=1) == 1
-            give_up(acme, acme.operations(order_id=order_id)[0]["idempotency_key"])
+            fail_as_not_sent(acme, acme.operations(order_id=order_id)[0]["idempotency_key"])
             staff_of("support").do(page(order_id, "refund"), amount="5.00", reason="Late")
             stripe.open_gate("late")
             future.result(PATIENCE)
@@ -106,7 +106,7 @@ class TestARefundWithinTheLimit:
     def test_does_not_count_refunds_by_finance(
         self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
     ) -> None:
-        limit(acme, 1000)
+        set_support_limit(acme, 1000)
         order_id = order_of(acme)
         finance.do(page(order_id, "refund"), amount="20.00", reason="Goodwill")
 
@@ -118,9 +118,9 @@ class TestARefundWithinTheLimit:
     def test_needs_approval_in_another_currency(
         self, acme: Shop, stripe: SandboxControl, support: Person, currency: str
     ) -> None:
-        limit(acme, 1000)
+        set_support_limit(acme, 1000)
         order_id = order_of(acme, currency=currency, shipping_amount=0)
 
-        asked_by(support, order_id, "5")
+        refund_request_by(support, order_id, "5")
 
         assert stripe.summary(acme.account).refunds == 0

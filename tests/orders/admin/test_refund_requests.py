@@ -8,7 +8,14 @@ from django.contrib.auth.models import Group, User
 
 from orders.models import RefundRequest
 from orders.sandbox.client import SandboxControl
-from tests.orders.admin.conftest import REFUNDS, asked_by, limit, order_of, page, step
+from tests.orders.admin.conftest import (
+    REFUNDS,
+    decision_path,
+    order_of,
+    page,
+    refund_request_by,
+    set_support_limit,
+)
 from tests.people import Person, member_of, staff_of
 from tests.shop import Shop
 from tests.threads import at_once
@@ -27,12 +34,12 @@ class TestARefundAboveTheLimit:
     def test_is_sent_once_when_a_second_person_approves_it(
         self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
     ) -> None:
-        limit(acme, 1000)
-        request = asked_by(support, order_of(acme))
+        set_support_limit(acme, 1000)
+        request = refund_request_by(support, order_of(acme))
         assert stripe.summary(acme.account).refunds == 0
         assert "Refunds awaiting approval" in finance.see("/admin/")
 
-        page_text = finance.do(step(request, "approve"))
+        page_text = finance.do(decision_path(request, "approve"))
 
         assert "Approved: 35.00 USD refunded." in page_text
         assert stripe.summary(acme.account).amount_refunded == 3500
@@ -57,7 +64,7 @@ class TestARefundAboveTheLimit:
 
     def test_allows_one_pending_request_per_order(self, acme: Shop, support: Person) -> None:
         order_id, other = order_of(acme), staff_of("support")
-        asked_by(support, order_id)
+        refund_request_by(support, order_id)
 
         page_text = other.do(page(order_id, "refund"), amount="10.00", reason="Late")
 
@@ -68,7 +75,7 @@ class TestARefundAboveTheLimit:
         self, acme: Shop, support: Person, finance: Person
     ) -> None:
         order_id = order_of(acme)
-        asked_by(support, order_id)
+        refund_request_by(support, order_id)
 
         merchant_page = member_of(acme, "manager").see(f"/orders/{order_id}")
         staff_page = finance.see(page(order_id, "ship"))
@@ -81,11 +88,11 @@ class TestARefundAboveTheLimit:
     def test_cannot_be_approved_by_the_requester(
         self, acme: Shop, stripe: SandboxControl, support: Person
     ) -> None:
-        request = asked_by(support, order_of(acme))
+        request = refund_request_by(support, order_of(acme))
         User.objects.get(username=support.username).groups.add(Group.objects.get(name="finance"))
 
-        assert support.client.get(step(request, "approve")).status_code == 403
-        response = support.send(step(request, "approve"), {"intent": "0" * 32})
+        assert support.client.get(decision_path(request, "approve")).status_code == 403
+        response = support.send(decision_path(request, "approve"), {"intent": "0" * 32})
 
         assert response.status_code == 403
         assert stripe.summary(acme.account).refunds == 0
@@ -96,9 +103,9 @@ class TestARefundAboveTheLimit:
     def test_concurrent_approvals_refund_once(
         self, acme: Shop, stripe: SandboxControl, support: Person
     ) -> None:
-        request = asked_by(support, order_of(acme))
+        request = refund_request_by(support, order_of(acme))
         stripe.fault("delay", account=acme.account, path=REFUNDS, ms=300)
-        forms = [staff_of("finance").opens(step(request, "approve")) for _ in range(2)]
+        forms = [staff_of("finance").opens(decision_path(request, "approve")) for _ in range(2)]
 
         pages = [response.text for response in at_once(*(form.send for form in forms))]
 
@@ -112,9 +119,9 @@ class TestARefundAboveTheLimit:
     def test_concurrent_approval_and_rejection_have_one_winner(
         self, acme: Shop, stripe: SandboxControl, support: Person
     ) -> None:
-        request = asked_by(support, order_of(acme))
-        approval = staff_of("finance").opens(step(request, "approve"))
-        rejection = staff_of("finance").opens(step(request, "refuse"), note="No.")
+        request = refund_request_by(support, order_of(acme))
+        approval = staff_of("finance").opens(decision_path(request, "approve"))
+        rejection = staff_of("finance").opens(decision_path(request, "refuse"), note="No.")
 
         at_once(approval.send, rejection.send)
 
@@ -127,14 +134,14 @@ class TestARefundAboveTheLimit:
         self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
     ) -> None:
         order_id = order_of(acme)
-        request = asked_by(support, order_id)
+        request = refund_request_by(support, order_id)
 
-        finance.do(step(request, "refuse"), note="It was delivered; see the carrier.")
+        finance.do(decision_path(request, "refuse"), note="It was delivered; see the carrier.")
 
         assert "It was delivered; see the carrier." in support.see(
             f"/admin/orders/refundrequest/{request.id}/"
         )
-        response = finance.send(step(request, "approve"), {"intent": "0" * 32})
+        response = finance.send(decision_path(request, "approve"), {"intent": "0" * 32})
         assert response.status_code == 409
         assert stripe.summary(acme.account).refunds == 0
         assert refund_audit_entries(acme) == [
@@ -143,7 +150,7 @@ class TestARefundAboveTheLimit:
             ("refuse_refund", finance.actor, "succeeded"),
             ("refund", finance.actor, "refused"),
         ]
-        asked_by(support, order_id, "20.00")
+        refund_request_by(support, order_id, "20.00")
 
     def test_resubmission_after_rejection_refunds_nothing(
         self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
@@ -152,8 +159,8 @@ class TestARefundAboveTheLimit:
         form = support.form(page(order_id, "refund"), amount="35.00", reason="Never arrived")
         support.send(page(order_id, "refund"), form)
         request = RefundRequest.objects.get(order_id=order_id)
-        finance.do(step(request, "refuse"), note="It was delivered.")
-        limit(acme, 5000)
+        finance.do(decision_path(request, "refuse"), note="It was delivered.")
+        set_support_limit(acme, 5000)
 
         response = support.send(page(order_id, "refund"), form)
 
@@ -167,7 +174,7 @@ class TestARefundAboveTheLimit:
         order_id = order_of(acme)
         form = support.form(page(order_id, "refund"), amount="35.00", reason="Never arrived")
         support.send(page(order_id, "refund"), form)
-        finance.do(step(RefundRequest.objects.get(order_id=order_id), "approve"))
+        finance.do(decision_path(RefundRequest.objects.get(order_id=order_id), "approve"))
 
         response = support.send(page(order_id, "refund"), form)
 
@@ -180,7 +187,7 @@ class TestARefundAboveTheLimit:
         order_id = order_of(acme)
         form = support.form(page(order_id, "refund"), amount="35.00", reason="Never arrived")
         support.send(page(order_id, "refund"), form)
-        limit(acme, 5000)
+        set_support_limit(acme, 5000)
 
         response = support.send(page(order_id, "refund"), form)
 
@@ -191,11 +198,13 @@ class TestARefundAboveTheLimit:
         self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
     ) -> None:
         order_id = order_of(acme)
-        request = asked_by(support, order_id, "20.00")
+        request = refund_request_by(support, order_id, "20.00")
         stripe.fault("drop_before", account=acme.account, method="POST", path=REFUNDS)
-        assert acme.ask(order_id, "refund", {"amount": 1000}).status == 202
+        assert acme.order_action(order_id, "refund", {"amount": 1000}).status == 202
 
-        response = finance.send(step(request, "approve"), finance.form(step(request, "approve")))
+        response = finance.send(
+            decision_path(request, "approve"), finance.form(decision_path(request, "approve"))
+        )
 
         assert response.status_code == 409
         request.refresh_from_db()
@@ -203,9 +212,9 @@ class TestARefundAboveTheLimit:
         assert stripe.summary(acme.account).refunds == 0
 
     def test_can_be_withdrawn_by_the_requester(self, acme: Shop, support: Person) -> None:
-        request = asked_by(support, order_of(acme))
+        request = refund_request_by(support, order_of(acme))
 
-        support.do(step(request, "refuse"), note="Asked for the wrong order.")
+        support.do(decision_path(request, "refuse"), note="Asked for the wrong order.")
 
         request.refresh_from_db()
         assert (request.status, request.decided_by) == ("refused", support.actor)
@@ -214,10 +223,10 @@ class TestARefundAboveTheLimit:
         self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
     ) -> None:
         order_id = order_of(acme)
-        request = asked_by(support, order_id, "30.00")
+        request = refund_request_by(support, order_id, "30.00")
         finance.do(page(order_id, "refund"), amount="10.00", reason="Goodwill")
 
-        page_text = finance.do(step(request, "approve"))
+        page_text = finance.do(decision_path(request, "approve"))
 
         assert "Not done." in page_text
         request.refresh_from_db()
@@ -228,12 +237,14 @@ class TestARefundAboveTheLimit:
         self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
     ) -> None:
         """The dashboard refund's webhook has not arrived yet."""
-        limit(acme, 100)
+        set_support_limit(acme, 100)
         order_id = order_of(acme)
-        request = asked_by(support, order_id, "10.00")
-        acme.refund_at_the_desk(stripe, order_id, 1000)
+        request = refund_request_by(support, order_id, "10.00")
+        acme.refund_in_dashboard(stripe, order_id, 1000)
 
-        finance.send(step(request, "approve"), finance.form(step(request, "approve")))
+        finance.send(
+            decision_path(request, "approve"), finance.form(decision_path(request, "approve"))
+        )
 
         request.refresh_from_db()
         assert request.status == "waiting"
@@ -242,16 +253,18 @@ class TestARefundAboveTheLimit:
     def test_approving_again_retries_an_unsent_refund(
         self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
     ) -> None:
-        request = asked_by(support, order_of(acme))
+        request = refund_request_by(support, order_of(acme))
         stripe.fault("rate_limited", account=acme.account, method="POST", path=REFUNDS)
-        response = finance.send(step(request, "approve"), finance.form(step(request, "approve")))
+        response = finance.send(
+            decision_path(request, "approve"), finance.form(decision_path(request, "approve"))
+        )
         assert response.status_code == 503
         assert "Approved refunds that were not sent" in finance.see("/admin/")
         assert request.id in finance.see(
             "/admin/orders/refundrequest/?status=approved_and_not_sent&merchant=" + acme.id
         )
 
-        page = staff_of("finance").do(step(request, "approve"))
+        page = staff_of("finance").do(decision_path(request, "approve"))
 
         assert "refund was sent once" in page or "refunded." in page
         assert stripe.summary(acme.account).refunds == 1
@@ -262,9 +275,11 @@ class TestAnApprovedRefundThatWasNotSent:
         self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
     ) -> None:
         order_id = order_of(acme)
-        request = asked_by(support, order_id, "10.00")
+        request = refund_request_by(support, order_id, "10.00")
         stripe.fault("rate_limited", account=acme.account, method="POST", path=REFUNDS)
-        finance.send(step(request, "approve"), finance.form(step(request, "approve")))
+        finance.send(
+            decision_path(request, "approve"), finance.form(decision_path(request, "approve"))
+        )
         unsent = f"/admin/orders/refundrequest/?status=approved_and_not_sent&merchant={acme.id}"
         before = finance.see(unsent)
 

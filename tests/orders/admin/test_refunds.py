@@ -8,7 +8,7 @@ import pytest
 from django.conf import settings
 
 from orders.sandbox.client import SandboxControl
-from tests.idempotency.rows import let_answers_age
+from tests.idempotency.rows import backdate_responses
 from tests.orders.admin.conftest import REFUNDS, order_of, page
 from tests.orders.reconciliation.test_provider_facts import capture_more
 from tests.people import Person, staff_of
@@ -50,7 +50,7 @@ class TestARefund:
         shop = open_shop("overcapture")
         order_id = shop.bought(capture="manual")
         capture_more(shop, stripe, order_id)
-        shop.hear_all(stripe)
+        shop.post_events(stripe)
 
         page_text = finance.do(page(order_id, "refund"), reason="Too much was taken")
 
@@ -75,7 +75,7 @@ class TestARefund:
         order_id = order_of(acme)
         form = finance.form(page(order_id, "refund"), amount="10.00", reason="Late")
         finance.send(page(order_id, "refund"), form)
-        let_answers_age(settings.SARVEX_REPLAY_WINDOW, merchant=acme.id)
+        backdate_responses(settings.SARVEX_REPLAY_WINDOW, merchant=acme.id)
 
         retry = finance.send(page(order_id, "refund"), form)
 

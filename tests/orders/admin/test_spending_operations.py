@@ -13,7 +13,7 @@ from tests.mandates import change_mandate
 from tests.payouts import connect, new_payee
 from tests.people import filled_in
 from tests.shop import open_shop
-from tests.spending_operations import TYPES, mute, unknown_operation
+from tests.spending_operations import TYPES, fail_look_ups, unknown_operation
 from tests.staff_actions import mark_failed
 
 ASYNC = {"Prefer": "respond-async"}
@@ -62,7 +62,7 @@ class TestAnUnknownOperation:
         operation = unknown_operation(acme, stripe, kind, "drop_before")
         references = {"payout": "tr_1", "onboarding": "acct_1", "card_issue": "ic_1"}
         acme.let_time_pass(90)
-        mute(acme, stripe)
+        fail_look_ups(acme, stripe)
         form = finance.see(page(operation, "settle"))
 
         reference = references.get(kind, "") if verdict == "succeeded" else ""

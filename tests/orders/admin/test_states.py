@@ -12,7 +12,7 @@ from orders.refunds.refund_by_person import left_within_limit
 from orders.reports.exports import csv_lines, order_rows
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.conftest import order_of, page
-from tests.orders.api.late_money import give_up, strayed
+from tests.orders.api.late_money import fail_as_not_sent, make_late_charge
 from tests.people import Person
 from tests.shop import Shop, new_key
 
@@ -21,7 +21,7 @@ class TestLateTransaction:
     def test_is_never_shown_as_failed(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
-        checkout, key, _ = strayed(acme, stripe)
+        checkout, key, _ = make_late_charge(acme, stripe)
         operation = Operation.objects.get(idempotency_key=key)
 
         for path in (
@@ -43,7 +43,7 @@ class TestLateTransaction:
         stripe.fault("drop_before", account=acme.account, method="POST")
         form.send()
         refund = Operation.objects.get(order_id=order_id, type="refund")
-        give_up(acme, refund.idempotency_key)
+        fail_as_not_sent(acme, refund.idempotency_key)
         assert left_within_limit(Order.objects.get(id=order_id)) == 1000
 
         sdk.StripeClient(acme.account, base_addresses={"api": stripe.base_url}).v1.refunds.create(
@@ -53,7 +53,7 @@ class TestLateTransaction:
                 "metadata": {"sarvex_operation": refund.id},
             }
         )
-        acme.hear_all(stripe, "refund.created")
+        acme.post_events(stripe, "refund.created")
 
         assert left_within_limit(Order.objects.get(id=order_id)) == 0
         assert "10.00 USD refunded." in form.send().text
@@ -68,7 +68,7 @@ class TestADisputedOrder:
         email = f"{new_key()}@example.com"
         disputed, _ = (order_of(acme, buyer={"email": email}) for _ in range(2))
         stripe.dispute(acme.order(disputed)["payment"]["reference"], account=acme.account)
-        acme.hear_all(stripe, "charge.dispute.created")
+        acme.post_events(stripe, "charge.dispute.created")
 
         assert "Disputed: do not ship" in finance.see(f"/admin/purchases/search/?q={email}")
         rows = order_rows(Order.objects.filter(id=disputed))

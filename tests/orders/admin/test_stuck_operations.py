@@ -6,8 +6,8 @@ from audit.models import MutationAttempt
 from orders.clock import database_now
 from orders.models import Operation
 from orders.payments import look_up
-from tests.orders.admin.test_settling_by_hand import settle_page
-from tests.orders.payments.outcomes.test_money_in_doubt import held
+from tests.orders.admin.test_manual_resolution import resolve_path
+from tests.orders.payments.outcomes.test_unresolved_payments import held
 from tests.orders.ui.states import (
     concern_titles,
     findings,
@@ -49,7 +49,7 @@ class TestASubmittingOperation:
     def test_cannot_be_resolved_while_its_sender_may_be_running(self, acme, finance, submitting):
         form = {"intent": "a" * 32, "verdict": "failed", "reason": "Not seen"}
 
-        page = finance.send(settle_page(submitting), form)
+        page = finance.send(resolve_path(submitting), form)
 
         assert page.status_code == 409
         assert "It is still being sent." in page.text
@@ -66,7 +66,10 @@ class TestAChargeAfterAStored500:
         return operation
 
     def test_is_released_only_with_an_audited_acknowledgement(self, acme, finance, operation):
-        path, form = settle_page(operation), {"verdict": "failed", "reason": "Not in the dashboard"}
+        path, form = (
+            resolve_path(operation),
+            {"verdict": "failed", "reason": "Not in the dashboard"},
+        )
         assert "That can happen hours later" in finance.see(path)
 
         assert "Confirm that you accept this risk" in finance.do(path, **form)
@@ -81,7 +84,7 @@ class TestAChargeAfterAStored500:
         checkout = operation["checkout_session_id"]
         before = finance.see(f"/admin/purchases/{checkout}/")
         finance.do(
-            settle_page(operation), verdict="failed", reason="Urgent", accept_late_completion="on"
+            resolve_path(operation), verdict="failed", reason="Urgent", accept_late_completion="on"
         )
 
         for page in (before, finance.see(f"/admin/purchases/{checkout}/")):
@@ -91,18 +94,18 @@ class TestAChargeAfterAStored500:
 
         assert acme.complete(checkout, new_key()).status == 200
         stripe.complete_deferred(acme.account)
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
         assert purchase(acme, checkout)["status_detail"] == "charged_twice"
 
 
 def test_a_released_refund_warns_against_refunding_twice(acme, stripe, finance):
     order_id = acme.bought()
     stripe.fault("error_then_complete", account=acme.account, method="POST")
-    operation = acme.ask(order_id, "refund", {"amount": 2000}).json()
+    operation = acme.order_action(order_id, "refund", {"amount": 2000}).json()
     acme.let_time_pass(63)
 
     finance.do(
-        settle_page(operation), verdict="failed", reason="Urgent", accept_late_completion="on"
+        resolve_path(operation), verdict="failed", reason="Urgent", accept_late_completion="on"
     )
 
     state = purchase(acme, order_id)
@@ -110,5 +113,5 @@ def test_a_released_refund_warns_against_refunding_twice(acme, stripe, finance):
     assert "refunded twice" in state["status_advice"]
 
     stripe.complete_deferred(acme.account)
-    acme.hear_all(stripe)
+    acme.post_events(stripe)
     assert purchase(acme, order_id)["status_detail"] == "to_ship"

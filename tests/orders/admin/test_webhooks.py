@@ -23,7 +23,7 @@ def endpoint_with_deliveries(shop: Shop, url: str) -> WebhookEndpoint:
     """Create an endpoint, and send it the events of one purchase."""
     endpoint = an_endpoint(merchant=Merchant.objects.get(id=shop.id), url=url)
     order_id = shop.bought()
-    shop.ask(order_id, "ship")
+    shop.order_action(order_id, "ship")
     send_due()
     return endpoint
 

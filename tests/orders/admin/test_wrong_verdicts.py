@@ -11,7 +11,12 @@ from django.db.models import F
 
 from orders.models import Operation, Order
 from orders.sandbox.client import SandboxControl
-from tests.orders.admin.test_settling_by_hand import FINDING, lost, mute, settle_page
+from tests.orders.admin.test_manual_resolution import (
+    EVIDENCE,
+    fail_look_ups,
+    resolve_path,
+    unknown_operation,
+)
 from tests.orders.api.late_money import deliver
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.people import Person
@@ -32,16 +37,16 @@ class TestIncorrectResolution:
     def test_is_flagged_when_a_provider_event_contradicts_it(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
-        order_id, operation = lost(acme, stripe, "void", capture="manual")
-        mute(acme, stripe)
-        path = settle_page(operation)
-        finance.send(path, finance.form(path, verdict="succeeded", reference="", reason=FINDING))
+        order_id, operation = unknown_operation(acme, stripe, "void", capture="manual")
+        fail_look_ups(acme, stripe)
+        path = resolve_path(operation)
+        finance.send(path, finance.form(path, verdict="succeeded", reference="", reason=EVIDENCE))
         stripe.clear_faults()
         assert acme.order(order_id)["status"] == "cancelled"
         client = sdk.StripeClient(acme.account, base_addresses={"api": stripe.base_url})
         client.v1.payment_intents.capture(Order.objects.get(id=order_id).payment_reference)
 
-        responses = acme.hear_all(stripe, "payment_intent.succeeded")
+        responses = acme.post_events(stripe, "payment_intent.succeeded")
 
         assert {response.status for response in responses} == {200}
         [anomaly] = acme.get("{m}/anomalies?kind=provider_differs").json()["data"]
@@ -54,9 +59,9 @@ class TestIncorrectResolution:
     def test_is_flagged_if_the_payment_is_still_only_authorised(
         self, acme: Shop, stripe: SandboxControl, finance: Person, action: str
     ) -> None:
-        order_id, operation = lost(acme, stripe, action, capture="manual")
-        mute(acme, stripe)
-        finance.do(settle_page(operation), verdict="succeeded", reference="", reason=FINDING)
+        order_id, operation = unknown_operation(acme, stripe, action, capture="manual")
+        fail_look_ups(acme, stripe)
+        finance.do(resolve_path(operation), verdict="succeeded", reference="", reason=EVIDENCE)
         stripe.clear_faults()
 
         anomaly = anomaly_after_sync(acme, operation)
@@ -67,9 +72,9 @@ class TestIncorrectResolution:
     def test_is_flagged_if_the_provider_has_no_such_refund(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
-        order_id, operation = lost(acme, stripe, "refund")
-        mute(acme, stripe)
-        finance.do(settle_page(operation), verdict="succeeded", reference="re_1", reason=FINDING)
+        order_id, operation = unknown_operation(acme, stripe, "refund")
+        fail_look_ups(acme, stripe)
+        finance.do(resolve_path(operation), verdict="succeeded", reference="re_1", reason=EVIDENCE)
         stripe.clear_faults()
 
         anomaly = anomaly_after_sync(acme, operation)
@@ -84,12 +89,12 @@ class TestIncorrectResolution:
         stripe.fault("drop_after", account=acme.account, method="POST")
         operation = acme.complete(checkout, key).json()
         acme.let_time_pass(63)
-        mute(acme, stripe)
-        path = settle_page(operation)
-        finance.send(path, finance.form(path, verdict="failed", reference="", reason=FINDING))
+        fail_look_ups(acme, stripe)
+        path = resolve_path(operation)
+        finance.send(path, finance.form(path, verdict="failed", reference="", reason=EVIDENCE))
         stripe.clear_faults()
         declined = acme.complete(checkout, key)
-        acme.hear_all(stripe, "payment_intent.succeeded")
+        acme.post_events(stripe, "payment_intent.succeeded")
 
         for _ in range(2):
             deliver(acme, key)
@@ -110,12 +115,12 @@ class TestIncorrectResolution:
         stripe.fault("drop_after", account=acme.account, method="POST")
         operation = acme.complete(checkout, key).json()
         for _ in range(2):
-            mute(acme, stripe)
+            fail_look_ups(acme, stripe)
             deliver(acme, operation["idempotency_key"])
             operation = acme.operations(status="indeterminate")[0]
             acme.let_time_pass(63)
-            path = settle_page(operation)
-            form = finance.form(path, verdict="failed", reference="", reason=FINDING)
+            path = resolve_path(operation)
+            form = finance.form(path, verdict="failed", reference="", reason=EVIDENCE)
             assert finance.send(path, form).status_code == 200
             stripe.clear_faults()
             reconciled(acme)
@@ -136,20 +141,20 @@ class TestIncorrectResolution:
             for item in stripe.events(acme.account)
             if item["data"]["object"]["metadata"]["sarvex_operation"] == second["id"]
         )
-        mute(acme, stripe)
+        fail_look_ups(acme, stripe)
         finance.do(
-            settle_page(first), verdict="succeeded", reference=second_payment, reason=FINDING
+            resolve_path(first), verdict="succeeded", reference=second_payment, reason=EVIDENCE
         )
         stripe.clear_faults()
         finance.do(f"/admin/orders/operation/{second['id']}/look-up/")
         unresolved = acme.operations(status="indeterminate")[0]
 
-        path = settle_page(second)
+        path = resolve_path(second)
         early = finance.send(
-            path, finance.form(path, verdict="failed", reference="", reason=FINDING)
+            path, finance.form(path, verdict="failed", reference="", reason=EVIDENCE)
         )
         stripe.dashboard_refund(second_payment, account=acme.account)
-        late = finance.do(path, verdict="failed", reference="", reason=FINDING)
+        late = finance.do(path, verdict="failed", reference="", reason=EVIDENCE)
 
         assert (unresolved["id"], unresolved["error"]["code"]) == (second["id"], "reference_taken")
         assert "Refund or void it in full" in early.text
@@ -159,17 +164,17 @@ class TestIncorrectResolution:
     def test_later_dashboard_refund_is_recorded_and_flagged(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
-        order_id, operation = lost(acme, stripe, "refund", amount=1000)
-        mute(acme, stripe)
-        path = settle_page(operation)
+        order_id, operation = unknown_operation(acme, stripe, "refund", amount=1000)
+        fail_look_ups(acme, stripe)
+        path = resolve_path(operation)
         finance.send(
-            path, finance.form(path, verdict="succeeded", reference="re_seen", reason=FINDING)
+            path, finance.form(path, verdict="succeeded", reference="re_seen", reason=EVIDENCE)
         )
         stripe.clear_faults()
         payment = acme.order(order_id)["payment"]["reference"]
         stripe.dashboard_refund(payment, account=acme.account)
 
-        responses = acme.hear_all(stripe, "charge.refunded")
+        responses = acme.post_events(stripe, "charge.refunded")
 
         order = acme.order(order_id)
         assert {item.status for item in responses} == {200}
@@ -185,31 +190,33 @@ class TestRefundWhoseIdWasAssignedToAnother:
     def test_can_be_failed_and_the_refunded_total_stays_correct(
         self, acme: Shop, stripe: SandboxControl, finance: Person, action: str, refunded: int
     ) -> None:
-        order_id, refund = lost(acme, stripe, "refund", "drop_after", amount=1000)
+        order_id, refund = unknown_operation(acme, stripe, "refund", "drop_after", amount=1000)
         stripe.fault(action, account=acme.account, method="POST")
-        other = acme.ask(order_id, "refund", {"amount": 1000}).json()
+        other = acme.order_action(order_id, "refund", {"amount": 1000}).json()
         [reference] = [
             event["data"]["object"]["id"]
             for event in stripe.events(acme.account)
             if event["type"] == "refund.created"
             and event["data"]["object"]["metadata"]["sarvex_operation"] == refund["id"]
         ]
-        mute(acme, stripe)
-        finance.do(settle_page(other), verdict="succeeded", reference=reference, reason=FINDING)
+        fail_look_ups(acme, stripe)
+        finance.do(resolve_path(other), verdict="succeeded", reference=reference, reason=EVIDENCE)
         stripe.clear_faults()
-        path = settle_page(refund)
+        path = resolve_path(refund)
         finance.do(f"/admin/orders/operation/{refund['id']}/look-up/")
         unresolved = acme.operations(status="indeterminate")[0]
 
-        form = finance.form(path, verdict="succeeded", reference=reference, reason=FINDING)
+        form = finance.form(path, verdict="succeeded", reference=reference, reason=EVIDENCE)
         rejected = finance.send(path, form)
-        page = finance.do(path, verdict="failed", reference="", reason=FINDING)
+        page = finance.do(path, verdict="failed", reference="", reason=EVIDENCE)
         deliver(acme, refund["idempotency_key"])
 
         assert (unresolved["id"], unresolved["error"]["code"]) == (refund["id"], "reference_taken")
         assert "Mark it as failed here" in rejected.text
         assert "was marked as failed" in page
-        retry = acme.ask(order_id, "refund", {"amount": 1000}, key=refund["idempotency_key"])
+        retry = acme.order_action(
+            order_id, "refund", {"amount": 1000}, key=refund["idempotency_key"]
+        )
         assert f"{reference} was created for this operation" in retry.json()["detail"]
         order = acme.order(order_id)
         assert (order["amount_refunded"], order["amount_refund_pending"]) == (refunded, 0)
@@ -220,16 +227,16 @@ class TestMarkingAsFailed:
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         order_id = acme.bought()
-        reference = acme.ask(order_id, "refund", {"amount": 2000}).json()["reference"]
+        reference = acme.order_action(order_id, "refund", {"amount": 2000}).json()["reference"]
         stripe.fault("rate_limited", account=acme.account, path="/v1/refunds", method="POST")
         key = new_key()
-        assert acme.ask(order_id, "refund", {"amount": 1000}, key=key).status == 503
+        assert acme.order_action(order_id, "refund", {"amount": 1000}, key=key).status == 503
         stripe.fault("drop_before", account=acme.account, path="/v1/refunds", method="POST")
-        operation = acme.ask(order_id, "refund", {"amount": 1000}, key=key).json()
-        mute(acme, stripe)
+        operation = acme.order_action(order_id, "refund", {"amount": 1000}, key=key).json()
+        fail_look_ups(acme, stripe)
         acme.let_time_pass(63)
 
-        finance.do(settle_page(operation), verdict="failed", reference=reference, reason=FINDING)
+        finance.do(resolve_path(operation), verdict="failed", reference=reference, reason=EVIDENCE)
         stripe.clear_faults()
         deliver(acme, key)
 
@@ -242,12 +249,12 @@ class TestMarkingAsFailed:
         checkout, key = acme.checkout(), new_key()
         stripe.fault("drop_after", account=acme.account, method="POST")
         operation = acme.complete(checkout, key).json()
-        mute(acme, stripe)
-        acme.hear_all(stripe, "payment_intent.succeeded")
+        fail_look_ups(acme, stripe)
+        acme.post_events(stripe, "payment_intent.succeeded")
         acme.let_time_pass(63)
-        path = settle_page(operation)
+        path = resolve_path(operation)
 
-        form = finance.form(path, verdict="failed", reference="", reason=FINDING)
+        form = finance.form(path, verdict="failed", reference="", reason=EVIDENCE)
         rejected = finance.send(path, form)
 
         assert rejected.status_code == 409

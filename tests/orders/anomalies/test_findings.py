@@ -19,7 +19,7 @@ from orders.models import ComparisonRun, Finding, Merchant, Operation, Order
 from orders.reconciliation import record_comparison as recording
 from orders.reconciliation.compare_day import compare_day, run_of
 from orders.sandbox.client import SandboxControl
-from tests.orders.api.rest.test_anomalies import BUYER, a_failed_charge, bought, listed
+from tests.orders.api.rest.test_anomalies import BUYER, a_failed_charge, bought, list_anomalies
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.patience import PATIENCE
 from tests.people import Person, staff_of
@@ -44,7 +44,7 @@ def order_in_former_account(shop: Shop) -> str:
     order_id = shop.bought()
     noon = datetime.now(UTC).replace(hour=12)
     Operation.objects.filter(order_id=order_id).update(created_at=noon, submitted_at=noon)
-    shop.charge_through("sk_test_another")
+    shop.set_stripe_key("sk_test_another")
     return order_id
 
 
@@ -69,7 +69,7 @@ class TestAFinding:
         second = bought(acme)
         watch_anomalies()
 
-        acme.ask(second["order_id"], "refund")
+        acme.order_action(second["order_id"], "refund")
         [before] = findings(acme)
         watch_anomalies()
         [after] = findings(acme)
@@ -127,11 +127,11 @@ class TestClosingAFinding:
         [finding] = findings(acme)
 
         response = close(staff_of("finance"), finding, "Refunded at the provider's desk")
-        hidden = listed(acme)
+        hidden = list_anomalies(acme)
         watch_anomalies()
-        still_hidden = listed(acme)
+        still_hidden = list_anomalies(acme)
         Operation.objects.filter(id=late_charge.id).update(contradicted_by="pi_another")
-        after_change = listed(acme)
+        after_change = list_anomalies(acme)
         watch_anomalies()
 
         assert "The finding is closed." in response
@@ -153,7 +153,7 @@ class TestClosingAFinding:
         watch_anomalies()
         charges.update(contradiction_ended_at=None)  # the refund has failed
 
-        assert [row["kind"] for row in listed(acme)] == ["charge_without_order"]
+        assert [row["kind"] for row in list_anomalies(acme)] == ["charge_without_order"]
 
     def test_does_not_break_pagination(self, acme: Shop, stripe: SandboxControl) -> None:
         late_charges = [a_failed_charge(acme, contradicted_by="pi_stray").id for _ in range(5)]
@@ -191,22 +191,22 @@ class TestReconciliation:
     ) -> None:
         order_id = order_in_former_account(acme)
         reconciled(acme)
-        [anomaly] = listed(acme)
+        [anomaly] = list_anomalies(acme)
         [finding] = findings(acme)
 
         reconciled(acme, "2020-01-01")  # another day's list does not show it either
         still_open = findings(acme)
-        acme.charge_through(acme.account)
+        acme.set_stripe_key(acme.account)
         reconciled(acme, "2020-01-01")
 
         assert (anomaly["kind"], anomaly["order_ids"]) == ("not_at_the_provider", [order_id])
         assert [row.ended_at for row in still_open] == [None]
         assert [(row.id, row.ended_as) for row in findings(acme)] == [(finding.id, "gone")]
-        assert listed(acme) == []
+        assert list_anomalies(acme) == []
 
     def test_records_a_repaired_discrepancy(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought(buyer=BUYER)
-        acme.refund_at_the_desk(stripe, order_id, 1000)
+        acme.refund_in_dashboard(stripe, order_id, 1000)
 
         for _ in range(2):
             reconciled(acme)
@@ -219,7 +219,7 @@ class TestReconciliation:
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         """Simulate a crash between recording the finding and ending it."""
-        acme.refund_at_the_desk(stripe, acme.bought(buyer=BUYER), 1000)
+        acme.refund_in_dashboard(stripe, acme.bought(buyer=BUYER), 1000)
 
         def interrupt(batch: Iterable[Finding], *, now: datetime) -> None:
             see(batch, now=now)

@@ -17,7 +17,7 @@ from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.payouts import new_payee
 from tests.people import staff_of
 from tests.shop import open_shop
-from tests.spending_operations import mute, unknown_operation
+from tests.spending_operations import fail_look_ups, unknown_operation
 from tests.staff_actions import mark_failed
 
 pytestmark = pytest.mark.slow
@@ -66,7 +66,7 @@ class TestALateCharge:
         assert {anomaly["mandate_id"] for anomaly in anomalies(acme)} == {mandate}
         assert anomalies(rival) == []
 
-        acme.ask(acme.orders(idempotency_key=key)[0]["order_id"], "refund")
+        acme.order_action(acme.orders(idempotency_key=key)[0]["order_id"], "refund")
         assert open_findings(acme) == []
 
 
@@ -181,7 +181,7 @@ class TestACardWrite:
     def test_that_arrives_after_staff_failed_it_is_a_finding(self, acme, stripe):
         operation = unknown_operation(acme, stripe, "card_issue")
         acme.let_time_pass(90)
-        mute(acme, stripe)
+        fail_look_ups(acme, stripe)
         mark_failed(staff_of("finance"), operation.id)
         stripe.clear_faults()
 

@@ -30,7 +30,7 @@ def test_two_payments_are_listed_from_before_and_after_a_run_until_refunded(stri
 
     assert [anomaly["order_ids"][-1] for anomaly in anomalies(shop)] == [after, before]
 
-    assert shop.ask(before, "refund").status == 200
+    assert shop.order_action(before, "refund").status == 200
     assert [anomaly["order_ids"][-1] for anomaly in anomalies(shop)] == [after]
 
 

@@ -52,7 +52,7 @@ def test_a_test_payment_at_a_live_provider_is_reported_and_cannot_ship(shop, pat
     shop.catch_up()
 
     order = Order.objects.get(merchant=shop.id)
-    assert (order.livemode, shop.ask(order.id, "ship", {}).status) == (False, 409)
+    assert (order.livemode, shop.order_action(order.id, "ship", {}).status) == (False, 409)
     [anomaly], [subject] = reported(shop)
     assert anomaly.order_ids == [order.id]
     assert "Shop Pay took a test payment" in subject

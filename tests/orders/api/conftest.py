@@ -8,6 +8,6 @@ from tests.shop import Shop, open_shop
 
 
 @pytest.fixture(scope="module")
-def quiet(database: str) -> Shop:
+def shared_shop(database: str) -> Shop:
     """Create one merchant per file. Tests may add checkouts to it, but no operations."""
     return open_shop("quiet")

@@ -11,13 +11,13 @@ from orders.models import Operation
 from orders.payments import look_up
 from orders.sandbox.client import SandboxControl
 from orders.subscribers.recovery import guard_intention
-from tests.orders.payments.outcomes.test_money_in_doubt import held
+from tests.orders.payments.outcomes.test_unresolved_payments import held
 from tests.patience import PATIENCE
 from tests.shop import Reply, Shop, new_key
 from tests.threads import Threads
 
 
-def give_up(shop: Shop, key: str) -> None:
+def fail_as_not_sent(shop: Shop, key: str) -> None:
     """Look up the key's operation late enough for its absence to mean `not_sent`."""
     operation = shop.operations(idempotency_key=key)[0]
     shop.let_time_pass(63)
@@ -32,13 +32,13 @@ def accepted_again(
     checkout, key = shop.checkout(), new_key()
     stripe.fault("drop_before", account=shop.account, method="POST")
     first = shop.complete(checkout, key).json()
-    give_up(shop, key)
+    fail_as_not_sent(shop, key)
     retry = shop.complete(checkout, key, headers={"Prefer": "respond-async"}).json()
     assert retry["status"] == "accepted"
     return checkout, key, first, retry
 
 
-def take_back(shop: Shop, operation: dict[str, Any]) -> Reply:
+def post_cancel(shop: Shop, operation: dict[str, Any]) -> Reply:
     """Cancel an operation with a new idempotency key."""
     path = f"/merchants/{shop.id}/operations/{operation['id']}/cancel"
     return shop.call("POST", path, {}, role="merchant", key=new_key())
@@ -57,12 +57,12 @@ def let_days_pass(shop: Shop, stripe: SandboxControl, days: int) -> None:
     shop.let_time_pass(days * 86_400)
 
 
-def strayed(shop: Shop, stripe: SandboxControl) -> tuple[str, str, str]:
+def make_late_charge(shop: Shop, stripe: SandboxControl) -> tuple[str, str, str]:
     """Return a checkout, its key and the provider's id of a late charge."""
     key = new_key()
     with Threads(1) as pool:
         checkout, sent, release = held(pool, shop, stripe, key, "before")
-        give_up(shop, key)
+        fail_as_not_sent(shop, key)
         release()
         assert sent.result(PATIENCE).status == 202
     return checkout, key, Operation.objects.get(idempotency_key=key).contradicted_by

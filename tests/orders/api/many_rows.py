@@ -8,7 +8,7 @@ from audit.models import MutationAttempt
 from orders.models import CheckoutSession, Operation, Order
 from orders.models.checkouts import new_checkout_id
 from orders.models.operations import new_operation_id
-from tests.audit.lines import an_audit_entry
+from tests.audit.factories import an_audit_entry
 from tests.idempotency.rows import a_record
 from tests.shop import Shop
 

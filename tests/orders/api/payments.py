@@ -32,7 +32,7 @@ def money(shop: Shop, order_id: str) -> tuple[int, int, int, int]:
     )
 
 
-def lines(shop: Shop, order_id: str, kind: str) -> list[dict[str, Any]]:
+def audit_entries(shop: Shop, order_id: str, kind: str) -> list[dict[str, Any]]:
     """Return an order's audit entries of one type."""
     return [entry for entry in shop.mutations(order_id=order_id) if entry["mutation_type"] == kind]
 

@@ -50,7 +50,7 @@ def complete_raw(shop: Shop, checkout: str, key: str | None = None, **options: A
     return shop.call("POST", f"/checkout/{checkout}/complete", key=key, **options)
 
 
-def why(response: Reply) -> str:
+def unknown_reason(response: Reply) -> str:
     """Return the error code of a 202, which explains why the outcome is unknown."""
     assert response.status == 202, response.content
     code: str = response.json()["error"]["code"]

@@ -61,14 +61,14 @@ MALFORMED: dict[str, bytes] = {
 
 class TestMalformedJson:
     @pytest.mark.parametrize("body", MALFORMED.values(), ids=MALFORMED.keys())
-    def test_is_rejected_by_every_route_with_a_body(self, quiet: Shop, body: bytes) -> None:
-        checkout = quiet.checkout()
+    def test_is_rejected_by_every_route_with_a_body(self, shared_shop: Shop, body: bytes) -> None:
+        checkout = shared_shop.checkout()
 
-        problem(complete_raw(quiet, checkout, raw=body), "malformed_json")
-        problem(create(quiet, raw=body), "malformed_json")
-        cancel = quiet.call("POST", f"/checkout/{checkout}/cancel", raw=body)
+        problem(complete_raw(shared_shop, checkout, raw=body), "malformed_json")
+        problem(create(shared_shop, raw=body), "malformed_json")
+        cancel = shared_shop.call("POST", f"/checkout/{checkout}/cancel", raw=body)
         problem(cancel, "malformed_json")
-        response = quiet.call("GET", f"/checkout/{checkout}", role="agent")
+        response = shared_shop.call("GET", f"/checkout/{checkout}", role="agent")
         assert response.json()["status"] == "open"
 
     def test_has_no_effect_and_leaves_the_key_unused(
@@ -127,7 +127,7 @@ class TestAnOmittedBody:
 
     def test_does_not_replay_a_partial_capture(self, acme, stripe):
         order_id, key = acme.bought(capture="manual"), new_key()
-        acme.ask(order_id, "capture", {"amount": 1000}, key=key)
+        acme.order_action(order_id, "capture", {"amount": 1000}, key=key)
 
         path = f"/merchants/{acme.id}/orders/{order_id}/capture"
         response = acme.call("POST", path, role="merchant", key=key)
@@ -191,7 +191,7 @@ class TestInterruptedBody:
         response = Client().post(path, "{}", content_type="application/json", **environ)
 
         assert (response.status_code, response.json()["code"]) == (400, "invalid_request")
-        assert acme.ask(order_id, "refund", {"amount": 1000}, key=key).status == 200
+        assert acme.order_action(order_id, "refund", {"amount": 1000}, key=key).status == 200
 
 
 OTHER_MEDIA: dict[str, tuple[str, bytes]] = {
@@ -225,10 +225,10 @@ class TestMediaType:
         assert_no_effect(acme, stripe, checkout, key)
 
     @pytest.mark.parametrize("encoding", ["gzip", "br", "deflate", "identity, gzip", "GZIP"])
-    def test_is_refused_for_a_compressed_body(self, quiet: Shop, encoding: str) -> None:
+    def test_is_refused_for_a_compressed_body(self, shared_shop: Shop, encoding: str) -> None:
         bomb = gzip.compress(b" " * 1_000_000)
 
-        response = create(quiet, raw=bomb, headers={"Content-Encoding": encoding})
+        response = create(shared_shop, raw=bomb, headers={"Content-Encoding": encoding})
 
         problem(response, "unsupported_media_type")
 
@@ -242,8 +242,10 @@ class TestMediaType:
             "application/json ; charset=utf8",
         ],
     )
-    def test_accepts_every_spelling_of_utf_8_json(self, quiet: Shop, content_type: str) -> None:
-        response = create(quiet, raw=json.dumps(BASKET).encode(), content_type=content_type)
+    def test_accepts_every_spelling_of_utf_8_json(
+        self, shared_shop: Shop, content_type: str
+    ) -> None:
+        response = create(shared_shop, raw=json.dumps(BASKET).encode(), content_type=content_type)
 
         assert response.status == 201
 
@@ -276,15 +278,15 @@ class TestALargeBody:
         assert response.status == 200
         assert acme.complete(checkout, key).replayed
 
-    def test_is_rejected_regardless_of_content_type(self, quiet: Shop) -> None:
-        response = create(quiet, raw=b"x" * 300_000, content_type="text/plain")
+    def test_is_rejected_regardless_of_content_type(self, shared_shop: Shop) -> None:
+        response = create(shared_shop, raw=b"x" * 300_000, content_type="text/plain")
 
         problem(response, "payload_too_large")
 
-    def test_limit_counts_bytes_not_characters(self, quiet: Shop) -> None:
+    def test_limit_counts_bytes_not_characters(self, shared_shop: Shop) -> None:
         line = {"sku": "S" * 100, "name": "漢" * 200, "quantity": 1, "unit_amount": 1000}
         responses = [
-            create(quiet, raw=json.dumps(body, ensure_ascii=False).encode())
+            create(shared_shop, raw=json.dumps(body, ensure_ascii=False).encode())
             for body in ({**BASKET, "line_items": [line] * count} for count in (300, 500))
         ]
 

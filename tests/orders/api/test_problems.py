@@ -50,12 +50,16 @@ UNKNOWN = [
 
 class TestUnknownPath:
     @pytest.mark.parametrize("debug", [False, True])
-    def test_is_not_found(self, quiet: Shop, monkeypatch: pytest.MonkeyPatch, debug: bool) -> None:
+    def test_is_not_found(
+        self, shared_shop: Shop, monkeypatch: pytest.MonkeyPatch, debug: bool
+    ) -> None:
         monkeypatch.setattr(settings, "DEBUG", debug)
 
         for path in UNKNOWN:
             for method in ("GET", "POST"):
-                response = quiet.call(method, path.replace("{m}", quiet.id), role="merchant")
+                response = shared_shop.call(
+                    method, path.replace("{m}", shared_shop.id), role="merchant"
+                )
                 problem(response, "not_found")
                 assert len(response.content) < 500
 
@@ -86,10 +90,10 @@ class TestMissingResource:
                 details = [problem(response, "not_found")["detail"] for response in responses]
                 assert details[0] == details[1]
 
-    def test_is_not_found_for_a_key_of_ten_thousand_characters(self, quiet: Shop) -> None:
-        path = f"/merchants/{quiet.id}/idempotency-keys/{'k' * 10_000}"
+    def test_is_not_found_for_a_key_of_ten_thousand_characters(self, shared_shop: Shop) -> None:
+        path = f"/merchants/{shared_shop.id}/idempotency-keys/{'k' * 10_000}"
 
-        problem(quiet.call("GET", path, role="merchant"), "not_found")
+        problem(shared_shop.call("GET", path, role="merchant"), "not_found")
 
     def test_leaves_the_key_unused(self, acme: Shop, stripe: SandboxControl) -> None:
         key = new_key()
@@ -106,15 +110,17 @@ class TestAuthentication:
         "authorization",
         ["", "Bearer", "Bearer ", "Bearer nonsense", "Basic YTpi", "svx_agent_00000000_x", "\x00"],
     )
-    def test_failure_returns_a_bearer_challenge(self, quiet: Shop, authorization: str) -> None:
+    def test_failure_returns_a_bearer_challenge(
+        self, shared_shop: Shop, authorization: str
+    ) -> None:
         headers = {"Authorization": authorization}
-        for method, path in (("GET", f"/merchants/{quiet.id}/orders"), ("POST", "/checkout")):
-            response = quiet.call(method, path, headers=headers)
+        for method, path in (("GET", f"/merchants/{shared_shop.id}/orders"), ("POST", "/checkout")):
+            response = shared_shop.call(method, path, headers=headers)
             problem(response, "unauthenticated")
             assert response.headers["WWW-Authenticate"].startswith("Bearer")
 
-    def test_is_checked_before_the_body(self, quiet: Shop) -> None:
-        response = quiet.call("POST", "/checkout", raw=b"{", token="nonsense")
+    def test_is_checked_before_the_body(self, shared_shop: Shop) -> None:
+        response = shared_shop.call("POST", "/checkout", raw=b"{", token="nonsense")
 
         problem(response, "unauthenticated")
 
@@ -124,10 +130,10 @@ class TestAuthentication:
         assert response.status_code == 401
         assert response["Content-Type"] == "application/problem+json"
 
-    def test_scheme_is_case_insensitive(self, quiet: Shop) -> None:
-        headers = {"Authorization": f"bEARER   {quiet.keys['merchant']} "}
+    def test_scheme_is_case_insensitive(self, shared_shop: Shop) -> None:
+        headers = {"Authorization": f"bEARER   {shared_shop.keys['merchant']} "}
 
-        response = quiet.call("GET", f"/merchants/{quiet.id}/orders", headers=headers)
+        response = shared_shop.call("GET", f"/merchants/{shared_shop.id}/orders", headers=headers)
 
         assert response.status == 200
 
@@ -154,28 +160,28 @@ class TestAWrongMethod:
         ],
     )
     def test_returns_the_allow_header_and_changes_nothing(
-        self, quiet: Shop, path: str, allowed: str
+        self, shared_shop: Shop, path: str, allowed: str
     ) -> None:
-        checkout = quiet.checkout()
-        path = path.format(m=quiet.id, checkout=checkout)
-        entry_count = len(quiet.mutations())
+        checkout = shared_shop.checkout()
+        path = path.format(m=shared_shop.id, checkout=checkout)
+        entry_count = len(shared_shop.mutations())
         others = {"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "TRACE", "BREW"} - {allowed}
         if path == f"/checkout/{checkout}":
             others.remove("POST")  # POST updates a checkout
 
         for method in others - ({"HEAD"} if allowed == "GET" else set()):
-            response = quiet.call(method, path, PAY, role="merchant", key=new_key())
+            response = shared_shop.call(method, path, PAY, role="merchant", key=new_key())
             assert response.status == 405, (method, response.content)
             assert allowed in response.headers["Allow"].split(", ")
             assert method not in response.headers["Allow"].split(", ")
             if method != "HEAD":
                 problem(response, "method_not_allowed")
-        response = quiet.call("OPTIONS", path, PAY, role="merchant", key=new_key())
+        response = shared_shop.call("OPTIONS", path, PAY, role="merchant", key=new_key())
 
         assert response.status < 500
         assert allowed in response.headers["Allow"].split(", ")
-        assert quiet.get(f"/checkout/{checkout}").json()["status"] == "open"
-        assert len(quiet.mutations()) == entry_count
+        assert shared_shop.get(f"/checkout/{checkout}").json()["status"] == "open"
+        assert len(shared_shop.mutations()) == entry_count
 
 
 class TestInternalError:
@@ -275,18 +281,20 @@ class TestErrorResponse:
             ("unsupported_media_type", {"raw": b"{}", "content_type": "text/plain"}),
         ],
     )
-    def test_echoes_the_key(self, quiet: Shop, code: str, overrides: dict[str, Any]) -> None:
-        key, path = new_key(), f"/checkout/{quiet.checkout()}/complete"
+    def test_echoes_the_key(self, shared_shop: Shop, code: str, overrides: dict[str, Any]) -> None:
+        key, path = new_key(), f"/checkout/{shared_shop.checkout()}/complete"
 
-        response = quiet.call(**{"method": "POST", "path": path, "key": f'"{key}"', **overrides})
+        response = shared_shop.call(
+            **{"method": "POST", "path": path, "key": f'"{key}"', **overrides}
+        )
 
         problem(response, code)
         assert response.headers["Idempotency-Key"] == key
 
-    def test_is_returned_for_too_many_query_parameters(self, quiet: Shop) -> None:
+    def test_is_returned_for_too_many_query_parameters(self, shared_shop: Shop) -> None:
         query = "&".join(f"p{number}=1" for number in range(2000))
 
-        problem(quiet.get(f"{{m}}/orders?{query}"), "invalid_request")
+        problem(shared_shop.get(f"{{m}}/orders?{query}"), "invalid_request")
 
 
 def _raise(*_: Any, **__: Any) -> Any:

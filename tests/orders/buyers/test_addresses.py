@@ -54,7 +54,7 @@ def is_approved(assistant, address):
 
 
 def correct(shop, order_id, address):
-    assert shop.ask(order_id, "shipping", {"shipping_address": address}).status == 200
+    assert shop.order_action(order_id, "shipping", {"shipping_address": address}).status == 200
 
 
 class TestTheDefault:

@@ -28,7 +28,7 @@ from tests.orders.buyers.test_succession import (
     reconnect,
     remove,
 )
-from tests.orders.mails.test_notices import with_address
+from tests.orders.mails.test_notices import add_email
 from tests.people import member_of
 from tests.shop import open_shop
 
@@ -158,7 +158,7 @@ class TestAFraudDispute:
     @pytest.mark.parametrize("handler", PAY_ON_PAGE)
     def test_pauses_the_budget_and_notifies_both_sides(self, assistant, budget, handler):
         shop = assistant.shop
-        manager = with_address(member_of(shop, "manager"))
+        manager = add_email(member_of(shop, "manager"))
         assert buy(assistant) == PAID
 
         dispute_last_order(shop, **{"reason": "UNAUTHORISED"} if handler == "paypal" else {})
@@ -189,7 +189,7 @@ class TestAFraudDispute:
     @pytest.mark.fast
     def test_after_the_card_was_removed_pauses_the_next_budget(self, assistant, budget):
         dispute_last_order(remove(assistant, budget).shop)
-        manager = with_address(member_of(assistant.shop, "manager"))
+        manager = add_email(member_of(assistant.shop, "manager"))
 
         for _ in range(2):
             grant(assistant)

@@ -41,7 +41,7 @@ class TestAuthorize:
         authorization = card.swipe(1200, merchant_data={"name": "Rocket Rides"})
         calls = len(card.issuing.requests())
 
-        assert card.ask(authorization)
+        assert card.approves(authorization)
 
         assert (card.spent_and_held, len(card.issuing.requests())) == ((0, 1200), calls)
         assert Operation.objects.get(card=card.id, type="card_spend").status == "submitting"
@@ -65,7 +65,7 @@ class TestAuthorize:
         card = new_card(acme, max_per_day=3000)
         waiting = [card.swipe(1000) for _ in range(8)]
 
-        decisions = at_once(*(partial(card.ask, authorization) for authorization in waiting))
+        decisions = at_once(*(partial(card.approves, authorization) for authorization in waiting))
 
         assert (sum(decisions), card.spent_and_held) == (3, (0, 3000))
         assert reasons(card).count("mandate_limit_exceeded") == 5
@@ -75,17 +75,17 @@ class TestAuthorize:
         monkeypatch.setattr(authorize, "LOCK_TIMEOUT", timedelta(seconds=30))
         card = new_card(acme, max_per_day=1000)
 
-        assert at_once(*[partial(card.ask, card.swipe(1000))] * 4) == [True] * 4
+        assert at_once(*[partial(card.approves, card.swipe(1000))] * 4) == [True] * 4
         assert card.spent_and_held == (0, 1000)
 
     def test_repeats_a_decline_although_there_is_room_now(self, acme):
         card = new_card(acme, max_per_day=1000).remove_backstop()
         first, second = card.pay(1000), card.swipe(1000)
-        assert not card.ask(second)
+        assert not card.approves(second)
         card.issuing.reverse(first)
         acme.deliver_events()
 
-        assert (card.ask(second), card.spent_and_held) == (False, (0, 0))
+        assert (card.approves(second), card.spent_and_held) == (False, (0, 0))
 
     @pytest.mark.fast
     def test_declines_a_duplicate_with_another_amount(self, acme):
@@ -181,7 +181,7 @@ class TestFailClosed:
         card = new_card(acme)
         Card.objects.filter(id=card.id).update(exp_year=database_now().year - 1)
 
-        assert not card.ask(card.swipe(100))
+        assert not card.approves(card.swipe(100))
         assert reasons(card) == ["card_not_active"]
 
     @pytest.mark.parametrize("amount", [0, 100])
@@ -189,7 +189,7 @@ class TestFailClosed:
         card = new_card(acme)
         change_mandate(acme, card.mandate, "suspend")
 
-        assert not card.ask(card.swipe(amount))
+        assert not card.approves(card.swipe(amount))
         assert reasons(card) == ["mandate_suspended"]
 
     @pytest.mark.parametrize(
@@ -203,7 +203,7 @@ class TestFailClosed:
 
         with transaction.atomic():
             locks.mandate(merchant_id=acme.id, mandate_id=card.mandate)
-            assert at_once(partial(card.ask, authorization)) == [False]
+            assert at_once(partial(card.approves, authorization)) == [False]
 
         assert (reasons(card), card.spent_and_held) == ([None, reason], (0, 900))
 
@@ -211,7 +211,7 @@ class TestFailClosed:
         card = new_card(acme)
         monkeypatch.setattr(authorize, "accept", lambda *args, **kwargs: 1 / 0)
 
-        assert not card.ask(card.swipe(100))
+        assert not card.approves(card.swipe(100))
 
     def test_declines_another_merchants_card(self, acme, rival):
         card = new_card(acme)

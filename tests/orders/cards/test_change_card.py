@@ -95,7 +95,7 @@ class TestStopWhileStripeIsDown:
         card.issuing.fault("rate_limited", times=2, **UPDATE)
 
         assert status_of(card.post(action)) == (202, f"{action}_pending")
-        assert not card.ask(card.swipe(100))
+        assert not card.approves(card.swipe(100))
 
         run_outbox(card.shop)
         run_periodic_sync(card.shop)
@@ -114,7 +114,7 @@ class TestStopWhileStripeIsDown:
     def test_is_sent_again_after_a_lost_request(self, card):
         card.issuing.fault("drop_before", **UPDATE)
         assert status_of(card.post("freeze")) == (202, "indeterminate")
-        assert not card.ask(card.swipe(100))
+        assert not card.approves(card.swipe(100))
 
         let_writes_time_out(card)
         run_periodic_sync(card.shop)
@@ -183,7 +183,7 @@ class TestUnfreeze:
 
         assert status_of(queued) == (202, "freeze_pending")
         assert status_of(slow.result()) == (200, "freeze_pending")
-        assert not frozen.ask(frozen.swipe(100))
+        assert not frozen.approves(frozen.swipe(100))
         run_outbox(frozen.shop)
         assert frozen.statuses == ("frozen", "inactive")
         assert Operation.objects.filter(card=frozen.id, type="freeze").count() == 2
@@ -203,7 +203,7 @@ class TestUnfreeze:
         metadata = {"sarvex_operation": operation["id"]}
         frozen.issuing.update_card(frozen.reference, status="active", metadata=metadata)
 
-        assert not frozen.ask(frozen.swipe(100))
+        assert not frozen.approves(frozen.swipe(100))
         frozen.shop.deliver_events()
         assert frozen.statuses == ("frozen", "inactive")
 

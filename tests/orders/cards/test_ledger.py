@@ -93,14 +93,14 @@ class TestApproval:
     def test_keeps_an_undecided_increment_held(self, card):
         authorization = card.pay(1000)
         card.issuing.increment(authorization, 500)
-        card.ask(authorization)
+        card.approves(authorization)
 
         assert synced(card) == (0, 1500)
         assert [status for status, *_ in payments(card)] == ["succeeded", "submitting"]
 
     def test_is_released_if_our_response_came_too_late(self, card):
         authorization = card.swipe(1000)
-        assert card.ask(authorization)
+        assert card.approves(authorization)
         card.issuing.decide(authorization, approved=None)
 
         assert (synced(card), payments(card)) == ((0, 0), [("failed", 1000, False)])
@@ -210,7 +210,7 @@ def approved_despite_our_decline(card):
     card.pay(2000)
     card.issuing.configure_authorizations(on_timeout="approve")
     authorization = card.swipe(4000)
-    assert not card.ask(authorization)
+    assert not card.approves(authorization)
     card.issuing.decide(authorization, approved=None)
 
 

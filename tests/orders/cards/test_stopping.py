@@ -55,11 +55,11 @@ def test_the_mandates_expiry_freezes_it(acme, monkeypatch):
 def test_a_duplicate_request_is_declined_once_it_is_frozen(acme):
     card = new_card(acme)
     authorization = card.swipe(1000)
-    assert card.ask(authorization)
+    assert card.approves(authorization)
 
     card.post("freeze")
 
-    assert not card.ask(authorization)
+    assert not card.approves(authorization)
 
 
 def test_a_partial_capture_after_a_partial_reversal_raises_no_alarm(acme):

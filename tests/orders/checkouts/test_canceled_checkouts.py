@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from orders.sandbox.client import SandboxControl
-from tests.orders.api.late_money import deliver, give_up
-from tests.orders.payments.outcomes.test_money_in_doubt import held
+from tests.orders.api.late_money import deliver, fail_as_not_sent
+from tests.orders.payments.outcomes.test_unresolved_payments import held
 from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
 from tests.threads import Threads
@@ -20,7 +20,7 @@ class TestCancelledCheckoutWithLateCharge:
         key = new_key()
         with Threads(1) as pool:
             checkout, sent, release = held(pool, acme, stripe, key, "before")
-            give_up(acme, key)
+            fail_as_not_sent(acme, key)
             path = f"/checkout/{checkout}/cancel"
             assert acme.call("POST", path, {}, role="agent", key=new_key()).status == 200
             release()

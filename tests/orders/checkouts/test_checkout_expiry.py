@@ -9,7 +9,7 @@ import pytest
 from django.utils import timezone
 
 from orders.models import CheckoutSession
-from tests.orders.api.late_money import deliver, strayed, take_back
+from tests.orders.api.late_money import deliver, make_late_charge, post_cancel
 from tests.shop import new_key
 
 pytestmark = pytest.mark.slow
@@ -68,12 +68,12 @@ class TestAChargeAcceptedBeforeExpiry:
         assert pay().json()["next_action"] == operation["next_action"]
 
         stripe.authenticate(operation["reference"])
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
 
         assert_paid_once(acme, stripe, checkout)
 
     def test_gets_its_order_if_it_succeeds_after_being_marked_failed(self, acme, stripe):
-        checkout, key, _ = strayed(acme, stripe)
+        checkout, key, _ = make_late_charge(acme, stripe)
         expire(checkout)
 
         deliver(acme, key)
@@ -85,7 +85,7 @@ class TestAChargeAcceptedBeforeExpiry:
         operation = acme.complete(checkout, key, headers=ASYNC).json()
         expire(checkout)
 
-        assert take_back(acme, operation).status == 200
+        assert post_cancel(acme, operation).status == 200
         deliver(acme, key)
 
         assert status(acme, checkout) == "expired"

@@ -127,7 +127,7 @@ class TestCancelCheckout:
         assert (no_op.status, no_op.json()["status"]) == (200, "canceled")
         assert "Idempotency-Expires" not in no_op.headers
         assert acme.get(path).status == 404
-        assert acme.ask(order_id, "refund", key=key).status == 200
+        assert acme.order_action(order_id, "refund", key=key).status == 200
         outcomes = [request["outcome"] for request in acme.get(path).json()["arrivals"]]
         assert outcomes == ["changed_nothing", "fresh"]
 
@@ -138,7 +138,7 @@ class TestCancelCheckout:
         order_id, checkout, key = acme.bought(), acme.checkout(), new_key()
         cancel(acme, checkout, key)
 
-        refused = acme.ask(order_id, "refund", key=key)
+        refused = acme.order_action(order_id, "refund", key=key)
         other = acme.another_key("agent", "other")
         to_an_agent = acme.complete(acme.checkout(), key, token=other)
 
@@ -256,7 +256,7 @@ class TestProviderConcurrencyLimit:
             completing = pool.submit(acme.complete, acme.checkout(), new_key())
             try:
                 assert stripe.waiting_at(gate, at_least=1) == 1
-                responses = acme.hear_all(stripe)
+                responses = acme.post_events(stripe)
                 ended = acme.get(f"/checkout/{unknown}").json()
             finally:
                 stripe.open_gate(gate)
@@ -298,15 +298,15 @@ class TestProviderConcurrencyLimit:
         ]
         stripe.gate(gate, account=acme.account, method="GET")
         with Threads(1) as pool:
-            working = pool.submit(acme.hear, first)
+            working = pool.submit(acme.post_event, first)
             try:
                 assert stripe.waiting_at(gate, at_least=1) == 1
-                stored = acme.hear(second)
+                stored = acme.post_event(second)
                 bought = acme.complete(acme.checkout(), new_key())
             finally:
                 stripe.open_gate(gate)
             working.result(PATIENCE)
-        acme.take_up_events()
+        acme.apply_due_events()
 
         assert (stored.status, bought.status) == (200, 200)
         assert [acme.order(order_id)["amount_refunded"] for order_id in orders] == [500, 500]

@@ -86,7 +86,7 @@ def test_a_void_or_full_refund_returns_an_unshipped_orders_use(acme, verbs, uses
     order_id = acme.complete(checkout, new_key()).json()["order_id"]
 
     for verb in verbs:
-        assert acme.ask(order_id, verb).status == 200
+        assert acme.order_action(order_id, verb).status == 200
 
     assert times_used(acme, code) == uses
 

@@ -11,7 +11,7 @@ from django.conf import settings
 from orders.clock import database_now
 from orders.payments import look_up
 from orders.sandbox.client import SandboxControl
-from tests.giving_up import giving_up
+from tests.client_timeout import client_timeout
 from tests.orders.api.payments import charges
 from tests.shop import Shop, new_key, open_shop
 
@@ -50,7 +50,7 @@ class TestAnUnknownOutcome:
     def test_results_from_a_timeout(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key = acme.checkout(), new_key()
 
-        with giving_up(stripe, acme.account):
+        with client_timeout(stripe, acme.account):
             unknown = acme.complete(checkout, key, "pm_sandbox_timeout")
         resolved = acme.complete(checkout, key, "pm_sandbox_timeout")
 

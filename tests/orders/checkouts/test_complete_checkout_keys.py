@@ -6,7 +6,7 @@ from django.conf import settings
 
 from idempotency.redis_client import redis_client
 from orders.sandbox.client import SandboxControl
-from tests.idempotency.rows import let_answers_age
+from tests.idempotency.rows import backdate_responses
 from tests.orders.api.payments import charges
 from tests.shop import Shop, new_key
 
@@ -142,7 +142,7 @@ class TestKeyExpiry:
         still = acme.complete(first_checkout, key)
         early = acme.complete(second_checkout, key)
 
-        let_answers_age(settings.SARVEX_REPLAY_WINDOW, merchant=acme.id)
+        backdate_responses(settings.SARVEX_REPLAY_WINDOW, merchant=acme.id)
         redis_client().flushdb()  # cached responses expire after the same time
         late = acme.complete(first_checkout, key)
         new = acme.complete(acme.checkout(), key)

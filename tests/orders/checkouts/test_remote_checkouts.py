@@ -139,7 +139,7 @@ class TestCompleting:
     @pytest.mark.fast
     def test_stops_counting_a_refunded_sale_that_the_store_never_took(self, acme, store):
         order = acme.complete(open_cart(acme, items(POSTER=3), **HOME), new_key()).json()
-        acme.ask(order["order_id"], "refund")
+        acme.order_action(order["order_id"], "refund")
         store.reject("order.create")
         sync_due()
 
@@ -184,7 +184,7 @@ class TestWriting:
 
     def test_is_not_repeated_for_a_deleted_order_that_has_shipped(self, acme, store):
         order_id = acme.complete(open_cart(acme, **HOME), new_key()).json()["order_id"]
-        acme.ask(order_id, "ship")
+        acme.order_action(order_id, "ship")
         sync_due()
         store.erase(order_id)
 

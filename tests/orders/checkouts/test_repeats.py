@@ -189,9 +189,9 @@ class TestAnEarlierPurchase:
             return assistant.pay_saved(assistant.cart())
 
         order_id = buy()["order_id"]
-        acme.ask(order_id, "ship"), acme.ask(order_id, "refund", {"amount": 2999})
+        acme.order_action(order_id, "ship"), acme.order_action(order_id, "refund", {"amount": 2999})
         assert outcome(buy()) == REPEAT
-        acme.ask(order_id, "refund")
+        acme.order_action(order_id, "refund")
         assert outcome(buy()) == "completed"
         age_orders(acme, hours=23, minutes=50)
         assert outcome(buy()) == REPEAT
@@ -204,7 +204,9 @@ class TestAnEarlierPurchase:
             return assistant.complete(cart, new_key())
 
         corrected = {"shipping_address": ADDRESS | {"line1": "12 Elm Street"}}
-        assert acme.ask(buy("21 Elm Street")["order_id"], "shipping", corrected).status == 200
+        assert (
+            acme.order_action(buy("21 Elm Street")["order_id"], "shipping", corrected).status == 200
+        )
 
         results = [outcome(buy(f"{number} Elm St.")) for number in (12, 21, 3)]
         assert results == [REPEAT, REPEAT, "completed"]
@@ -267,7 +269,7 @@ class TestApiKeys:
         assert self.buy(acme, pm="pm_card_chargeDeclined").status == 402
         authorised = self.buy(acme, checkout={"capture": "manual"}).json()["order_id"]
         assert self.buy(acme).status == 409
-        acme.ask(authorised, "void")
+        acme.order_action(authorised, "void")
         assert self.buy(acme, role="merchant").status == self.buy(acme).status == 200
         Merchant.objects.filter(id=acme.id).update(is_live=True)
         assert self.buy(acme, role="merchant").status == 200

@@ -27,7 +27,7 @@ def buy(shop, **fields):
 def test_a_full_refund_lets_one_more_order_use_the_code(acme):
     add_code(acme)
 
-    assert acme.ask(buy(acme), "refund").status == 200
+    assert acme.order_action(buy(acme), "refund").status == 200
 
     assert [acme.order(buy(acme))["amount_total"] for _ in range(2)] == [1500, 3000]
 
@@ -53,10 +53,10 @@ def test_a_dashboard_refund_returns_only_its_own_use(acme, stripe):
     code = add_code(acme, max_uses=2)
     order_id, _ = buy(acme), buy(acme)
 
-    acme.refund_at_the_desk(stripe, order_id, 1500)
+    acme.refund_in_dashboard(stripe, order_id, 1500)
     for _ in range(2):
-        acme.hear_all(stripe)
-        acme.take_up_events()
+        acme.post_events(stripe)
+        acme.apply_due_events()
 
     assert times_used(acme, code) == 1
 
@@ -65,7 +65,7 @@ def test_the_refund_of_the_last_unit_returns_the_use(acme):
     code, order_id = add_code(acme), buy(acme)
 
     for uses in (1, 0):
-        assert acme.ask(order_id, "refund", {"line_items": units(1)}).status == 200
+        assert acme.order_action(order_id, "refund", {"line_items": units(1)}).status == 200
         assert times_used(acme, code) == uses
 
 
@@ -73,8 +73,8 @@ def test_the_refund_of_the_last_unit_returns_the_use(acme):
 def test_a_parcel_keeps_the_use(acme, shipped):
     code, order_id = add_code(acme), buy(acme)
 
-    assert acme.ask(order_id, "ship", {"line_items": units(shipped)}).status == 200
-    assert acme.ask(order_id, "refund").status == 200
+    assert acme.order_action(order_id, "ship", {"line_items": units(shipped)}).status == 200
+    assert acme.order_action(order_id, "refund").status == 200
 
     assert times_used(acme, code) == 1
 
@@ -82,6 +82,6 @@ def test_a_parcel_keeps_the_use(acme, shipped):
 def test_a_download_keeps_the_use(acme):
     code = add_code(acme)
 
-    assert acme.ask(buy(acme, line_items=items(MUG=1, EBOOK=1)), "refund").status == 200
+    assert acme.order_action(buy(acme, line_items=items(MUG=1, EBOOK=1)), "refund").status == 200
 
     assert times_used(acme, code) == 1

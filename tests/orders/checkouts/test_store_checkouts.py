@@ -14,7 +14,7 @@ from orders.models import (
     TaxRate,
 )
 from orders.sandbox.client import SandboxControl
-from tests.orders.api.late_money import deliver, give_up
+from tests.orders.api.late_money import deliver, fail_as_not_sent
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.patience import PATIENCE
 from tests.restores import lose_purchase
@@ -57,7 +57,7 @@ def pay_late(shop: Shop, stripe: SandboxControl, checkout, key, meanwhile):
     with Threads(1) as pool:
         sent = pool.submit(shop.complete, checkout, key)
         assert stripe.waiting_at(key, at_least=1) == 1
-        give_up(shop, key)
+        fail_as_not_sent(shop, key)
         meanwhile()
         stripe.open_gate(key)
         sent.result(PATIENCE)
@@ -237,7 +237,7 @@ class TestChanging:
     def test_is_refused_after_an_authorisation_has_expired(self, acme, stripe):
         checkout = open_cart(acme, role="merchant", capture="manual")
         stripe.expire(acme.complete(checkout, new_key()).json()["payment"]["reference"])
-        acme.hear_all(stripe, "payment_intent.canceled")
+        acme.post_events(stripe, "payment_intent.canceled")
 
         response = change_cart(acme, checkout, role="merchant", line_items=items(MUG=1))
 
@@ -312,7 +312,7 @@ class TestCompleting:
         checkout, key = open_cart(acme), new_key()
         stripe.fault("drop_before", account=acme.account, method="POST")
         acme.complete(checkout, key)
-        give_up(acme, key)
+        fail_as_not_sent(acme, key)
         change_cart(acme, checkout, line_items=items(MUG=1))
 
         assert acme.complete(checkout, key).json()["code"] == "idempotency_key_reused"
@@ -323,7 +323,7 @@ class TestCompleting:
         add_product(shop)
         checkout = open_cart(shop)
         stripe.fault("drop_before", account=shop.account, method="POST")
-        give_up(shop, shop.complete(checkout, None).json()["idempotency_key"])
+        fail_as_not_sent(shop, shop.complete(checkout, None).json()["idempotency_key"])
         change_cart(shop, checkout, line_items=items(MUG=1))
 
         assert shop.complete(checkout, None).json()["amount_captured"] == 1500
@@ -416,7 +416,7 @@ class TestStock:
         error = acme.complete(second, f"{key}-2").json()
         assert error["errors"] == {"line_items.0.quantity": ["Only 1 of MUG left."]}
         assert (error["code"], stock_of(acme)) == ("out_of_stock", (10, 9))
-        give_up(acme, key)
+        fail_as_not_sent(acme, key)
         assert acme.complete(second, f"{key}-2").status == 200
 
     def test_is_released_when_a_queued_charge_is_cancelled(self, acme):
@@ -434,7 +434,7 @@ class TestStock:
         order_id = acme.complete(checkout, new_key()).json()["order_id"]
         assert stock_of(acme) == (8, 0)
 
-        assert acme.ask(order_id, verb).status == 200
+        assert acme.order_action(order_id, verb).status == 200
         assert stock_of(acme) == (left, 0)
 
     @pytest.mark.fast

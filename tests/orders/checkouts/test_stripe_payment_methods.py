@@ -114,18 +114,18 @@ class TestMisconfiguration:
 def test_the_released_remainder_does_not_refund_the_order(acme, stripe):
     stripe.configure_account(acme.account, legacy_partial_capture=True)
     order = acme.bought(capture="manual")
-    assert acme.ask(order, "capture", {"amount": 1750}).status == 200
+    assert acme.order_action(order, "capture", {"amount": 1750}).status == 200
 
-    acme.hear_all(stripe)
+    acme.post_events(stripe)
 
     assert (acme.order(order)["status"], acme.order(order)["amount_refunded"]) == ("confirmed", 0)
-    assert acme.ask(order, "refund").status == 200
+    assert acme.order_action(order, "refund").status == 200
 
 
 def test_a_thin_event_asks_for_snapshot_events(acme):
     event = {"id": "evt_1", "object": "v2.core.event", "type": "v1.payment_intent.succeeded"}
 
-    assert "snapshot events" in problem(acme.hear(event), "invalid_request")["detail"]
+    assert "snapshot events" in problem(acme.post_event(event), "invalid_request")["detail"]
 
 
 @pytest.mark.parametrize(("currency", "digits"), [("idr", 12), ("cop", 10), ("inr", 9), ("eur", 8)])
@@ -136,5 +136,5 @@ def test_each_currency_has_its_maximum(acme, currency, digits):
     order = acme.bought(**basket, shipping_amount=0)
     too_much = acme.call("POST", "/checkout", {**basket, "shipping_amount": 1}, role="merchant")
 
-    assert acme.ask(order, "refund", {"amount": maximum}).status == 200
+    assert acme.order_action(order, "refund", {"amount": maximum}).status == 200
     assert "amount_total" in problem(too_much, "invalid_request")["errors"]

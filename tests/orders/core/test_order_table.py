@@ -25,7 +25,7 @@ def purchase_then(*actions: tuple[str, dict[str, int] | None], capture: str = "a
     def set_up(shop: Shop, stripe: SandboxControl) -> str:
         order_id = shop.bought(capture=capture)
         for action, body in actions:
-            response = shop.ask(order_id, action, body)
+            response = shop.order_action(order_id, action, body)
             assert response.status == 200, response.content
         return order_id
 
@@ -35,7 +35,7 @@ def purchase_then(*actions: tuple[str, dict[str, int] | None], capture: str = "a
 def purchase_with_failed_refund(shop: Shop, stripe: SandboxControl) -> str:
     order_id = purchase_then(("refund", None))(shop, stripe)
     stripe.end_refund(shop.operations(order_id=order_id)[0]["reference"], "failed")
-    shop.hear_all(stripe, "refund.failed")
+    shop.post_events(stripe, "refund.failed")
     return order_id
 
 
@@ -97,7 +97,7 @@ class TestOrderAction:
     ) -> None:
         shop, order_id = in_state(state, stripe)
 
-        response = shop.ask(order_id, action)
+        response = shop.order_action(order_id, action)
 
         assert response.status == 200, response.content
         assert state_of(shop, order_id) == ALLOWED[state, action]
@@ -114,7 +114,7 @@ class TestOrderAction:
         before = shop.order(order_id)
         request_count = stripe.summary(shop.account).requests
 
-        response = shop.ask(order_id, action)
+        response = shop.order_action(order_id, action)
 
         assert response.status == 409
         problem = response.json()

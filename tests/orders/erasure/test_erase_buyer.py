@@ -25,9 +25,9 @@ from orders.models import (
 from orders.purchases.verdicts import buyer_verdict
 from orders.stores.sender import sync_due
 from orders.webhooks.publish import publish_events
-from tests.audit.rules import refused_by, sql
-from tests.orders.admin.conftest import asked_by
-from tests.orders.api.rest.test_webhooks import created
+from tests.audit.rules import rejected_by, sql
+from tests.orders.admin.conftest import refund_request_by
+from tests.orders.api.rest.test_webhooks import register_endpoint
 from tests.orders.erasure.scans import erase, everything, holding, places
 from tests.orders.stores.test_sync import buy, connect
 from tests.people import member_of, staff_of
@@ -143,8 +143,10 @@ class TestRunning:
         item = {"name": f"Gift card for {email}", "quantity": 1, "unit_amount": 3500}
         buyer = {"email": email, "name": "Ada Byron"}
         order_id = acme.bought(buyer=buyer, line_items=[item])
-        assert acme.ask(order_id, "ship").status == 200
-        assert acme.ask(order_id, "shipping", {"carrier": "Ada Byron herself"}).status == 200
+        assert acme.order_action(order_id, "ship").status == 200
+        assert (
+            acme.order_action(order_id, "shipping", {"carrier": "Ada Byron herself"}).status == 200
+        )
 
         output = erase(acme.id, "--email", email, "--yes")
 
@@ -170,7 +172,7 @@ class TestRunning:
         erase(shop.id, "--email", email, "--yes", "--force")
 
         for handler, order_id in orders.items():
-            shop.ask(order_id, "refund", {"amount": 100})
+            shop.order_action(order_id, "refund", {"amount": 100})
             shop.catch_up(handler)
             assert shop.order(order_id)["amount_refunded"] == 100, handler
         assert places(everything(), [email]) == set()
@@ -200,12 +202,12 @@ class TestRefusing:
         assert "Erased." in erase(acme.id, "--email", email, "--yes")
 
     def test_waits_for_a_refund_request(self, acme, email):
-        request = asked_by(staff_of("support"), acme.bought(buyer={"email": email}))
+        request = refund_request_by(staff_of("support"), acme.bought(buyer={"email": email}))
 
         assert request.id in erase_error(acme, "--email", email, "--yes", "--force")
 
     def test_needs_force_for_orders_that_are_not_finished(self, acme, stripe, email):
-        created(acme)
+        register_endpoint(acme)
         buyer = {"email": email}
         unshipped = acme.bought(buyer=buyer, shipping_address=ADDRESS)
         authorised, digital = acme.bought(buyer=buyer, capture="manual"), acme.bought(buyer=buyer)
@@ -220,13 +222,13 @@ class TestRefusing:
         assert f"{digital} has not reached the merchant's webhook endpoint" in error
         assert f"{digital} has an open dispute" in error
         erase(acme.id, "--email", email, "--yes", "--force")
-        assert acme.ask(authorised, "capture").json()["order"]["buyer"] == {}
+        assert acme.order_action(authorised, "capture").json()["order"]["buyer"] == {}
 
     @pytest.mark.parametrize("shipping", [{"shipping_address": ADDRESS}, {}])
     def test_needs_force_for_a_likely_duplicate_and_then_cannot_tell(self, acme, email, shipping):
         pair = [acme.bought(buyer={"email": email}, **shipping) for _ in range(2)]
         for order_id in pair:
-            assert acme.ask(order_id, "ship").status == 200
+            assert acme.order_action(order_id, "ship").status == 200
 
         error = erase_error(acme, "--order", pair[0], "--yes")
 
@@ -258,10 +260,10 @@ class TestRefusing:
             assert "being synced" in erase_error(acme, "--email", email, "--yes", "--force")
             row.update(lease_until=None)
             sync_due()
-            assert acme.ask(order_id, "ship").status == 200
+            assert acme.order_action(order_id, "ship").status == 200
 
             erase(acme.id, "--email", email, "--yes")
-            assert acme.ask(order_id, "refund", {"amount": 100}).status == 200
+            assert acme.order_action(order_id, "refund", {"amount": 100}).status == 200
             publish_events()
             sync_due()
         finally:
@@ -297,7 +299,7 @@ def test_the_triggers_allow_only_an_erasure_and_only_of_personal_fields(acme, st
                 cursor.execute("SELECT set_config('sarvex.erasing', %s, true)", [erasing])
             sql(*statement)
 
-        return bool(refused_by(run))
+        return bool(rejected_by(run))
 
     personal = [
         (response, email, "", charge.record_id),

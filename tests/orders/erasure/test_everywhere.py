@@ -24,16 +24,16 @@ from orders.models import (
     RefundRequest,
 )
 from orders.search import index_orders
-from tests.books import hold_together
+from tests.books import assert_matches_provider
 from tests.budgets import Assistant, pay_at_stripe, sync_consents
 from tests.buyer import add_public_keys
 from tests.mandates import change_mandate
-from tests.orders.admin.conftest import page, step
-from tests.orders.api.rest.test_webhooks import created
+from tests.orders.admin.conftest import decision_path, page
+from tests.orders.api.rest.test_webhooks import register_endpoint
 from tests.orders.erasure.scans import erase, everything, holding, places
 from tests.orders.mails.conftest import mails  # noqa: F401
-from tests.orders.mails.test_notices import with_address
-from tests.orders.merchants.test_set_merchant import told
+from tests.orders.mails.test_notices import add_email
+from tests.orders.merchants.test_set_merchant import run_set_merchant
 from tests.orders.webhooks.receivers import receiver
 from tests.orders.webhooks.sending import send_due
 from tests.orders.webhooks.test_platforms import register
@@ -86,7 +86,7 @@ def buy_natively(shop, stripe):
         ("ship", {"carrier": "UPS"}),
         ("refund", {"amount": 500, "reason": "Zephyrine's greenhouse flooded"}),
     ):
-        sent.append(twice(partial(shop.ask, order_id, verb, fields, key=new_key())))
+        sent.append(twice(partial(shop.order_action, order_id, verb, fields, key=new_key())))
     return order_id, customer, sent
 
 
@@ -131,7 +131,7 @@ def buy_with_assistant(shop):
 
 def write_notes(shop, order, other_checkout_id):
     manager, support, finance = member_of(shop, "manager"), staff_of("support"), staff_of("finance")
-    with_address(finance)
+    add_email(finance)
     manager.do(f"/orders/{order.checkout_id}/comments", text="Zephyrine rang from the greenhouse")
     manager.do(f"/orders/{other_checkout_id}/comments", text=f"Recommended by {EMAIL}.")
     manager.do(f"/orders/{order.id}/receipt", recipient="work@quillfeather.example")
@@ -142,7 +142,7 @@ def write_notes(shop, order, other_checkout_id):
     b"".join(manager.client.post(f"/orders/export?q={NAME}").streaming_content)
     support.do(page(order.id, "refund"), amount="30.00", reason=f"Asked by {EMAIL}")
     request = RefundRequest.objects.get(order=order)
-    finance.do(step(request, "refuse"), note=f"Told {EMAIL} no")
+    finance.do(decision_path(request, "refuse"), note=f"Told {EMAIL} no")
     now, note = timezone.now(), "Zephyrine confirmed it"
     OfflineRefund.objects.create(order=order, amount=1, note=note, recorded_by="a", created_at=now)
     first, second = sorted([order.checkout_id, other_checkout_id])
@@ -189,9 +189,9 @@ def test_erases_the_buyer_from_every_table_and_nothing_else(
     monkeypatch.setattr(settings, "SARVEX_DEFAULT_MERCHANT", acme.id)
     monkeypatch.setattr(index_orders, "CHECKOUT_DELAY", timedelta(0))
     option = ucp.stock_shop(acme)["Standard"]
-    told(acme.id, "--receipts=automatic")
+    run_set_merchant(acme.id, "--receipts=automatic")
     with receiver(status=200) as shop, receiver() as platform:
-        created(acme, url=shop.url)
+        register_endpoint(acme, url=shop.url)
         register(acme, platform.url)
         other = {"email": "nada@bystander.example", "name": "Nada Bystander"}
         other_id = acme.order(acme.bought(buyer=other))["checkout_session_id"]
@@ -209,13 +209,13 @@ def test_erases_the_buyer_from_every_table_and_nothing_else(
         )
         assert [first.status for first, _ in sent].count(402) == 1
         for order in Order.objects.filter(status="confirmed").exclude(checkout=other_id):
-            assert acme.ask(order.id, "ship").status == 200
+            assert acme.order_action(order.id, "ship").status == 200
         order = Order.objects.get(id=order_id)
         manager, finance = write_notes(acme, order, other_id)
         run_workers(acme)
         shop.body = b""
         # An event and an email that are still queued.
-        assert acme.ask(order_id, "refund", {"amount": 100}).status == 200
+        assert acme.order_action(order_id, "refund", {"amount": 100}).status == 200
         manager.do(f"/orders/{order_id}/receipt", recipient=EMAIL)
         words, before, money_before = [*WORDS, customer], everything(), money()
         charges, mails_sent = len(stripe.requests(account=acme.account)), len(mails.received)
@@ -260,7 +260,7 @@ def test_erases_the_buyer_from_every_table_and_nothing_else(
         assert len(stripe.requests(account=acme.account)) == charges
 
         received = len(shop.received)
-        assert acme.ask(order_id, "refund", {"amount": 200}).status == 200
+        assert acme.order_action(order_id, "refund", {"amount": 200}).status == 200
         run_workers(acme)
         events = [json.loads(each.body)["data"] for each in shop.received[received:]]
         assert {event["amount"] for event in events if "amount" in event} == {100, 200}
@@ -273,7 +273,7 @@ def test_erases_the_buyer_from_every_table_and_nothing_else(
         {"line1": "[erased]", "country": "US", "state": "OR"},
         {"merchant_order_id": "W-1047", "gift_note": "[erased]"},
     )
-    hold_together(stripe, acme, order_id)
+    assert_matches_provider(stripe, acme, order_id)
     assert "personal data erased" in manager.see(f"/orders/{order_id}")
     for each in Order.objects.filter(merchant=acme.id):
         finance.see(page(each.id))

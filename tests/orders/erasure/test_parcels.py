@@ -14,8 +14,8 @@ LINK = "https://carrier.example/track?postcode=SW1A1AA&parcel="
 
 def test_a_parcel_keeps_its_tracking_number_and_loses_its_link(acme):
     order_id = buy_items(acme)
-    acme.ask(order_id, "ship", {"tracking_number": "77", "tracking_url": f"{LINK}76"})
-    acme.ask(order_id, "shipping", {"tracking_url": f"{LINK}77"})
+    acme.order_action(order_id, "ship", {"tracking_number": "77", "tracking_url": f"{LINK}76"})
+    acme.order_action(order_id, "shipping", {"tracking_url": f"{LINK}77"})
 
     erase(acme.id, "--email", BUYER["email"], "--yes")
 

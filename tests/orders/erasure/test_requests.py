@@ -15,7 +15,7 @@ def test_the_reason_and_the_reply_are_erased_everywhere(acme):
     order_id, words = buy_items(acme), ["hospital", "recovery"]
     request = requested(acme, order_id, reason="I am in hospital.")
     decide(acme, request, "decline", message="A quick recovery to you.")
-    acme.ask(order_id, "ship")
+    acme.order_action(order_id, "ship")
     while publish_events():
         pass
     assert "orders_merchantevent.body" in places(everything(), words)

@@ -6,7 +6,7 @@ import pytest
 
 from orders.models import Operation
 from orders.sandbox.client import SandboxControl
-from tests.orders.api.payments import capture_elsewhere, lines, payment_of, stripe_client
+from tests.orders.api.payments import audit_entries, capture_elsewhere, payment_of, stripe_client
 from tests.shop import Shop, new_key
 
 
@@ -16,13 +16,13 @@ class TestAnAuthorisation:
         first = acme.complete(checkout, new_key()).json()
         stripe.expire(first["payment"]["reference"])
 
-        acme.hear_all(stripe, "payment_intent.canceled")
-        acme.hear_all(stripe, "payment_intent.canceled")
+        acme.post_events(stripe, "payment_intent.canceled")
+        acme.post_events(stripe, "payment_intent.canceled")
 
         order = acme.order(first["order_id"])
         assert (order["status"], order["payment"]["status"]) == ("cancelled", "voided")
         assert acme.get(f"/checkout/{checkout}").json()["status"] == "open"
-        entries = lines(acme, first["order_id"], "transition")
+        entries = audit_entries(acme, first["order_id"], "transition")
         assert [(entry["to_status"], entry["actor"]) for entry in entries] == [
             ("cancelled", "system:stripe-event")
         ]
@@ -37,11 +37,11 @@ class TestAnAuthorisation:
             payment_of(acme, order_id)
         )
         assert captured.status == "succeeded"
-        acme.hear_all(stripe, "payment_intent.succeeded")
+        acme.post_events(stripe, "payment_intent.succeeded")
 
         order = acme.order(order_id)
         assert (order["status"], order["amount_captured"]) == ("confirmed", 3500)
-        assert acme.ask(order_id, "capture").status == 409
+        assert acme.order_action(order_id, "capture").status == 409
         assert Operation.objects.filter(order_id=order_id, type="capture").count() == 0
 
     def test_partial_external_capture_is_synced_with_its_amount(
@@ -50,14 +50,14 @@ class TestAnAuthorisation:
         order_id = acme.bought(capture="manual")
         capture_elsewhere(acme, stripe, payment_of(acme, order_id), 3000)
 
-        response = acme.ask(order_id, "capture")
+        response = acme.order_action(order_id, "capture")
 
         assert (response.status, response.json()["code"]) == (409, "invalid_transition")
         assert "captured" in response.json()["detail"]
         order = acme.order(order_id)
         assert (order["status"], order["amount_captured"]) == ("confirmed", 3000)
         assert order["amount_refundable"] == 3000
-        assert acme.ask(order_id, "refund").json()["order"]["status"] == "refunded"
+        assert acme.order_action(order_id, "refund").json()["order"]["status"] == "refunded"
         assert stripe.summary(acme.account).amount_refunded == 3000
 
     @pytest.mark.slow
@@ -74,7 +74,7 @@ class TestAnAuthorisation:
         ]
         capture_elsewhere(acme, stripe, intent, 3000)
 
-        acme.hear_all(stripe, "payment_intent.succeeded")
+        acme.post_events(stripe, "payment_intent.succeeded")
 
         [order] = acme.orders(checkout_session_id=checkout)
         assert (order["status"], order["amount_captured"]) == ("confirmed", 3000)

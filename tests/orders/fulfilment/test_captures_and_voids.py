@@ -8,8 +8,8 @@ import pytest
 import stripe as sdk
 
 from orders.sandbox.client import SandboxControl
+from tests.orders.api.order_actions import ready, state
 from tests.orders.api.payments import payment_of
-from tests.orders.api.verbs import ready, state
 from tests.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
@@ -24,8 +24,8 @@ class TestACapture:
         order = acme.complete(checkout, new_key()).json()
         stripe.expire(order["payment"]["reference"], canceled=False)
 
-        response = acme.ask(order["order_id"], "capture", key=key)
-        again = acme.ask(order["order_id"], "capture", key=key)
+        response = acme.order_action(order["order_id"], "capture", key=key)
+        again = acme.order_action(order["order_id"], "capture", key=key)
 
         assert (response.status, response.json()["code"]) == (402, "payment_declined")
         assert response.json()["decline_code"] == "charge_expired_for_capture"
@@ -40,7 +40,7 @@ class TestACapture:
         order_id = ready(acme, "capture")
         stripe_at(acme, stripe).v1.payment_intents.capture(payment_of(acme, order_id))
 
-        assert acme.ask(order_id, "capture").status == 200
+        assert acme.order_action(order_id, "capture").status == 200
         assert state(acme, order_id) == ("confirmed", "captured")
         assert stripe.summary(acme.account).amount_captured == 3500
 
@@ -52,20 +52,20 @@ class TestAVoid:
         order_id, key = ready(acme, "void"), new_key()
         stripe_at(acme, stripe).v1.payment_intents.capture(payment_of(acme, order_id))
 
-        response = acme.ask(order_id, "void", key=key)
-        again = acme.ask(order_id, "void", key=key)
+        response = acme.order_action(order_id, "void", key=key)
+        again = acme.order_action(order_id, "void", key=key)
 
         assert (response.status, response.json()["code"]) == (409, "invalid_transition")
         assert response.json()["violations"]
         assert again.content == response.content
         assert state(acme, order_id) == ("created", "captured")
         assert stripe.summary(acme.account).refunds == 0
-        assert acme.ask(order_id, "refund").status == 200
+        assert acme.order_action(order_id, "refund").status == 200
 
     def test_leaves_its_checkout_completed(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout = acme.checkout(capture="manual")
         order_id = acme.complete(checkout, new_key()).json()["order_id"]
-        acme.ask(order_id, "void")
+        acme.order_action(order_id, "void")
 
         response = acme.complete(checkout, new_key())
 

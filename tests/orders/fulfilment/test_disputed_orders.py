@@ -19,9 +19,9 @@ def disputed_order(shop, stripe, amount, status="lost"):
     """Return an order of 100.00 with a dispute that allows refunding any rest."""
     order_id = shop.bought(shipping_amount=7000)
     dispute = stripe.dispute(payment_of(shop, order_id), amount=amount)
-    shop.hear_all(stripe)
+    shop.post_events(stripe)
     stripe.move_dispute(dispute["id"], status, is_charge_refundable=amount < 10000)
-    shop.hear_all(stripe)
+    shop.post_events(stripe)
     return order_id
 
 
@@ -31,17 +31,17 @@ class TestRefundingTheUndisputedRest:
         order_id = disputed_order(acme, stripe, 3000)
         assert events_of(acme, "order")[-1]["amount_refundable"] == 7000
 
-        error = acme.ask(order_id, "refund", {"amount": 7001}).json()
+        error = acme.order_action(order_id, "refund", {"amount": 7001}).json()
         assert error["code"] == "refund_exceeds_captured"
         assert "30.00 USD disputed" in error["detail"]
-        assert acme.ask(order_id, "refund", {"amount": 7000}).status == 200
+        assert acme.order_action(order_id, "refund", {"amount": 7000}).status == 200
         assert money(acme, order_id) == (7000, 0, 3000, 0)
 
     def test_works_for_a_dispute_from_before_the_upgrade(self, acme, stripe):
         order_id = disputed_order(acme, stripe, 3000)
         Order.objects.filter(id=order_id).update(dispute_allows_refund=False)
 
-        assert acme.ask(order_id, "refund").json()["amount"] == 7000
+        assert acme.order_action(order_id, "refund").json()["amount"] == 7000
 
     def test_is_offered_after_the_upgrade(self, acme, stripe):
         order_id = disputed_order(acme, stripe, 3000)
@@ -59,19 +59,19 @@ class TestShipping:
     def test_needs_an_override_after_a_full_dispute(self, acme, stripe, status, override):
         order_id = disputed_order(acme, stripe, 10000, status)
 
-        response = acme.ask(order_id, "ship")
+        response = acme.order_action(order_id, "ship")
 
         assert response.status == 409
         assert "despite_dispute" in response.json()["detail"]
-        assert acme.ask(order_id, "ship", {override: True}).status == 200
+        assert acme.order_action(order_id, "ship", {override: True}).status == 200
 
     @pytest.mark.fast
     @pytest.mark.parametrize(("refund", "status"), [(6999, 200), (7000, 409)])
     def test_counts_disputes_and_refunds_together(self, acme, stripe, refund, status):
         order_id = disputed_order(acme, stripe, 3000)
-        assert acme.ask(order_id, "refund", {"amount": refund}).status == 200
+        assert acme.order_action(order_id, "refund", {"amount": refund}).status == 200
 
-        assert acme.ask(order_id, "ship").status == status
+        assert acme.order_action(order_id, "ship").status == status
 
     def test_is_allowed_once_the_dispute_is_won(self, acme, stripe):
-        assert acme.ask(disputed_order(acme, stripe, 10000, "won"), "ship").status == 200
+        assert acme.order_action(disputed_order(acme, stripe, 10000, "won"), "ship").status == 200

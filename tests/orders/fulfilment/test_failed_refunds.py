@@ -23,16 +23,16 @@ def fail_refund(shop, stripe, way, meanwhile=lambda: None):
     card = "pm_card_pendingRefund" if "pending" in way else "pm_card_visa"
     order_id = shop.bought(card, **BEANS_AND_MUGS)
     if way == "declined":
-        shop.charge_through(stripe.restricted_key(shop.account, without=["refunds:write"]))
-        assert shop.ask(order_id, "refund", MUGS).status == 502
-        shop.charge_through(shop.account)
+        shop.set_stripe_key(stripe.restricted_key(shop.account, without=["refunds:write"]))
+        assert shop.order_action(order_id, "refund", MUGS).status == 502
+        shop.set_stripe_key(shop.account)
         return order_id
     if "dashboard" in way:
-        refund = shop.refund_at_the_desk(stripe, order_id, 1800)["id"]
+        refund = shop.refund_in_dashboard(stripe, order_id, 1800)["id"]
         shop.deliver_events()
-        assert shop.ask(order_id, "assign", MUGS).status == 200
+        assert shop.order_action(order_id, "assign", MUGS).status == 200
     else:
-        refund = shop.ask(order_id, "refund", MUGS).json()["reference"]
+        refund = shop.order_action(order_id, "refund", MUGS).json()["reference"]
     meanwhile()
     stripe.end_refund(refund, "failed")
     shop.deliver_events()
@@ -64,18 +64,18 @@ def test_the_beans_stay_in_the_queue_and_ship_in_a_batch(acme, stripe, way):
 def test_no_default_parcel_has_the_mugs(acme, stripe):
     order_id = fail_refund(acme, stripe, "declined")
 
-    beans, rest = (acme.ask(order_id, "ship") for _ in range(2))
+    beans, rest = (acme.order_action(order_id, "ship") for _ in range(2))
 
     assert parcels(acme, order_id) == [units(2)]
     assert (codes(beans.json()), rest.status) == (["refund_failed"], 409)
-    assert acme.ask(order_id, "refund", MUGS).json()["order"]["status"] == "shipped"
+    assert acme.order_action(order_id, "refund", MUGS).json()["order"]["status"] == "shipped"
 
 
 def test_the_mugs_stay_out_after_a_refund_of_something_else(acme, stripe):
     order_id = fail_refund(acme, stripe, "declined")
-    acme.ask(order_id, "refund", {"amount": 1850})
+    acme.order_action(order_id, "refund", {"amount": 1850})
 
-    acme.ask(order_id, "ship")
+    acme.order_action(order_id, "ship")
 
     assert parcels(acme, order_id) == [units(2)]
 
@@ -95,13 +95,13 @@ def test_the_form_asks_before_it_ships_the_mugs(acme, stripe):
 @pytest.mark.parametrize(("amount", "holds"), [(1800, ["refund_failed"]), (500, [])])
 def test_a_failed_amount_holds_if_it_could_be_for_an_item(acme, stripe, amount, holds):
     order_id = acme.bought(**BEANS_AND_MUGS)
-    refund = acme.refund_at_the_desk(stripe, order_id, amount)
+    refund = acme.refund_in_dashboard(stripe, order_id, amount)
     acme.deliver_events()
 
     stripe.end_refund(refund["id"], "failed")
     acme.deliver_events()
 
     assert codes(acme.order(order_id)) == announced(order_id)[-1] == holds
-    acme.ask(order_id, "refund", MUGS)
+    acme.order_action(order_id, "refund", MUGS)
     announce_changed_holds()
     assert codes(acme.order(order_id)) == announced(order_id)[-1] == []

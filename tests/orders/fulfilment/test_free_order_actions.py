@@ -15,8 +15,8 @@ class TestAFreeOrder:
         shop = open_shop("acme", confirm="manual")
         order_id = shop.bought(discount_amount=3500)
 
-        assert shop.ask(order_id, "confirm").json()["status"] == "confirmed"
-        assert shop.ask(order_id, "ship").json()["status"] == "shipped"
+        assert shop.order_action(order_id, "confirm").json()["status"] == "confirmed"
+        assert shop.order_action(order_id, "ship").json()["status"] == "shipped"
 
     @pytest.mark.parametrize(
         ("verb", "body"),
@@ -31,7 +31,7 @@ class TestAFreeOrder:
         order_id = acme.bought(discount_amount=3500, capture="manual")
         requests = stripe.requests(account=acme.account)
 
-        response = acme.ask(order_id, verb, body)
+        response = acme.order_action(order_id, verb, body)
 
         assert response.status == 409
         assert f"free, so there is no payment to {verb}" in response.json()["detail"]
@@ -42,4 +42,4 @@ class TestAFreeOrder:
         acme.bought(discount_amount=3500)
         event = {"id": "evt_1", "type": event_type, "data": {"object": {"payment_intent": None}}}
 
-        assert acme.hear(event).json()["effect"] == "not a Sarvex payment"
+        assert acme.post_event(event).json()["effect"] == "not a Sarvex payment"

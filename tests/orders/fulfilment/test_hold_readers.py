@@ -15,7 +15,7 @@ from tests.modes import go_live
 from tests.order_requests import requested
 from tests.orders.fulfilment.test_disputed_orders import disputed_order
 from tests.orders.fulfilment.test_shipping_holds import BEANS_AND_MUGS, announced
-from tests.orders.merchants.test_set_merchant import told
+from tests.orders.merchants.test_set_merchant import run_set_merchant
 
 pytestmark = pytest.mark.slow
 
@@ -45,7 +45,7 @@ def test_a_dispute_of_an_unknown_amount_stops_the_api_whatever_its_text(acme):
 
 def test_going_live_announces_the_hold_of_open_test_orders(acme):
     order_id, shipped = acme.bought(), acme.bought()
-    acme.ask(shipped, "ship")
+    acme.order_action(shipped, "ship")
 
     go_live(acme)
     announce_changed_holds()
@@ -59,7 +59,7 @@ def test_the_setting_announces_only_the_holds_that_it_changes(acme):
     addressed = acme.bought(**BEANS_AND_MUGS | {"shipping_amount": 500})
 
     for setting in ("all", "all", "payment"):
-        told(acme.id, f"--shipping-holds={setting}")
+        run_set_merchant(acme.id, f"--shipping-holds={setting}")
         announce_changed_holds()
 
     assert announced(parcel) == [["address_missing"], []]

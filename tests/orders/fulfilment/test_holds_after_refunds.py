@@ -4,7 +4,7 @@ import pytest
 
 from tests.orders.fulfilment.test_failed_refunds import MUGS, fail_refund, parcels
 from tests.orders.fulfilment.test_shipping_holds import BEANS_AND_MUGS, codes
-from tests.orders.merchants.test_set_merchant import told
+from tests.orders.merchants.test_set_merchant import run_set_merchant
 from tests.people import member_of
 from tests.vat_shop import units
 
@@ -13,7 +13,7 @@ pytestmark = pytest.mark.slow
 
 def fail_refund_of_everything(shop, stripe):
     order_id = shop.bought("pm_card_pendingRefund", **BEANS_AND_MUGS)
-    refund = shop.ask(order_id, "refund", {"line_items": units(2, 2)}).json()
+    refund = shop.order_action(order_id, "refund", {"line_items": units(2, 2)}).json()
     stripe.end_refund(refund["reference"], "failed")
     shop.deliver_events()
     return order_id
@@ -21,43 +21,43 @@ def fail_refund_of_everything(shop, stripe):
 
 def test_an_assignment_returns_the_holds_that_remain(acme, stripe):
     order_id = acme.bought(**BEANS_AND_MUGS)
-    acme.ask(order_id, "refund", {"amount": 1800})
+    acme.order_action(order_id, "refund", {"amount": 1800})
     stripe.early_fraud_warning(acme.order(order_id)["payment"]["reference"])
     acme.deliver_events()
 
-    assert codes(acme.ask(order_id, "assign", MUGS).json()) == ["fraud_warning"]
+    assert codes(acme.order_action(order_id, "assign", MUGS).json()) == ["fraud_warning"]
 
 
 def test_does_not_prompt_a_refund_for_a_buyer_who_was_repaid(acme, stripe):
     order_id, manager = fail_refund(acme, stripe, "declined"), member_of(acme, "manager")
-    acme.ask(order_id, "ship")
+    acme.order_action(order_id, "ship")
     assert "Refund the buyer" in manager.see(f"/orders/{order_id}/ship")
 
-    acme.ask(order_id, "refund", {"amount": 1850})
+    acme.order_action(order_id, "refund", {"amount": 1850})
 
     for path in ("", "/ship"):
         page = manager.see(f"/orders/{order_id}{path}")
         assert "Refund the buyer" not in page
         assert "may have been for them" in page
-    assert "still owed" not in acme.ask(order_id, "ship").json()["detail"]
-    assert acme.ask(order_id, "assign", MUGS).json()["status"] == "shipped"
+    assert "still owed" not in acme.order_action(order_id, "ship").json()["detail"]
+    assert acme.order_action(order_id, "assign", MUGS).json()["status"] == "shipped"
 
 
 @pytest.mark.parametrize(("setting", "shipped"), [("payment", [units(2, 2)]), ("all", [])])
 def test_the_setting_decides_whether_a_failed_refund_stops_the_api(acme, stripe, setting, shipped):
-    told(acme.id, f"--shipping-holds={setting}")
+    run_set_merchant(acme.id, f"--shipping-holds={setting}")
     order_id = fail_refund_of_everything(acme, stripe)
 
-    acme.ask(order_id, "ship")
+    acme.order_action(order_id, "ship")
 
     assert parcels(acme, order_id) == shipped
 
 
 def test_units_whose_failed_refund_was_repaid_by_amount_do_not_ship(acme, stripe):
     order_id = fail_refund_of_everything(acme, stripe)
-    acme.ask(order_id, "refund", {"amount": 4700})
+    acme.order_action(order_id, "refund", {"amount": 4700})
 
-    assert acme.ask(order_id, "ship").status == 409
+    assert acme.order_action(order_id, "ship").status == 409
 
 
 def test_a_refund_paid_another_way_is_not_in_progress(acme, stripe):
@@ -68,4 +68,4 @@ def test_a_refund_paid_another_way_is_not_in_progress(acme, stripe):
     order = acme.order(order_id)
     assert codes(order) == ["refund_pending"]
     assert "in progress" not in order["shipping_holds"][0]["message"]
-    assert acme.ask(order_id, "ship").status == 409
+    assert acme.order_action(order_id, "ship").status == 409

@@ -12,7 +12,7 @@ from orders.core.events import ORDER_INTENT
 from orders.payments import submit
 from orders.sandbox.client import SandboxControl
 from orders.subscribers.recovery import guard_intention
-from tests.orders.api.verbs import state
+from tests.orders.api.order_actions import state
 from tests.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
@@ -27,7 +27,7 @@ def capture_in_dashboard(shop: Shop, stripe: SandboxControl, order_id: str) -> N
 
 def queue_operation(shop: Shop, order_id: str, verb: str) -> dict[str, Any]:
     """Request an operation asynchronously, and return it before a worker sends it."""
-    operation: dict[str, Any] = shop.ask(order_id, verb, headers=ASYNC).json()
+    operation: dict[str, Any] = shop.order_action(order_id, verb, headers=ASYNC).json()
     assert operation["status"] == "accepted"
     return operation
 
@@ -50,7 +50,7 @@ class TestDashboardCaptureWhileAnOperationIsQueued:
         order_id = acme.bought(capture="manual")
         operation = queue_operation(acme, order_id, verb)
         capture_in_dashboard(acme, stripe, order_id)
-        acme.hear_all(stripe, "payment_intent.succeeded")
+        acme.post_events(stripe, "payment_intent.succeeded")
         assert state(acme, order_id) == ("created", "authorized")
 
         cancel(acme, operation)
@@ -64,13 +64,13 @@ class TestDashboardCaptureWhileAnOperationIsQueued:
         order_id = acme.bought(capture="manual", metadata=metadata)
         operation = queue_operation(acme, order_id, "capture")
         capture_in_dashboard(acme, stripe, order_id)
-        acme.refund_at_the_desk(stripe, order_id)
-        acme.hear_all(stripe)
+        acme.refund_in_dashboard(stripe, order_id)
+        acme.post_events(stripe)
 
         submit.submit_accepted(operation["id"])
 
         assert state(acme, order_id) == ("refunded", "refunded")
-        assert acme.ask(order_id, "ship").status == 409
+        assert acme.order_action(order_id, "ship").status == 409
         assert acme.bought(metadata=metadata) != order_id
 
     def test_does_not_confirm_an_order_that_was_being_voided(
@@ -78,10 +78,10 @@ class TestDashboardCaptureWhileAnOperationIsQueued:
     ) -> None:
         order_id = acme.bought(capture="manual")
         stripe.fault("rate_limited", account=acme.account)
-        assert acme.ask(order_id, "void").status == 503
+        assert acme.order_action(order_id, "void").status == 503
 
         capture_in_dashboard(acme, stripe, order_id)
-        acme.hear_all(stripe, "payment_intent.succeeded")
+        acme.post_events(stripe, "payment_intent.succeeded")
 
         assert state(acme, order_id) == ("created", "captured")
 
@@ -90,10 +90,10 @@ class TestOrderWithPendingRefund:
     def test_ships_only_with_an_override(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought()
         stripe.fault("drop_after", account=acme.account, path="/v1/refunds", method="POST")
-        assert acme.ask(order_id, "refund").status == 202
+        assert acme.order_action(order_id, "refund").status == 202
 
-        refused = acme.ask(order_id, "ship")
-        shipped = acme.ask(order_id, "ship", {"despite_refund": True})
+        refused = acme.order_action(order_id, "ship")
+        shipped = acme.order_action(order_id, "ship", {"despite_refund": True})
 
         assert (refused.status, refused.json()["code"]) == (409, "operation_in_progress")
         assert (shipped.status, shipped.json()["status"]) == (200, "shipped")

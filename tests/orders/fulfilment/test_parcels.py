@@ -22,7 +22,9 @@ UPS_LINK = "https://www.ups.com/track?tracknum="
 
 
 def ship(shop, order_id, *quantities, key="", **fields):
-    return shop.ask(order_id, "ship", {"line_items": units(*quantities), **fields}, key=key)
+    return shop.order_action(
+        order_id, "ship", {"line_items": units(*quantities), **fields}, key=key
+    )
 
 
 def contents(response):
@@ -39,7 +41,7 @@ class TestShip:
         order_id, key = buy_items(acme), new_key()
 
         first, retry = (ship(acme, order_id, 2, key=key, **UPS) for _ in range(2))
-        rest = acme.ask(order_id, "ship", {"tracking_url": "https://post.example/é"})
+        rest = acme.order_action(order_id, "ship", {"tracking_url": "https://post.example/é"})
 
         assert (first.json()["status"], retry.replayed) == ("confirmed", True)
         assert (rest.json()["status"], contents(rest)) == ("shipped", [units(2), units(1, 1)])
@@ -65,17 +67,17 @@ class TestShip:
             ({"tracking_url": "ftp://post.example/1"}, 400),
             ({"line_items": units(2) + units(2)}, 409),
         ]:
-            assert acme.ask(order_id, "ship", body).status == status, body
+            assert acme.order_action(order_id, "ship", body).status == status, body
         assert acme.order(order_id)["shipments"] == []
 
     @pytest.mark.slow
     def test_does_not_ship_refunded_units(self, acme):
         order_id = buy_items(acme)
-        acme.ask(order_id, "refund", {"line_items": units(1)})
+        acme.order_action(order_id, "refund", {"line_items": units(1)})
         too_many = ship(acme, order_id, 3, despite_refund=True)
-        acme.ask(order_id, "refund", {"line_items": units(2, 1)})
+        acme.order_action(order_id, "refund", {"line_items": units(2, 1)})
 
-        nothing = acme.ask(order_id, "ship", {})
+        nothing = acme.order_action(order_id, "ship", {})
 
         assert "2 of The mug can be shipped, not 3" in too_many.json()["detail"]
         assert (nothing.status, nothing.json()["code"]) == (409, "invalid_transition")
@@ -83,11 +85,11 @@ class TestShip:
 
     def test_ships_units_in_a_pending_refund_only_despite_it(self, acme):
         order_id = buy_items(acme, "pm_card_pendingRefund")
-        acme.ask(order_id, "refund", {"line_items": units(1)})
+        acme.order_action(order_id, "refund", {"line_items": units(1)})
 
-        named, free = ship(acme, order_id, 3), acme.ask(order_id, "ship", {})
-        held = acme.ask(order_id, "ship", {})
-        anyway = acme.ask(order_id, "ship", {"despite_refund": True})
+        named, free = ship(acme, order_id, 3), acme.order_action(order_id, "ship", {})
+        held = acme.order_action(order_id, "ship", {})
+        anyway = acme.order_action(order_id, "ship", {"despite_refund": True})
 
         assert {named.json()["code"], held.json()["code"]} == {"operation_in_progress"}
         assert free.json()["status"] == "confirmed"
@@ -119,11 +121,13 @@ class TestCorrectAParcel:
         second = ship(acme, order_id, 1, carrier="Van").json()["shipments"][1]
         changes = {"tracking_number": "1Z2", "delivered_at": now_text()}
 
-        order = acme.ask(order_id, "shipping", {"shipment_id": first["id"], **changes}).json()
+        order = acme.order_action(
+            order_id, "shipping", {"shipment_id": first["id"], **changes}
+        ).json()
 
         assert order["shipments"] == [first | changes | {"tracking_url": f"{UPS_LINK}1Z2"}, second]
         assert (order["status"], order["shipping"]["carrier"]) == ("confirmed", "Van")
-        newest = acme.ask(order_id, "shipping", {"carrier": "Bike"}).json()
+        newest = acme.order_action(order_id, "shipping", {"carrier": "Bike"}).json()
         assert newest["shipping"]["carrier"] == newest["shipments"][1]["carrier"] == "Bike"
         for body in (
             {"delivered_at": now_text()},
@@ -135,14 +139,16 @@ class TestCorrectAParcel:
                 for time in (now_text(days=1), now_text(days=-2), now_text()[:19], "soon")
             ),
         ):
-            assert acme.ask(order_id, "shipping", body).status == 400, body
+            assert acme.order_action(order_id, "shipping", body).status == 400, body
 
     def test_drops_a_link_with_the_wrong_number_and_keeps_another(self, acme):
         order_id = acme.bought()
-        acme.ask(order_id, "ship", UPS | {"tracking_url": "https://post.example/1Z1"})
+        acme.order_action(order_id, "ship", UPS | {"tracking_url": "https://post.example/1Z1"})
 
         def link_after(**changes):
-            return acme.ask(order_id, "shipping", changes).json()["shipments"][0]["tracking_url"]
+            return acme.order_action(order_id, "shipping", changes).json()["shipments"][0][
+                "tracking_url"
+            ]
 
         assert link_after(tracking_number="1Z2") == f"{UPS_LINK}1Z2"
         assert link_after(carrier="Van") is None
@@ -153,7 +159,7 @@ class TestCorrectAParcel:
         order_id, at = acme.bought(), now_text()
         Order.objects.filter(id=order_id).update(status="shipped", **UPS)
 
-        [parcel] = acme.ask(order_id, "shipping", {"delivered_at": at}).json()["shipments"]
+        [parcel] = acme.order_action(order_id, "shipping", {"delivered_at": at}).json()["shipments"]
 
         assert (parcel["delivered_at"], parcel["tracking_url"]) == (at, f"{UPS_LINK}1Z1")
 
@@ -161,9 +167,9 @@ class TestCorrectAParcel:
     def test_works_after_a_partly_shipped_order_is_refunded(self, acme):
         order_id = buy_items(acme)
         ship(acme, order_id, 1)
-        acme.ask(order_id, "refund")
+        acme.order_action(order_id, "refund")
 
-        assert acme.ask(order_id, "shipping", {"delivered_at": now_text()}).status == 200
+        assert acme.order_action(order_id, "shipping", {"delivered_at": now_text()}).status == 200
 
 
 def test_a_corrected_address_passes_the_checkouts_rules(acme):
@@ -171,9 +177,11 @@ def test_a_corrected_address_passes_the_checkouts_rules(acme):
     no_postcode = {name: value for name, value in ADDRESS.items() if name != "postal_code"}
 
     for address in (no_postcode, ADDRESS | {"postal_code": "12345"}, ADDRESS | {"country": "ZZ"}):
-        assert acme.ask(order_id, "shipping", {"shipping_address": address}).status == 400, address
+        assert (
+            acme.order_action(order_id, "shipping", {"shipping_address": address}).status == 400
+        ), address
     moved = ADDRESS | {"postal_code": "LS1 4AP"}
-    assert acme.ask(order_id, "shipping", {"shipping_address": moved}).status == 200
+    assert acme.order_action(order_id, "shipping", {"shipping_address": moved}).status == 200
 
 
 def test_the_order_and_its_export_have_the_option_and_the_parcels(acme):
@@ -185,9 +193,11 @@ def test_the_order_and_its_export_have_the_option_and_the_parcels(acme):
     collected = acme.complete(cart, new_key()).json()
     order_id, at = buy_items(acme), now_text()
     ship(acme, order_id, 2, carrier="Van")
-    acme.ask(order_id, "shipping", {"delivered_at": at})
-    order = acme.ask(order_id, "ship", UPS).json()
-    acme.ask(order_id, "shipping", {"shipment_id": order["shipments"][1]["id"], "delivered_at": at})
+    acme.order_action(order_id, "shipping", {"delivered_at": at})
+    order = acme.order_action(order_id, "ship", UPS).json()
+    acme.order_action(
+        order_id, "shipping", {"shipment_id": order["shipments"][1]["id"], "delivered_at": at}
+    )
 
     file = member_of(acme, "manager").client.post("/orders/export").getvalue()
 

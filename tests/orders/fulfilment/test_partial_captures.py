@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from tests.orders.api.order_actions import sent, state
 from tests.orders.api.payments import capture_elsewhere, money, payment_of
-from tests.orders.api.verbs import sent, state
 
 pytestmark = pytest.mark.slow
 
@@ -17,24 +17,24 @@ class TestAPartialCapture:
         stripe.configure_account(acme.account, legacy_partial_capture=legacy)
         order_id = acme.bought(capture="manual")
 
-        capture = acme.ask(order_id, "capture", {"amount": amount}).json()
-        acme.hear_all(stripe)
+        capture = acme.order_action(order_id, "capture", {"amount": amount}).json()
+        acme.post_events(stripe)
 
         assert capture["amount"] == capture["order"]["amount_captured"] == amount
         assert state(acme, order_id) == ("confirmed", "captured")
         assert money(acme, order_id) == (0, 0, 0, amount)
-        assert acme.ask(order_id, "capture", {"amount": 100}).status == 409
-        assert acme.ask(order_id, "refund", {"amount": amount + 1}).status == 409
-        assert acme.ask(order_id, "refund").json()["amount"] == amount
-        acme.hear_all(stripe)
+        assert acme.order_action(order_id, "capture", {"amount": 100}).status == 409
+        assert acme.order_action(order_id, "refund", {"amount": amount + 1}).status == 409
+        assert acme.order_action(order_id, "refund").json()["amount"] == amount
+        acme.post_events(stripe)
         assert money(acme, order_id) == (amount, 0, 0, 0)
 
     def test_in_the_dashboard_is_not_a_refund(self, acme, stripe):
         stripe.configure_account(acme.account, legacy_partial_capture=True)
         order_id = acme.bought(capture="manual")
         capture_elsewhere(acme, stripe, payment_of(acme, order_id), 1000)
-        acme.refund_at_the_desk(stripe, order_id, 300)
-        acme.hear_all(stripe)
+        acme.refund_in_dashboard(stripe, order_id, 300)
+        acme.post_events(stripe)
 
         assert money(acme, order_id) == (300, 300, 0, 700)
 
@@ -43,10 +43,13 @@ class TestAPartialCapture:
     def test_keeps_its_amount_on_a_retry(self, acme, stripe, fault, requests):
         order_id = acme.bought(capture="manual")
         stripe.fault(fault, account=acme.account, method="POST")
-        assert acme.ask(order_id, "capture", {"amount": 1000}, key="key").status in (202, 503)
+        assert acme.order_action(order_id, "capture", {"amount": 1000}, key="key").status in (
+            202,
+            503,
+        )
 
-        assert acme.ask(order_id, "capture", {"amount": 2000}, key="key").status == 409
-        assert acme.ask(order_id, "capture", {"amount": 1000}, key="key").status == 200
+        assert acme.order_action(order_id, "capture", {"amount": 2000}, key="key").status == 409
+        assert acme.order_action(order_id, "capture", {"amount": 1000}, key="key").status == 200
         assert acme.order(order_id)["amount_captured"] == 1000
         assert len(sent(stripe, acme, "capture")) == requests
 
@@ -55,13 +58,13 @@ class TestAPartialCapture:
         order_id = acme.bought(capture="manual")
         capture_elsewhere(acme, stripe, payment_of(acme, order_id), 3500)
 
-        assert acme.ask(order_id, "capture", {"amount": 1000}).status == 409
+        assert acme.order_action(order_id, "capture", {"amount": 1000}).status == 409
         assert acme.order(order_id)["amount_captured"] == 3500
 
     def test_rejects_invalid_amounts(self, acme, stripe):
         order_id = acme.bought(capture="manual", currency="kwd")
 
         for amount in (0, -10, 3510, 1001, None, "1000", 10.5):
-            response = acme.ask(order_id, "capture", {"amount": amount}, key="key")
+            response = acme.order_action(order_id, "capture", {"amount": amount}, key="key")
             assert (response.status, list(response.json()["errors"])) == (400, ["amount"])
-        assert acme.ask(order_id, "capture", {"amount": 1000}, key="key").status == 200
+        assert acme.order_action(order_id, "capture", {"amount": 1000}, key="key").status == 200

@@ -55,25 +55,25 @@ def test_a_pickup_is_collected(acme, mails, client):  # noqa: F811
 def test_a_pickup_that_is_posted_after_all_is_shipped(acme, client):
     order_id = buy_for_pickup(acme)
 
-    acme.ask(order_id, "ship", UPS)
+    acme.order_action(order_id, "ship", UPS)
 
     assert "Order shipped" in buyer_page(client, order_id)
 
 
 def test_a_corrected_tracking_number_is_mailed_once(acme, mails):  # noqa: F811
     order_id = buy_items(acme)
-    acme.ask(order_id, "ship", UPS)
+    acme.order_action(order_id, "ship", UPS)
     new_mails(acme, mails)
 
     for numbers in (["1Z2", "1Z3", "1Z3"], ["1Z1"]):
         for number in numbers:
-            acme.ask(order_id, "shipping", {"tracking_number": number})
+            acme.order_action(order_id, "shipping", {"tracking_number": number})
         [mail] = new_mails(acme, mails)
         assert mail.startswith("[Test] New tracking details for your order #1001")
         assert f"{UPS_LINK}{numbers[-1]}" in mail
 
     for change in ({"tracking_number": None}, {"delivered_at": now_text()}, UPS):
-        acme.ask(order_id, "shipping", change)
+        acme.order_action(order_id, "shipping", change)
         assert new_mails(acme, mails) == []
 
 

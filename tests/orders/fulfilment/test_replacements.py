@@ -21,13 +21,15 @@ pytestmark = pytest.mark.slow
 
 def shipped_order(shop, *args):
     order_id = buy_items(shop, *args)
-    assert shop.ask(order_id, "ship", UPS).status == 200
+    assert shop.order_action(order_id, "ship", UPS).status == 200
     return order_id
 
 
 def resend(shop, order_id, *quantities, parcel=1, key="", **fields):
     fields |= {"line_items": units(*quantities)} if quantities else {}
-    return shop.ask(order_id, "ship", {"replaces": f"shp_{order_id}_{parcel}", **fields}, key=key)
+    return shop.order_action(
+        order_id, "ship", {"replaces": f"shp_{order_id}_{parcel}", **fields}, key=key
+    )
 
 
 def stock(shop):
@@ -65,20 +67,20 @@ def test_racing_requests_for_one_label_send_one_parcel(acme):
 )
 def test_never_sends_refunded_units(acme, card):
     order_id = shipped_order(acme, card)
-    acme.ask(order_id, "refund", {"line_items": units(2, 1)})
+    acme.order_action(order_id, "refund", {"line_items": units(2, 1)})
 
     assert resend(acme, order_id, 2, despite_refund=True).status == 409
     assert contents(resend(acme, order_id))[1] == units(1)
     assert resend(acme, order_id, 1).status == 409
     assert contents(resend(acme, order_id, parcel=2))[2] == units(1)
-    acme.ask(order_id, "refund")
+    acme.order_action(order_id, "refund")
     assert resend(acme, order_id, parcel=3).status == 409
 
 
 def test_is_held_by_a_refund_that_names_no_units(acme):
     Merchant.objects.filter(id=acme.id).update(enforces_all_holds=True)
     order_id = shipped_order(acme)
-    acme.ask(order_id, "refund", {"amount": 999})
+    acme.order_action(order_id, "refund", {"amount": 999})
 
     assert resend(acme, order_id, 0, 1).status == 200
     assert resend(acme, order_id, 1).status == 409
@@ -88,8 +90,8 @@ def test_is_held_by_a_refund_that_names_no_units(acme):
 def test_is_held_by_a_refund_that_is_still_owed(acme, stripe):
     Merchant.objects.filter(id=acme.id).update(enforces_all_holds=True)
     order_id = shipped_order(acme, "pm_card_pendingRefund")
-    stripe.end_refund(acme.ask(order_id, "refund").json()["reference"], "failed")
-    acme.hear_all(stripe)
+    stripe.end_refund(acme.order_action(order_id, "refund").json()["reference"], "failed")
+    acme.post_events(stripe)
 
     assert "refund_failed" in resend(acme, order_id).json()["detail"]
 
@@ -97,7 +99,7 @@ def test_is_held_by_a_refund_that_is_still_owed(acme, stripe):
 def test_is_held_by_a_dispute(acme, stripe):
     order_id, manager = shipped_order(acme), member_of(acme, "manager")
     stripe.dispute(acme.order(order_id)["payment"]["reference"], account=acme.account)
-    acme.hear_all(stripe)
+    acme.post_events(stripe)
     send = partial(manager.do, f"/orders/{order_id}/parcels/1/resend", quantity_0=1, quantity_1=0)
 
     assert resend(acme, order_id).status == 409
@@ -111,12 +113,12 @@ def test_leaves_the_rest_of_a_partly_shipped_order_to_ship(acme):
     assert resend(acme, order_id).status == 400
     ship(acme, order_id, 2)
     assert resend(acme, order_id, 0, 1).status == 409
-    acme.ask(order_id, "refund", {"line_items": units(0, 1)})
+    acme.order_action(order_id, "refund", {"line_items": units(0, 1)})
 
     assert resend(acme, order_id).json()["status"] == "confirmed"
 
     assert not Order.objects.filter(HAS_NOTHING_TO_SHIP, id=order_id).exists()
-    assert contents(acme.ask(order_id, "ship")) == [units(2), units(2), units(1)]
+    assert contents(acme.order_action(order_id, "ship")) == [units(2), units(2), units(1)]
 
 
 def test_replaces_the_parcel_of_an_earlier_release(acme):
@@ -132,11 +134,13 @@ def test_replaces_the_parcel_of_an_earlier_release(acme):
 def test_the_order_is_delivered_with_its_replacement(acme, is_lost):
     order_id = shipped_order(acme)
     if not is_lost:
-        acme.ask(order_id, "shipping", {"delivered_at": now_text()})
+        acme.order_action(order_id, "shipping", {"delivered_at": now_text()})
     resend(acme, order_id, *(() if is_lost else (1,)))
     assert progress_of(Order.objects.get(id=order_id)).label == "Shipped"
 
-    acme.ask(order_id, "shipping", {"shipment_id": f"shp_{order_id}_2", "delivered_at": now_text()})
+    acme.order_action(
+        order_id, "shipping", {"shipment_id": f"shp_{order_id}_2", "delivered_at": now_text()}
+    )
 
     assert progress_of(Order.objects.get(id=order_id)).sentence == "Delivered."
     ucp, acp = render(Order.objects.get(id=order_id))

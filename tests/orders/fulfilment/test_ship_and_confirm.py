@@ -15,8 +15,8 @@ class TestShippingAndConfirming:
         order_id, key = shop.bought(), new_key()
         parcel = {"carrier": "Post", "tracking_number": "RR1"}
 
-        confirmed = [shop.ask(order_id, "confirm", key=key) for _ in range(2)]
-        shipped = [shop.ask(order_id, "ship", parcel, key=f"{key}-ship") for _ in range(2)]
+        confirmed = [shop.order_action(order_id, "confirm", key=key) for _ in range(2)]
+        shipped = [shop.order_action(order_id, "ship", parcel, key=f"{key}-ship") for _ in range(2)]
 
         assert [response.json()["status"] for response in confirmed] == ["confirmed"] * 2
         assert [response.json()["shipping"] for response in shipped] == [parcel] * 2
@@ -43,26 +43,26 @@ class TestShippingAndConfirming:
         shop = open_shop("acme", confirm="manual")
         order_id = shop.bought()
 
-        response = shop.ask(order_id, "confirm", {"stock_available": False})
+        response = shop.order_action(order_id, "confirm", {"stock_available": False})
 
         assert (response.status, response.json()["code"]) == (409, "invalid_transition")
         assert "stock" in response.json()["violations"][0]
         checked = shop.mutations(order_id=order_id)[-1]["preconditions"]
         assert {"name": "stock", "passed": False} in checked
-        assert shop.ask(order_id, "confirm", {"stock_available": True}).status == 200
+        assert shop.order_action(order_id, "confirm", {"stock_available": True}).status == 200
 
     def test_remember_missing_stock_until_it_is_available(self, stripe: SandboxControl) -> None:
         shop = open_shop("acme", confirm="manual")
         order_id, key = shop.bought(), new_key()
 
         responses = [
-            shop.ask(order_id, "confirm", body, key=key if body else "")
+            shop.order_action(order_id, "confirm", body, key=key if body else "")
             for body in ({"stock_available": False}, None, {"stock_available": False}, None)
         ]
 
         assert [response.status for response in responses] == [409] * 4
         assert all("stock" in response.json()["violations"][0] for response in responses)
-        assert shop.ask(order_id, "confirm", {"stock_available": True}).status == 200
+        assert shop.order_action(order_id, "confirm", {"stock_available": True}).status == 200
 
     @pytest.mark.slow
     def test_do_not_follow_a_capture_while_stock_is_missing(
@@ -70,11 +70,12 @@ class TestShippingAndConfirming:
     ) -> None:
         missing, in_stock = acme.bought(capture="manual"), acme.bought(capture="manual")
         for order_id in (missing, in_stock):
-            assert acme.ask(order_id, "confirm", {"stock_available": False}).status == 409
-        assert acme.ask(in_stock, "confirm", {"stock_available": True}).status == 409
+            assert acme.order_action(order_id, "confirm", {"stock_available": False}).status == 409
+        assert acme.order_action(in_stock, "confirm", {"stock_available": True}).status == 409
 
         captured = [
-            acme.ask(order_id, "capture").json()["order"] for order_id in (missing, in_stock)
+            acme.order_action(order_id, "capture").json()["order"]
+            for order_id in (missing, in_stock)
         ]
 
         assert [order["payment"]["status"] for order in captured] == ["captured"] * 2

@@ -8,7 +8,7 @@ from orders.models import Order, ShippingOption
 from orders.reports.exports import order_rows
 from orders.tasks import announce_changed_holds
 from tests.order_requests import decide, requested
-from tests.orders.merchants.test_set_merchant import told
+from tests.orders.merchants.test_set_merchant import run_set_merchant
 from tests.people import member_of
 from tests.shop import new_key
 from tests.stores import add_download, add_product, items, open_cart
@@ -77,12 +77,16 @@ def test_every_place_shows_a_pending_cancellation(acme):
 @pytest.mark.fast
 @pytest.mark.parametrize(("setting", "status"), [("payment", 200), ("all", 409)])
 def test_the_setting_decides_whether_a_new_hold_stops_the_api(acme, setting, status):
-    told(acme.id, f"--shipping-holds={setting}")
+    run_set_merchant(acme.id, f"--shipping-holds={setting}")
     order_id = acme.bought(**BEANS_AND_MUGS)
     requested(acme, order_id)
 
-    other = acme.ask(order_id, "ship", {"line_items": units(1), "despite_holds": ["disputed"]})
-    named = acme.ask(order_id, "ship", {"despite_holds": ["cancellation_requested", "inquiry"]})
+    other = acme.order_action(
+        order_id, "ship", {"line_items": units(1), "despite_holds": ["disputed"]}
+    )
+    named = acme.order_action(
+        order_id, "ship", {"despite_holds": ["cancellation_requested", "inquiry"]}
+    )
 
     assert (other.status, named.status, codes(named.json())) == (status, 200, [])
     assert overrides(acme, order_id) == [["cancellation_requested"]]
@@ -90,19 +94,19 @@ def test_the_setting_decides_whether_a_new_hold_stops_the_api(acme, setting, sta
 
 @pytest.mark.parametrize("despite", ["disputed", ["everything"], [None], None, [["inquiry"]]])
 def test_despite_holds_is_a_list_of_codes(acme, despite):
-    assert acme.ask(acme.bought(), "ship", {"despite_holds": despite}).status == 400
+    assert acme.order_action(acme.bought(), "ship", {"despite_holds": despite}).status == 400
 
 
 def test_a_partial_capture_is_held_until_it_is_assigned(acme):
     order_id, manager = acme.bought(**BEANS_AND_MUGS, capture="manual"), member_of(acme, "manager")
 
-    capture = acme.ask(order_id, "capture", {"amount": 3000}).json()
+    capture = acme.order_action(order_id, "capture", {"amount": 3000}).json()
     manager.send(preview(manager, order_id), {})
 
     assert codes(capture["order"]) == announced(order_id)[-1] == ["amount_unassigned"]
     assert acme.order(order_id)["shipments"] == []
     assert f"/orders/{order_id}/assign" in manager.see(f"/orders/{order_id}")
-    assert acme.ask(order_id, "assign", {"line_items": units(0, 2)}).status == 200
+    assert acme.order_action(order_id, "assign", {"line_items": units(0, 2)}).status == 200
     assert announced(order_id)[-1] == []
     manager.send(preview(manager, order_id), {})
     assert acme.order(order_id)["shipments"][0]["line_items"] == units(2)
@@ -113,14 +117,14 @@ def test_a_partial_capture_is_held_until_it_is_assigned(acme):
     ("amount", "holds", "status"), [(900, ["amount_unassigned"], 409), (899, [], 200)]
 )
 def test_a_dashboard_refund_holds_from_the_cheapest_unit_on(acme, stripe, amount, holds, status):
-    told(acme.id, "--shipping-holds=all")
+    run_set_merchant(acme.id, "--shipping-holds=all")
     order_id = acme.bought(**BEANS_AND_MUGS)
 
-    acme.refund_at_the_desk(stripe, order_id, amount)
+    acme.refund_in_dashboard(stripe, order_id, amount)
     acme.deliver_events()
 
     assert codes(acme.order(order_id)) == announced(order_id)[-1] == holds
-    assert acme.ask(order_id, "ship").status == status
+    assert acme.order_action(order_id, "ship").status == status
 
 
 def test_the_form_overrides_only_the_holds_that_it_showed(acme):
@@ -128,7 +132,7 @@ def test_the_form_overrides_only_the_holds_that_it_showed(acme):
     requested(acme, order_id)
     path = f"/orders/{order_id}/ship"
     form = manager.opens(path, despite_cancellation="on")
-    acme.ask(order_id, "refund", {"amount": 1800})
+    acme.order_action(order_id, "refund", {"amount": 1800})
 
     assert "Ship despite the unassigned amount" in form.send().text
     assert acme.order(order_id)["shipments"] == []
@@ -139,7 +143,7 @@ def test_the_form_overrides_only_the_holds_that_it_showed(acme):
 
 def test_a_batch_overrides_only_the_holds_that_it_showed(acme):
     order_id, manager = acme.bought(**BEANS_AND_MUGS), member_of(acme, "manager")
-    acme.ask(order_id, "refund", {"amount": 1800})
+    acme.order_action(order_id, "refund", {"amount": 1800})
     batch = preview(manager, order_id)
     tick = manager.form(batch, anyway="1")
     requested(acme, order_id)
@@ -164,7 +168,7 @@ def test_only_the_merchant_learns_of_fraud_and_duplicates(acme, stripe):
 
     assert announced(second) == [["fraud_warning"], ["fraud_warning", "likely_duplicate"]]
     assert codes(acme.get(f"{{m}}/orders/{second}", role="agent").json()) == []
-    acme.ask(second, "refund")
+    acme.order_action(second, "refund")
     announce_changed_holds()
     assert announced(first) == [["likely_duplicate"], []]
 
@@ -173,7 +177,7 @@ def test_an_address_request_holds_until_it_is_decided(acme):
     order_id = acme.bought(**BEANS_AND_MUGS)
     body = {"type": "address", "shipping_address": ADDRESS | {"line1": "3 New Road"}}
 
-    request = acme.ask(order_id, "requests", body, role="agent").json()
+    request = acme.order_action(order_id, "requests", body, role="agent").json()
     assert codes(acme.order(order_id)) == ["address_requested"]
     assert decide(acme, request, "decline").status == 200
 
@@ -199,7 +203,7 @@ def test_only_a_parcel_needs_an_address(acme, sku, is_pickup, holds):
     ).json()
 
     assert codes(order) == holds
-    acme.ask(order["order_id"], "shipping", {"shipping_address": ADDRESS})
+    acme.order_action(order["order_id"], "shipping", {"shipping_address": ADDRESS})
     assert announced(order["order_id"]) == [[]]
 
 

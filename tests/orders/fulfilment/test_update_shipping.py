@@ -26,12 +26,14 @@ class TestUpdateShipping:
         checkout, key = acme.checkout(shipping_address=WRONG), new_key()
         purchase = acme.complete(checkout, key)
         order_id = purchase.json()["order_id"]
-        acme.ask(order_id, "ship", PARCEL)
+        acme.order_action(order_id, "ship", PARCEL)
         changes, correction = {"tracking_number": "JD0000222", "shipping_address": RIGHT}, new_key()
 
-        first, retry = (acme.ask(order_id, "shipping", changes, key=correction) for _ in range(2))
-        unchanged = acme.ask(order_id, "shipping", changes)
-        reused = acme.ask(order_id, "shipping", {"carrier": "UPS"}, key=correction)
+        first, retry = (
+            acme.order_action(order_id, "shipping", changes, key=correction) for _ in range(2)
+        )
+        unchanged = acme.order_action(order_id, "shipping", changes)
+        reused = acme.order_action(order_id, "shipping", {"carrier": "UPS"}, key=correction)
 
         assert (first.status, unchanged.status, retry.json()) == (200, 200, first.json())
         assert reused.json()["code"] == "idempotency_key_reused"
@@ -56,10 +58,10 @@ class TestUpdateShipping:
     def test_changes_only_the_address_before_shipping(self, acme: Shop) -> None:
         order_id = acme.bought()
 
-        early = acme.ask(order_id, "shipping", PARCEL)
-        address = acme.ask(order_id, "shipping", {"shipping_address": RIGHT})
-        acme.ask(order_id, "refund")
-        late = acme.ask(order_id, "shipping", {"shipping_address": WRONG})
+        early = acme.order_action(order_id, "shipping", PARCEL)
+        address = acme.order_action(order_id, "shipping", {"shipping_address": RIGHT})
+        acme.order_action(order_id, "refund")
+        late = acme.order_action(order_id, "shipping", {"shipping_address": WRONG})
 
         assert (early.status, address.status, late.status) == (409, 200, 409)
         assert "never shipped" in late.json()["detail"]
@@ -67,12 +69,14 @@ class TestUpdateShipping:
 
     def test_rejects_bad_input_and_clears_with_null(self, acme: Shop) -> None:
         order_id, damaged = acme.bought(), {"tracking_number": "7.94613E+11"}
-        assert "scientific notation" in acme.ask(order_id, "ship", damaged).json()["detail"]
-        acme.ask(order_id, "ship", PARCEL)
+        assert (
+            "scientific notation" in acme.order_action(order_id, "ship", damaged).json()["detail"]
+        )
+        acme.order_action(order_id, "ship", PARCEL)
 
         for body in ({}, damaged, {"tracking": "1"}, {"shipping_address": {"city": "Truro"}}):
-            assert acme.ask(order_id, "shipping", body).status == 400, body
-        assert acme.ask(order_id, "shipping", {"carrier": None}).status == 200
+            assert acme.order_action(order_id, "shipping", body).status == 400, body
+        assert acme.order_action(order_id, "shipping", {"carrier": None}).status == 200
 
         order = Order.objects.get(id=order_id)
         assert (order.carrier, order.tracking_number) == (None, "JD0000111")

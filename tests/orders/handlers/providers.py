@@ -12,7 +12,7 @@ from django.test import override_settings
 
 from orders.handlers.registry import handler_for
 from orders.models import Merchant
-from tests.giving_up import giving_up
+from tests.client_timeout import client_timeout
 from tests.shop import Shop
 from tests.variants import STRIPE, Variant
 
@@ -81,7 +81,7 @@ class Provider:
                 yield
         else:
             self.simulator.fault(**FAULTS[failure], kind="read" if on_read else list(KINDS))
-            with giving_up(self.control, self.simulator.account, self.variant.handler):
+            with client_timeout(self.control, self.simulator.account, self.variant.handler):
                 yield
 
     @contextmanager
@@ -95,7 +95,7 @@ class Provider:
             while self.simulator.requests(state="in_progress"):
                 pass
 
-        with giving_up(self.control, self.simulator.account, self.variant.handler):
+        with client_timeout(self.control, self.simulator.account, self.variant.handler):
             yield release
 
     def deliver_events(self):

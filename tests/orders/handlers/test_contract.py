@@ -10,7 +10,7 @@ from django.conf import settings
 
 from orders.handlers.base import PROVIDER, REFUND_PENDING, Result
 from tests import proof
-from tests.orders.handlers.acts import HandlerCall
+from tests.orders.handlers.calls import HandlerCall
 from tests.orders.handlers.providers import FAILURES, KINDS
 from tests.variants import VARIANTS
 

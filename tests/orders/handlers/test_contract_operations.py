@@ -15,7 +15,7 @@ from orders.handlers.base import (
     REFUND_PENDING,
     Result,
 )
-from tests.orders.handlers.acts import HandlerCall, paid, paid_with_slow_refunds
+from tests.orders.handlers.calls import HandlerCall, paid, paid_with_slow_refunds
 
 pytestmark = pytest.mark.slow
 

@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from orders.handlers.base import ProviderUnreadable
-from tests.orders.handlers.acts import HandlerCall, paid, paid_with_slow_refunds
+from tests.orders.handlers.calls import HandlerCall, paid, paid_with_slow_refunds
 
 pytestmark = pytest.mark.slow
 

@@ -15,9 +15,9 @@ def test_orders_and_events_agree_with_the_provider(stripe, variant):
     refunded, captured, voided = shop.buy(), shop.buy(capture="manual"), shop.buy(capture="manual")
     shop.catch_up()
 
-    shop.ask(refunded, "refund", {"amount": 1000})
-    shop.ask(captured, "capture", {"amount": 2000})
-    shop.ask(voided, "void")
+    shop.order_action(refunded, "refund", {"amount": 1000})
+    shop.order_action(captured, "capture", {"amount": 2000})
+    shop.order_action(voided, "void")
     shop.catch_up()
 
     orders = [shop.order(order_id) for order_id in (refunded, captured, voided)]

@@ -11,7 +11,7 @@ from django.test import override_settings
 
 from orders.handlers.base import Result
 from orders.sandbox.client import SandboxControl
-from tests.orders.handlers.acts import HandlerCall, paid
+from tests.orders.handlers.calls import HandlerCall, paid
 from tests.orders.handlers.providers import Provider
 from tests.patience import PATIENCE
 

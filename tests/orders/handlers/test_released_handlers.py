@@ -19,7 +19,7 @@ from orders.reconciliation.read_balances import read_balance
 from orders.reconciliation.reconcile_provider import reconcile_provider
 from orders.reports.money_movements import known_until
 from tests.orders.api.intents import make_intent
-from tests.orders.api.problems import why
+from tests.orders.api.problems import unknown_reason
 from tests.orders.handlers.examplepay import v0_1
 from tests.people import member_of
 from tests.shop import Shop, new_key
@@ -42,7 +42,7 @@ class ExampleShop(Shop):
     def complete(self, checkout_id, key, pm="pm_card_visa"):
         return super().complete(checkout_id, key, payment={"handler": "examplepay", "token": pm})
 
-    def hear(self, event):
+    def post_event(self, event):
         raw = json.dumps(event).encode()
         headers = {"Example-Signature": hmac.new(b"whsec_test", raw, sha256).hexdigest()}
         return self.call("POST", f"/handlers/examplepay/{self.id}/events", raw=raw, headers=headers)
@@ -62,7 +62,7 @@ def prepare(shop, action):
         checkout = shop.checkout()
         return lambda: shop.complete(checkout, key)
     order = shop.bought(capture="automatic" if action == "refund" else "manual")
-    return lambda: shop.ask(order, action, key=key)
+    return lambda: shop.order_action(order, action, key=key)
 
 
 class TestEveryRelease:
@@ -78,10 +78,10 @@ class TestEveryRelease:
     def test_charges_captures_refunds_and_voids(self, shop, stripe):
         order = shop.bought(capture="manual")
 
-        assert shop.ask(order, "capture", {"amount": 1000}).status == 400
-        assert shop.ask(order, "capture").status == 200
-        assert shop.ask(order, "refund", {"amount": 1000}).status == 200
-        assert shop.ask(shop.bought(capture="manual"), "void").status == 200
+        assert shop.order_action(order, "capture", {"amount": 1000}).status == 400
+        assert shop.order_action(order, "capture").status == 200
+        assert shop.order_action(order, "refund", {"amount": 1000}).status == 200
+        assert shop.order_action(shop.bought(capture="manual"), "void").status == 200
         assert shop.complete(shop.checkout(), new_key(), "pm_card_chargeDeclined").status == 402
         assert member_of(shop, "viewer").client.get(f"/orders/{order}").status_code == 200
         summary = stripe.summary(shop.account)
@@ -110,16 +110,16 @@ class TestEveryRelease:
     def test_applies_events(self, shop, stripe):
         assert shop.complete(shop.checkout(), new_key(), "pm_sandbox_drop_after").status == 202
 
-        shop.hear_all(stripe, "payment_intent.succeeded")
+        shop.post_events(stripe, "payment_intent.succeeded")
         order = shop.orders()[0]["order_id"]
-        shop.refund_at_the_desk(stripe, order, 700)
-        shop.hear_all(stripe, "charge.refunded")
+        shop.refund_in_dashboard(stripe, order, 700)
+        shop.post_events(stripe, "charge.refunded")
 
         assert shop.order(order)["amount_refunded"] == 700
 
     def test_reconciles(self, shop, stripe):
         order, now = shop.bought(), timezone.now()
-        shop.refund_at_the_desk(stripe, order, 700)
+        shop.refund_in_dashboard(stripe, order, 700)
         orphan = make_intent(stripe, shop, "op_lost")
 
         differences = reconcile_provider(
@@ -145,7 +145,7 @@ class TestWithoutClockAccountAndBalance:
 
         for _ in range(2):
             shop.let_time_pass(3 * 86_400)
-            assert why(send()) == "time_unknown"
+            assert unknown_reason(send()) == "time_unknown"
         operation = Operation.objects.get(merchant=shop.id)
         assert impossible_verdicts(operation, look_up.ask(operation)) == {}
 
@@ -158,7 +158,7 @@ class TestWithoutClockAccountAndBalance:
         send()
 
         shop.let_time_pass(3600)
-        assert why(send()) == "provider_error"
+        assert unknown_reason(send()) == "provider_error"
         shop.let_time_pass(86_400)
         assert send().status == 402
 

@@ -8,7 +8,7 @@ from orders.handlers.base import Result
 from orders.handlers.stripe import StripeHandler
 from orders.models import Merchant
 from orders.sandbox.client import SandboxControl
-from tests.orders.handlers.acts import HandlerCall
+from tests.orders.handlers.calls import HandlerCall
 from tests.orders.handlers.providers import Provider
 
 pytestmark = pytest.mark.slow

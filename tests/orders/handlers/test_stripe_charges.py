@@ -12,7 +12,7 @@ import pytest
 from orders.handlers import connections
 from orders.handlers.base import Result
 from orders.handlers.payment_forms import OrderDetails
-from tests.orders.handlers.acts import HandlerCall
+from tests.orders.handlers.calls import HandlerCall
 from tests.patience import PATIENCE
 from tests.shop import new_key
 from tests.threads import Threads

@@ -13,7 +13,7 @@ from stripe import StripeError
 from orders.handlers.base import Result
 from orders.handlers.stripe.errors import outcome_of_error
 from orders.handlers.stripe.rejections import charge_rejection, modification_rejection
-from tests.orders.handlers.acts import HandlerCall
+from tests.orders.handlers.calls import HandlerCall
 from tests.orders.handlers.error_classes import (
     DECLINED,
     MAY_COMPLETE_LATE,

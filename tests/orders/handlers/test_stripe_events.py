@@ -11,7 +11,7 @@ from django.utils import timezone
 
 from orders.handlers.base import ForgedEvent, ProviderEventData, Result
 from orders.sandbox.stripe.signatures import signature
-from tests.orders.handlers.acts import HandlerCall, paid
+from tests.orders.handlers.calls import HandlerCall, paid
 from tests.orders.handlers.providers import Provider
 
 pytestmark = pytest.mark.slow

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from orders.handlers.base import Result
-from tests.orders.handlers.acts import HandlerCall, paid, paid_with_slow_refunds
+from tests.orders.handlers.calls import HandlerCall, paid, paid_with_slow_refunds
 from tests.orders.handlers.providers import KINDS
 
 pytestmark = pytest.mark.slow

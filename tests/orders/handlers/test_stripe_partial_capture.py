@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from orders.handlers.base import Result
-from tests.orders.handlers.acts import HandlerCall
+from tests.orders.handlers.calls import HandlerCall
 
 pytestmark = pytest.mark.slow
 

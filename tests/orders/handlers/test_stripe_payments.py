@@ -8,7 +8,7 @@ import pytest
 
 from orders.handlers.base import Result
 from orders.sandbox.client import SandboxControl
-from tests.orders.handlers.acts import HandlerCall, paid
+from tests.orders.handlers.calls import HandlerCall, paid
 from tests.orders.handlers.providers import Provider
 
 pytestmark = pytest.mark.slow

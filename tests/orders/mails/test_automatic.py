@@ -14,8 +14,8 @@ from orders.models import Merchant
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.payments import payment_of
 from tests.orders.mails.servers import MailServer, text_of
-from tests.orders.mails.test_notices import received, with_address
-from tests.orders.merchants.test_set_merchant import told
+from tests.orders.mails.test_notices import add_email, received
+from tests.orders.merchants.test_set_merchant import run_set_merchant
 from tests.people import member_of
 from tests.shop import Shop, new_key
 
@@ -39,7 +39,7 @@ def deliver_twice(shop: Shop) -> None:
 class TestAnAutomaticReceipt:
     @pytest.mark.fast
     def test_is_sent_once_and_replies_go_to_the_shop(self, acme: Shop, mails: MailServer) -> None:
-        told(acme.id, "--receipts=automatic", "--support-email=hilfe@straße.de")
+        run_set_merchant(acme.id, "--receipts=automatic", "--support-email=hilfe@straße.de")
         order_id = acme.bought(buyer=BUYER)
         acme.bought(buyer={"name": "No email"})
 
@@ -52,17 +52,17 @@ class TestAnAutomaticReceipt:
         assert "Receipt sent to bo@example.com" in page
 
     def test_waits_for_the_capture(self, acme: Shop, mails: MailServer) -> None:
-        told(acme.id, "--buyer-updates=off")
+        run_set_merchant(acme.id, "--buyer-updates=off")
         order_id = acme.bought(buyer=BUYER, capture="manual")
         assert received(mails, BUYER["email"]) == []
 
-        acme.ask(order_id, "capture", {"amount": 2000})
+        acme.order_action(order_id, "capture", {"amount": 2000})
 
         [mail] = received(mails, BUYER["email"])
         assert "Paid: 20.00 USD" in mail
 
     def test_costs_nothing_when_it_is_off(self, acme: Shop, mails: MailServer) -> None:
-        told(acme.id, "--receipts=manual")
+        run_set_merchant(acme.id, "--receipts=manual")
         acme.bought(buyer=BUYER)
 
         assert not OutboxEvent.objects.filter(merchant=acme.id, topic=MAIL_DUE).exists()
@@ -75,7 +75,7 @@ class TestReceiptSettings:
 
         rejected = manager.send(path, {"support_email": "help@acme", "receipts": "automatic"})
         assert (rejected.status_code, 'value="help@acme"' in rejected.text) == (400, True)
-        assert "valid email" in told(acme.id, "--support-email=a@b.de\nBcc: c@d.de")
+        assert "valid email" in run_set_merchant(acme.id, "--support-email=a@b.de\nBcc: c@d.de")
         assert stored.get(id=acme.id) == ("", True)
 
         form = {"support_email": "help@acme.com", "receipts": "automatic"}
@@ -83,7 +83,7 @@ class TestReceiptSettings:
         manager.send(path, form)
         assert stored.get(id=acme.id) == ("help@acme.com", True)
 
-        told(acme.id, "--support-email=", "--receipts=manual")
+        run_set_merchant(acme.id, "--support-email=", "--receipts=manual")
         assert stored.get(id=acme.id) == ("", False)
 
 
@@ -91,13 +91,13 @@ class TestManagers:
     def test_get_one_email_for_an_inquiry_and_one_for_its_dispute(
         self, acme: Shop, stripe: SandboxControl, mails: MailServer
     ) -> None:
-        viewer, manager = (with_address(member_of(acme, role)) for role in ("viewer", "manager"))
+        viewer, manager = (add_email(member_of(acme, role)) for role in ("viewer", "manager"))
         order_id = acme.bought(metadata=NUMBER)
         dispute = stripe.dispute(payment_of(acme, order_id), reason="inquiry")
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
         for status in ("needs_response", "under_review", "lost"):
             stripe.move_dispute(dispute["id"], status)
-            acme.hear_all(stripe)
+            acme.post_events(stripe)
             deliver_twice(acme)
 
         inquiry, chargeback = received(mails, manager)
@@ -112,16 +112,16 @@ class TestManagers:
     def test_get_one_email_for_a_failed_refund(
         self, acme: Shop, stripe: SandboxControl, mails: MailServer, origin: str
     ) -> None:
-        manager = with_address(member_of(acme, "manager"))
+        manager = add_email(member_of(acme, "manager"))
         order_id = acme.bought(origin.replace("dashboard", "pm_card_visa"), metadata=NUMBER)
         if origin == "dashboard":
-            reference = acme.refund_at_the_desk(stripe, order_id, 1000)["id"]
-            acme.hear_all(stripe, "refund.created")
+            reference = acme.refund_in_dashboard(stripe, order_id, 1000)["id"]
+            acme.post_events(stripe, "refund.created")
         else:
-            reference = acme.ask(order_id, "refund", {"amount": 1000}).json()["reference"]
+            reference = acme.order_action(order_id, "refund", {"amount": 1000}).json()["reference"]
         stripe.end_refund(reference, "failed", failure_reason="expired_or_canceled_card")
 
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
         deliver_twice(acme)
 
         [mail] = received(mails, manager)
@@ -133,10 +133,10 @@ class TestManagers:
     def test_get_an_email_for_an_unsent_refund_unless_a_retry_succeeds(
         self, acme: Shop, stripe: SandboxControl, mails: MailServer, attempts: int, emails: int
     ) -> None:
-        manager, order_id, key = with_address(member_of(acme, "manager")), acme.bought(), new_key()
+        manager, order_id, key = add_email(member_of(acme, "manager")), acme.bought(), new_key()
         stripe.fault("rate_limited", account=acme.account, method="POST", times=2)
         for _ in range(attempts):
-            acme.ask(order_id, "refund", {"amount": 1000}, key=key)
+            acme.order_action(order_id, "refund", {"amount": 1000}, key=key)
 
         deliver_twice(acme)
 

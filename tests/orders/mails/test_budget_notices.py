@@ -91,7 +91,7 @@ def test_an_authorisation_that_is_found_late_is_reported(acme, assistant, mails,
 
     [mail] = new_mails(acme, mails)
     assert "has not been charged yet" in text_of(mail)
-    acme.ask(Operation.objects.get(checkout=cart).order_id, "capture", {})
+    acme.order_action(Operation.objects.get(checkout=cart).order_id, "capture", {})
     [mail] = new_mails(acme, mails)
     assert "Your receipt" in mail["Subject"]
 

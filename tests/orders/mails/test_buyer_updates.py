@@ -12,8 +12,8 @@ from tests.order_requests import decide, requested, shipped_items
 from tests.orders.erasure.scans import erase
 from tests.orders.mails.servers import text_of
 from tests.orders.mails.test_automatic import deliver_twice
-from tests.orders.mails.test_notices import with_address
-from tests.orders.merchants.test_set_merchant import told
+from tests.orders.mails.test_notices import add_email
+from tests.orders.merchants.test_set_merchant import run_set_merchant
 from tests.orders.stores.test_sync import connect
 from tests.orders.stores.woocommerce.samples import ADDRESS
 from tests.people import member_of
@@ -36,7 +36,7 @@ def buy_from_store(shop, **fields):
 
 
 def test_the_order_each_parcel_and_each_refund(acme, mails, stripe):
-    told(acme.id, "--seller-address=Acme Ltd\n1 High Street", "--tax-number=GB 123")
+    run_set_merchant(acme.id, "--seller-address=Acme Ltd\n1 High Street", "--tax-number=GB 123")
     order_id = buy_items(acme)
     [receipt] = new_mails(acme, mails)
     assert receipt.startswith("[Test] Your receipt from Acme, order #1001")
@@ -46,7 +46,7 @@ def test_the_order_each_parcel_and_each_refund(acme, mails, stripe):
     parcel = {"line_items": units(2), "carrier": "<b>Post", "tracking_number": "AB1"}
     parcel["tracking_url"] = "https://post.example/?a=1&b=2"
     for _ in range(2):
-        assert acme.ask(order_id, "ship", parcel, key="ship").status == 200
+        assert acme.order_action(order_id, "ship", parcel, key="ship").status == 200
     [shipped] = new_mails(acme, mails)
     assert shipped.startswith("[Test] Part of your order #1001 from Acme has shipped")
     assert "2 × The mug" in shipped
@@ -56,9 +56,11 @@ def test_the_order_each_parcel_and_each_refund(acme, mails, stripe):
     assert mails.received[0]["From"].startswith("Acme <")
 
     for _ in range(2):
-        acme.ask(order_id, "refund", {"line_items": units(1), "reason": "Liar"}, key="refund")
-    acme.refund_at_the_desk(stripe, order_id, 500)
-    acme.hear_all(stripe)
+        acme.order_action(
+            order_id, "refund", {"line_items": units(1), "reason": "Liar"}, key="refund"
+        )
+    acme.refund_in_dashboard(stripe, order_id, 500)
+    acme.post_events(stripe)
     by_item, at_provider = sorted(new_mails(acme, mails), key=lambda mail: "9.99" not in mail)
     assert by_item.startswith("[Test] Refund of 9.99 USD for your order #1001 from Acme")
     assert "1 × The mug: 9.99 USD" in by_item
@@ -66,7 +68,7 @@ def test_the_order_each_parcel_and_each_refund(acme, mails, stripe):
     assert "Refund of 5.00 USD" in at_provider
     assert "mug" not in at_provider
 
-    acme.hear_all(stripe)
+    acme.post_events(stripe)
     assert new_mails(acme, mails) == []
     history = member_of(acme, "viewer").see(f"/orders/{order_id}")
     for name in ("Receipt", "Shipping confirmation", "Refund confirmation"):
@@ -79,7 +81,7 @@ def test_an_authorised_order_is_confirmed_and_its_capture_gets_the_receipt(acme,
     assert "has not been charged yet" in confirmation
     assert "receipt" not in confirmation.splitlines()[0]
 
-    acme.ask(order_id, "capture")
+    acme.order_action(order_id, "capture")
     [receipt] = new_mails(acme, mails)
     assert "Paid: 35.00 USD" in receipt
 
@@ -87,35 +89,35 @@ def test_an_authorised_order_is_confirmed_and_its_capture_gets_the_receipt(acme,
 def test_a_refund_is_reported_only_once_it_has_succeeded(acme, mails, stripe):
     order_id = buy_items(acme, "pm_card_pendingRefund")
     new_mails(acme, mails)
-    ours = acme.ask(order_id, "refund", {"amount": 100}).json()["reference"]
-    external, failing = (acme.refund_at_the_desk(stripe, order_id, n)["id"] for n in (200, 300))
-    acme.hear_all(stripe)
+    ours = acme.order_action(order_id, "refund", {"amount": 100}).json()["reference"]
+    external, failing = (acme.refund_in_dashboard(stripe, order_id, n)["id"] for n in (200, 300))
+    acme.post_events(stripe)
     assert new_mails(acme, mails) == []
 
     for refund, status in ((ours, "succeeded"), (external, "succeeded"), (failing, "failed")):
         stripe.end_refund(refund, status)
-    acme.hear_all(stripe)
+    acme.post_events(stripe)
 
     subjects = sorted(mail[:25] for mail in new_mails(acme, mails))
     assert subjects == ["[Test] Refund of 1.00 USD", "[Test] Refund of 2.00 USD"]
 
 
 def test_turning_updates_on_reports_nothing_old(acme, mails, stripe):
-    told(acme.id, "--receipts=manual", "--buyer-updates=off")
+    run_set_merchant(acme.id, "--receipts=manual", "--buyer-updates=off")
     order_id = buy_items(acme)
-    acme.ask(order_id, "ship", {"line_items": units(1)})
-    acme.ask(order_id, "refund", {"amount": 100})
-    acme.refund_at_the_desk(stripe, order_id, 200)
-    acme.hear_all(stripe)
+    acme.order_action(order_id, "ship", {"line_items": units(1)})
+    acme.order_action(order_id, "refund", {"amount": 100})
+    acme.refund_in_dashboard(stripe, order_id, 200)
+    acme.post_events(stripe)
     stripe.shift_clock(-timedelta(days=5).total_seconds())
     try:
-        acme.refund_at_the_desk(stripe, order_id, 300)
+        acme.refund_in_dashboard(stripe, order_id, 300)
     finally:
         stripe.right_clock()
 
-    told(acme.id, "--receipts=automatic", "--buyer-updates=on")
-    acme.hear_all(stripe)
-    acme.ask(order_id, "ship")
+    run_set_merchant(acme.id, "--receipts=automatic", "--buyer-updates=on")
+    acme.post_events(stripe)
+    acme.order_action(order_id, "ship")
 
     assert acme.order(order_id)["amount_refunded"] == 600
     [mail] = new_mails(acme, mails)
@@ -124,8 +126,8 @@ def test_turning_updates_on_reports_nothing_old(acme, mails, stripe):
 
 def test_an_erased_buyer_gets_nothing(acme, mails):
     order_id = buy_items(acme)
-    acme.ask(order_id, "ship")
-    acme.ask(order_id, "refund")
+    acme.order_action(order_id, "ship")
+    acme.order_action(order_id, "refund")
 
     erase(acme.id, "--email", BUYER["email"], "--yes", "--force")
 
@@ -133,7 +135,7 @@ def test_an_erased_buyer_gets_nothing(acme, mails):
 
 
 def test_managers_are_notified_of_a_request_and_the_buyer_of_the_decision(acme, mails):
-    manager = with_address(member_of(acme, "manager"))
+    manager = add_email(member_of(acme, "manager"))
     request = requested(acme, shipped_items(acme), 1, reason="Chipped")
     [notice] = new_mails(acme, mails, manager)
     assert notice.startswith("[Test] Return requested for order #1001")
@@ -150,7 +152,7 @@ def test_buyer_is_notified_when_shipping_or_a_void_closes_a_cancellation(acme, m
     shipped, voided = buy_items(acme), acme.bought(buyer=BUYER, capture="manual")
     for order_id, action in ((shipped, "ship"), (voided, "void")):
         requested(acme, order_id)
-        acme.ask(order_id, action)
+        acme.order_action(order_id, action)
     new_mails(acme, mails)
 
     close_requests()
@@ -168,7 +170,7 @@ def test_a_parcel_with_all_goods_is_the_whole_order_despite_a_download(acme, mai
     order_id = buy_items(acme)
     new_mails(acme, mails)
 
-    acme.ask(order_id, "ship", {"line_items": units(3)})
+    acme.order_action(order_id, "ship", {"line_items": units(3)})
 
     [mail] = new_mails(acme, mails)
     assert mail.startswith("[Test] Your order #1001 from Acme has shipped")
@@ -179,9 +181,9 @@ def test_sends_only_the_emails_that_woocommerce_does_not(acme, mails, woo):
     woo.add_shipping("Standard", "5.00")
     ours, theirs, untracked = (buy_from_store(acme) for _ in range(3))
     sync_due()
-    acme.ask(untracked, "ship")
-    acme.ask(ours, "refund", {"amount": 100})
-    acme.ask(ours, "ship", {"tracking_number": "AB1"})
+    acme.order_action(untracked, "ship")
+    acme.order_action(ours, "refund", {"amount": 100})
+    acme.order_action(ours, "ship", {"tracking_number": "AB1"})
     woo.complete(acme.order(theirs)["number"])
     StoreOrder.wake(StoreOrder.objects.filter(order=theirs))
     sync_due()

@@ -9,14 +9,14 @@ from orders.clock import database_now
 from tests.cards import new_card, run_outbox, run_periodic_sync
 from tests.mandates import change_mandate
 from tests.orders.mails.test_automatic import deliver_twice
-from tests.orders.mails.test_notices import received, with_address
+from tests.orders.mails.test_notices import add_email, received
 from tests.people import member_of
 
 pytestmark = pytest.mark.slow
 
 
 def test_each_automatic_freeze_is_mailed_once_with_its_reason(acme, mails, monkeypatch):
-    manager = with_address(member_of(acme, "manager"))
+    manager = add_email(member_of(acme, "manager"))
     expires_at = database_now() + timedelta(hours=1)
     expired = new_card(acme, expires_at=expires_at.isoformat())
     over, excess, deactivated, stuck, quiet = (new_card(acme, max_total=5000) for _ in range(5))

@@ -8,8 +8,8 @@ from orders.models import Mail, ProviderCredential
 from tests.buyer import Tab, add_public_keys
 from tests.orders.handlers.adyen import support as adyen
 from tests.orders.mails.test_buyer_updates import new_mails
-from tests.orders.mails.test_notices import with_address
-from tests.orders.merchants.test_set_merchant import told
+from tests.orders.mails.test_notices import add_email
+from tests.orders.merchants.test_set_merchant import run_set_merchant
 from tests.people import member_of
 from tests.protocols.entry_points import ENTRY_POINTS
 from tests.shop import new_key, open_shop
@@ -19,13 +19,13 @@ pytestmark = pytest.mark.slow
 
 
 def manager_of(shop):
-    return with_address(member_of(shop, "manager"))
+    return add_email(member_of(shop, "manager"))
 
 
 def test_new_orders_are_optional(acme, mails):
     manager = manager_of(acme)
     acme.bought()
-    told(acme.id, "--new-order-emails=on")
+    run_set_merchant(acme.id, "--new-order-emails=on")
     order_id = acme.bought()
 
     [mail] = new_mails(acme, mails, manager)

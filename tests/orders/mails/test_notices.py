@@ -9,19 +9,19 @@ from django.contrib.auth.models import User
 
 from idempotency.delivery import deliver_due
 from orders.models import Mail
-from tests.orders.admin.conftest import asked_by, order_of, step
+from tests.orders.admin.conftest import decision_path, order_of, refund_request_by
 from tests.orders.mails.servers import MailServer, text_of
 from tests.orders.models.webhooks import an_endpoint
 from tests.orders.webhooks.receivers import receiver
 from tests.orders.webhooks.sending import send_due
-from tests.orders.webhooks.test_send import tell
+from tests.orders.webhooks.test_send import emit_events
 from tests.people import Person, member_of, staff_of
 from tests.shop import Shop
 
 pytestmark = pytest.mark.slow
 
 
-def with_address(person: Person) -> str:
+def add_email(person: Person) -> str:
     """Give a user a unique email address, and return it."""
     address = f"{person.username}@example.com"
     User.objects.filter(username=person.username).update(email=address)
@@ -39,9 +39,9 @@ def received(mails: MailServer, recipient: str) -> list[str]:
 class TestARequestedRefund:
     def test_notifies_only_approvers(self, acme: Shop, mails: MailServer) -> None:
         support, finance, auditor = (staff_of(group) for group in ("support", "finance", "auditor"))
-        addresses = [with_address(person) for person in (support, finance, auditor)]
+        addresses = [add_email(person) for person in (support, finance, auditor)]
 
-        request = asked_by(support, order_of(acme))
+        request = refund_request_by(support, order_of(acme))
 
         [mail] = received(mails, addresses[1])
         assert mail.startswith("[Test] Refund of 35.00 USD needs approval")
@@ -60,10 +60,10 @@ class TestARequestedRefund:
         self, acme: Shop, mails: MailServer, action: str, fields: dict[str, str], expected: str
     ) -> None:
         support, finance = staff_of("support"), staff_of("finance")
-        address = with_address(support)
-        request = asked_by(support, order_of(acme))
+        address = add_email(support)
+        request = refund_request_by(support, order_of(acme))
 
-        finance.do(step(request, action), **fields)
+        finance.do(decision_path(request, action), **fields)
 
         [mail] = received(mails, address)
         assert expected in mail
@@ -71,26 +71,28 @@ class TestARequestedRefund:
 
     def test_withdrawal_does_not_notify_the_requester(self, acme: Shop, mails: MailServer) -> None:
         support = staff_of("support")
-        address = with_address(support)
+        address = add_email(support)
 
-        support.do(step(asked_by(support, order_of(acme)), "refuse"), note="A mistake")
+        support.do(
+            decision_path(refund_request_by(support, order_of(acme)), "refuse"), note="A mistake"
+        )
 
         assert received(mails, address) == []
 
     def test_queues_no_email_without_a_mail_server(self, acme: Shop) -> None:
-        with_address(staff_of("finance"))
+        add_email(staff_of("finance"))
 
-        asked_by(staff_of("support"), order_of(acme))
+        refund_request_by(staff_of("support"), order_of(acme))
 
         assert not Mail.objects.filter(merchant=acme.id).exists()
 
 
 class TestADisabledEndpoint:
     def test_notifies_only_managers(self, acme: Shop, mails: MailServer) -> None:
-        viewer, manager = (with_address(member_of(acme, role)) for role in ("viewer", "manager"))
+        viewer, manager = (add_email(member_of(acme, role)) for role in ("viewer", "manager"))
         with receiver(status=410) as shop:
             endpoint = an_endpoint(url=shop.url, merchant_id=acme.id)
-            tell(endpoint.merchant)
+            emit_events(endpoint.merchant)
             send_due()
 
         [mail] = received(mails, manager)

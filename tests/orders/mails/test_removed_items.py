@@ -78,8 +78,8 @@ def test_mcp_names_them(acme, order):
 
 def test_a_refunds_email_has_the_items_assigned_by_then(acme, mails, stripe):
     order = order_after(acme, 900, [("capture", {})])
-    acme.refund_at_the_desk(stripe, order.id, 900)
-    acme.hear_all(stripe)
+    acme.refund_in_dashboard(stripe, order.id, 900)
+    acme.post_events(stripe)
 
     do(acme, order.id, "assign", **TEE)
 

@@ -83,7 +83,7 @@ class TestAReceipt:
             tax_amount=210,
             metadata={"merchant_order_id": "W-1047"},
         )
-        acme.ask(order_id, "refund", {"amount": 1000})
+        acme.order_action(order_id, "refund", {"amount": 1000})
 
         request_receipt(acme, order_id)
         deliver()
@@ -110,7 +110,7 @@ class TestAReceipt:
     ) -> None:
         order_id = acme.bought()
         stripe.fault("drop_before", account=acme.account, path="/v1/refunds", method="POST")
-        assert acme.ask(order_id, "refund", {"amount": 500}).status == 202
+        assert acme.order_action(order_id, "refund", {"amount": 500}).status == 202
 
         request_receipt(acme, order_id)
         deliver()

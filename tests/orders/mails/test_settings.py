@@ -3,7 +3,7 @@
 import pytest
 
 from orders.models import Merchant
-from tests.orders.merchants.test_set_merchant import told
+from tests.orders.merchants.test_set_merchant import run_set_merchant
 from tests.people import member_of, staff_of
 
 pytestmark = pytest.mark.slow
@@ -34,12 +34,12 @@ def test_a_manager_sets_them_and_a_viewer_reads_them(acme):
 
 def test_the_command_sets_and_removes_them(acme):
     options = ("--buyer-updates=off", "--new-order-emails=on", "--tax-number=GB 123")
-    told(acme.id, *options, f"--seller-address={ADDRESS}")
-    assert "single line" in told(acme.id, "--tax-number=1\n2")
-    assert "control characters" in told(acme.id, "--seller-address=a\0b")
+    run_set_merchant(acme.id, *options, f"--seller-address={ADDRESS}")
+    assert "single line" in run_set_merchant(acme.id, "--tax-number=1\n2")
+    assert "control characters" in run_set_merchant(acme.id, "--seller-address=a\0b")
     assert stored(acme) == (False, True, ADDRESS, "GB 123")
 
-    told(acme.id, "--buyer-updates=on", "--seller-address=", "--tax-number=")
+    run_set_merchant(acme.id, "--buyer-updates=on", "--seller-address=", "--tax-number=")
     assert stored(acme) == (True, True, "", "")
 
 

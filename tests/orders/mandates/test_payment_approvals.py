@@ -12,10 +12,10 @@ from tests.cards import new_card
 from tests.confirmations import decide, decide_newest, intents, post_intent
 from tests.mandates import change_mandate, new_mandate, purchase, set_limits, spent_and_held
 from tests.modes import go_live
-from tests.orders.api.late_money import give_up, take_back
+from tests.orders.api.late_money import fail_as_not_sent, post_cancel
 from tests.orders.erasure.scans import erase
 from tests.orders.mails.conftest import mails as mails
-from tests.orders.mails.test_notices import received, with_address
+from tests.orders.mails.test_notices import add_email, received
 from tests.orders.mandates.test_reservations import late_charge
 from tests.orders.payouts.test_paypal import resolve, unknown
 from tests.orders.ui.spending.pages import BASE, text
@@ -71,7 +71,7 @@ def complete(acme, mandate, cart):
 class TestPayout:
     def test_asks_once_and_pays_once_under_concurrent_retries(self, acme, payee, mails):
         manager = member_of(acme, "manager")
-        email = with_address(manager)
+        email = add_email(manager)
         retries = [partial(payee.pay, "<b>7", key=f"k{index % 3}") for index in range(6)]
 
         responses = at_once(*retries)
@@ -223,13 +223,13 @@ class TestPurchase:
         decide_newest(acme, "approve")
         stripe.fault("drop_before", account=acme.account, method="POST")
         assert (complete().status, statuses(acme)) == (202, ["used"])
-        give_up(acme, "k")
+        fail_as_not_sent(acme, "k")
 
         assert (code(complete()), statuses(acme)) == ("paid", ["used"])
 
     def test_loses_its_approval_when_the_merchant_cancels_it(self, acme, mandate, cart, complete):
         decide_newest(acme, "approve")
-        take_back(acme, complete(headers={"Prefer": "respond-async"}).json())
+        post_cancel(acme, complete(headers={"Prefer": "respond-async"}).json())
 
         assert code(acme.complete(cart, "other", mandate=mandate)) == REQUIRED
 

@@ -6,7 +6,7 @@ import pytest
 
 from orders.models import Operation
 from tests.mandates import change_mandate, new_mandate, purchase, read_mandate, spent_and_held
-from tests.orders.api.late_money import deliver, give_up, take_back
+from tests.orders.api.late_money import deliver, fail_as_not_sent, post_cancel
 from tests.patience import PATIENCE
 from tests.shop import new_key
 from tests.threads import Threads
@@ -22,7 +22,7 @@ class TestCharge:
 
         assert spent_and_held(acme, mandate) == (0, 3500)
         assert purchase(acme, mandate).status == 409
-        give_up(acme, key)
+        fail_as_not_sent(acme, key)
         assert spent_and_held(acme, mandate) == (0, 0)
 
     def test_is_checked_again_when_its_first_attempt_was_not_sent(self, acme, stripe):
@@ -30,7 +30,7 @@ class TestCharge:
         retry = partial(acme.complete, acme.checkout(), key, mandate=mandate)
         stripe.fault("drop_before", account=acme.account, method="POST")
         retry()
-        give_up(acme, key)
+        fail_as_not_sent(acme, key)
         assert purchase(acme, mandate).status == 200
 
         assert retry().json()["code"] == "mandate_limit_exceeded"
@@ -41,7 +41,7 @@ class TestCharge:
         operation = purchase(acme, mandate, headers={"Prefer": "respond-async"}).json()
         assert spent_and_held(acme, mandate) == (0, 3500)
 
-        take_back(acme, operation)
+        post_cancel(acme, operation)
 
         assert spent_and_held(acme, mandate) == (0, 0)
 
@@ -56,7 +56,7 @@ class TestAuthorisation:
         order = purchase(acme, mandate, capture="manual").json()["order_id"]
         assert spent_and_held(acme, mandate) == (0, 3500)
 
-        assert acme.ask(order, action, body).status == 200
+        assert acme.order_action(order, action, body).status == 200
 
         assert spent_and_held(acme, mandate) == (spent, 0)
 
@@ -65,7 +65,7 @@ class TestAuthorisation:
         order = purchase(acme, mandate, capture="manual").json()["order_id"]
         stripe.fault("drop_after", account=acme.account, method="POST")
 
-        assert acme.ask(order, "void").status == 202
+        assert acme.order_action(order, "void").status == 202
         assert spent_and_held(acme, mandate) == (0, 3500)
 
     @pytest.mark.fast
@@ -73,7 +73,7 @@ class TestAuthorisation:
         mandate = new_mandate(acme)
         stripe.expire(purchase(acme, mandate, capture="manual").json()["payment"]["reference"])
 
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
 
         assert spent_and_held(acme, mandate) == (0, 0)
 
@@ -85,19 +85,19 @@ class TestRefund:
         mandate = new_mandate(acme, refunds_restore=restores)
         order = purchase(acme, mandate).json()["order_id"]
 
-        acme.ask(order, "refund", {"amount": 1000})
-        acme.refund_at_the_desk(stripe, order, 500)
-        acme.hear_all(stripe)
+        acme.order_action(order, "refund", {"amount": 1000})
+        acme.refund_in_dashboard(stripe, order, 500)
+        acme.post_events(stripe)
 
         assert spent_and_held(acme, mandate) == (spent, 0)
 
     def test_counts_again_when_it_fails_even_above_the_limit(self, acme, stripe):
         mandate = new_mandate(acme, refunds_restore=True, max_total=3500)
-        refund = acme.ask(purchase(acme, mandate).json()["order_id"], "refund").json()
+        refund = acme.order_action(purchase(acme, mandate).json()["order_id"], "refund").json()
         assert purchase(acme, mandate).status == 200
 
         stripe.end_refund(refund["reference"], "failed")
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
 
         assert read_mandate(acme, mandate).items() >= {"spent": 7000, "left": 0}.items()
 
@@ -112,7 +112,7 @@ def late_charge(shop, stripe, mandate, meanwhile, *, in_header=False, **fields):
         sent = pool.submit(retry)
         try:
             stripe.waiting_at(key, at_least=1)
-            give_up(shop, key)
+            fail_as_not_sent(shop, key)
             meanwhile()
         finally:
             stripe.open_gate(key)
@@ -167,7 +167,7 @@ class TestLateMoney:
         payment = Operation.objects.get(idempotency_key=key).contradicted_by
 
         stripe.dashboard_refund(payment, account=acme.account)
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
 
         assert spent_and_held(acme, mandate) == (spent, 0)
 
@@ -178,6 +178,6 @@ class TestLateMoney:
         assert sum(spent_and_held(acme, mandate)) == 3500
 
         stripe.expire(Operation.objects.get(idempotency_key=key).contradicted_by)
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
 
         assert spent_and_held(acme, mandate) == (0, 0)

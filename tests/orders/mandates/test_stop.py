@@ -97,8 +97,8 @@ class TestStop:
         yesterday = database_now() - timedelta(days=1)
         Operation.objects.filter(mandate=mandate).update(settled_at=yesterday)
         Reservation.objects.filter(mandate=mandate).update(spent_at=yesterday)
-        acme.ask(authorised, "capture")
-        acme.ask(paid, "refund", {"amount": 100})
+        acme.order_action(authorised, "capture")
+        acme.order_action(paid, "refund", {"amount": 100})
 
         report = change_mandate(acme, mandate, action).json()
 

@@ -48,9 +48,9 @@ def test_earlier_payments_are_resolved_captured_refunded_and_reconciled(acme, st
 
     acme.let_time_pass(120)
     assert acme.complete(lost, "lost").status == 200
-    assert acme.ask(authorised, "capture").status == 200
-    assert acme.ask(paid, "refund", {"amount": 100}).status == 200
-    acme.refund_at_the_desk(stripe, paid, 200)
+    assert acme.order_action(authorised, "capture").status == 200
+    assert acme.order_action(paid, "refund", {"amount": 100}).status == 200
+    acme.refund_in_dashboard(stripe, paid, 200)
     call_command("reconcile_provider", acme.id, date=acme.order(paid)["created_at"][:10])
     assert acme.order(paid)["amount_refunded"] == 300
 

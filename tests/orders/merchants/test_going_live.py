@@ -116,7 +116,7 @@ def test_a_test_order_cannot_be_confirmed_or_shipped(acme):
     go_live(acme)
     after = acme.complete(acme.checkout(), new_key(), role="merchant").json()["order_id"]
 
-    for response in (acme.ask(before, "ship"), acme.ask(after, "confirm")):
+    for response in (acme.order_action(before, "ship"), acme.order_action(after, "confirm")):
         assert response.status == 409
         assert "test order" in response.json()["detail"]
 
@@ -134,7 +134,7 @@ def test_a_managers_test_purchase_still_works(acme):
 def test_declines_and_refunds_have_a_mode(acme):
     acme.complete(acme.checkout(), new_key(), "pm_card_chargeDeclined")
     go_live(acme)
-    acme.ask(acme.buy(handler="paypal"), "refund")
+    acme.order_action(acme.buy(handler="paypal"), "refund")
 
     modes = [(row["type"], row["livemode"]) for row in acme.operations()]
     assert modes == [("refund", True), ("charge", True), ("charge", False)]
@@ -149,7 +149,7 @@ def test_shopifys_response_overrides_the_merchants_setting(stripe, is_test):
     mandate = new_mandate(shop)
 
     order = buy_mugs(shop, mandate=mandate)
-    assert shop.ask(order["order_id"], "refund", {"amount": 100}).status == 200
+    assert shop.order_action(order["order_id"], "refund", {"amount": 100}).status == 200
 
     assert {row["livemode"] for row in [order, *shop.operations()]} == {not is_test}
     assert (order["status"], stock_of(shop), spent_and_held(shop, mandate)) == (
@@ -170,7 +170,7 @@ def test_test_orders_use_no_stock_or_budget_once_the_merchant_is_live(acme, acti
     assert (stock_of(acme), spent_and_held(acme, mandate)) == ((10, 0), (0, 0))
     after = buy_mugs(acme, role="merchant", mandate=mandate, capture="manual")
     for order in (before, after):
-        assert acme.ask(order["order_id"], action).status == 200
+        assert acme.order_action(order["order_id"], action).status == 200
     assert (stock_of(acme), spent_and_held(acme, mandate)) == ((10, 0), (0, 0))
 
 
@@ -217,7 +217,7 @@ def test_capturing_a_test_order_does_not_mark_its_copy_as_paid(acme, store):
     sync_due(acme.id)
     go_live(acme)
 
-    assert acme.ask(order["order_id"], "capture").status == 200
+    assert acme.order_action(order["order_id"], "capture").status == 200
     sync_due(acme.id)
 
     assert [copy["date_paid"] for copy in store.orders()] == [None]
@@ -263,7 +263,7 @@ def test_unreadable_credentials_do_not_end_live_mode(acme):
 
 class TestEarlierReleases:
     def test_a_live_key_written_to_the_merchants_column_is_noticed(self, alone, acme):
-        acme.charge_through("sk_live_0123456789")
+        acme.set_stripe_key("sk_live_0123456789")
 
         write_down_anomalies()
 
@@ -273,7 +273,7 @@ class TestEarlierReleases:
         mandate = new_mandate(acme)
         current = purchase(acme, mandate).json()["order_id"]
         replaced, unknown, other = acme.bought(), acme.bought(), rival.bought()
-        acme.ask(unknown, "refund")
+        acme.order_action(unknown, "refund")
         for order in (replaced, unknown):
             Operation.objects.filter(order=order, type="charge").update(credentials=order)
         ProviderAccount.objects.create(credentials=replaced, handler="stripe", account="a/live")

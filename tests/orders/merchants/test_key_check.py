@@ -8,8 +8,7 @@ from io import StringIO
 import pytest
 from django.core.management import call_command
 
-from tests.orders.merchants.test_set_merchant import stored
-from tests.orders.merchants.test_set_merchant import told as run_set_merchant
+from tests.orders.merchants.test_set_merchant import run_set_merchant, stored
 from tests.shop import new_key
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]

@@ -22,7 +22,7 @@ from orders.models import ApiKey, Merchant, ProviderCredential, Store
 from orders.models.secrets import SecretUnreadable, _derived
 from orders.sandbox.client import SandboxControl
 from sarvex.dev.servers import CHECKOUT
-from tests.audit.lines import a_saved_entry, days_ago
+from tests.audit.factories import a_saved_entry, days_ago
 from tests.orders.models.webhooks import an_endpoint
 from tests.people import CONFIRMED, member_of
 from tests.shop import Shop, new_key

@@ -23,7 +23,7 @@ from tests.threads import Threads
 pytestmark = pytest.mark.slow
 
 
-def told(shop_id: str, *arguments: str, given: str = "") -> str:
+def run_set_merchant(shop_id: str, *arguments: str, given: str = "") -> str:
     """Run the command with secrets on standard input, and return its output and any error."""
     output = StringIO()
     with pytest.MonkeyPatch.context() as patch:
@@ -41,7 +41,7 @@ def stored(shop: Shop) -> Merchant:
 
 class TestSettings:
     def test_are_changed_together_and_audited(self, acme: Shop) -> None:
-        told(acme.id, "--name=Acme & Sons", "--confirm=manual", "--currency=eur")
+        run_set_merchant(acme.id, "--name=Acme & Sons", "--confirm=manual", "--currency=eur")
 
         merchant = stored(acme)
         assert (merchant.name, merchant.confirm, merchant.currency) == (
@@ -59,13 +59,15 @@ class TestSettings:
     def test_keep_the_decimals_of_a_catalogue(self, acme: Shop, rival: Shop) -> None:
         add_product(acme)
 
-        assert "refused: currency: The catalogue's prices" in told(acme.id, "--currency=jpy")
-        assert "has a new currency" in told(acme.id, "--currency=eur")
-        assert "has a new currency" in told(rival.id, "--currency=jpy")
+        assert "refused: currency: The catalogue's prices" in run_set_merchant(
+            acme.id, "--currency=jpy"
+        )
+        assert "has a new currency" in run_set_merchant(acme.id, "--currency=eur")
+        assert "has a new currency" in run_set_merchant(rival.id, "--currency=jpy")
 
     def test_include_a_support_refund_limit_per_currency(self, acme: Shop) -> None:
-        told(acme.id, "--refund-limit=usd=25.00", "--refund-limit=jpy=3000")
-        told(acme.id, "--refund-limit=usd=0")
+        run_set_merchant(acme.id, "--refund-limit=usd=25.00", "--refund-limit=jpy=3000")
+        run_set_merchant(acme.id, "--refund-limit=usd=0")
 
         assert stored(acme).support_refund_limits == {"jpy": 3000}
         entries = acme.mutations(mutation_type="set_refund_limit")
@@ -90,7 +92,7 @@ class TestSettings:
     ) -> None:
         before = Merchant.objects.filter(id=acme.id).values().get()
 
-        error_output = told(
+        error_output = run_set_merchant(
             acme.id, *arguments, *(["--confirm=manual"] if arguments else []), given="pk_1\n"
         )
 
@@ -100,7 +102,7 @@ class TestSettings:
 
     def test_need_a_merchant(self) -> None:
         assert (
-            told("nobody", "--name=N")
+            run_set_merchant("nobody", "--name=N")
             == "refused: merchant nobody does not exist; nothing was changed"
         )
 
@@ -109,7 +111,7 @@ class TestAProviderKey:
     def test_of_the_same_account_takes_effect_at_once(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        output = told(acme.id, "--stripe-secret-key", given=f"{acme.account}_rolled\n")
+        output = run_set_merchant(acme.id, "--stripe-secret-key", given=f"{acme.account}_rolled\n")
 
         assert f"{acme.id} has a new stripe secret key" in output
         assert stored(acme).stripe_secret_key == f"{acme.account}_rolled"
@@ -123,25 +125,29 @@ class TestAProviderKey:
     def test_of_another_account_needs_confirmation(self, acme: Shop, rival: Shop) -> None:
         arguments = ("--stripe-secret-key", "--name=Rival")
 
-        error_output = told(acme.id, *arguments, given=f"{rival.account}\n")
+        error_output = run_set_merchant(acme.id, *arguments, given=f"{rival.account}\n")
         assert "If you switch accounts" in error_output
         assert error_output.endswith(
             "refused: nothing was changed; pass --yes to set the key anyway"
         )
         assert (stored(acme).stripe_secret_key, stored(acme).name) == (acme.account, "Acme")
 
-        output = told(acme.id, *arguments, "--yes", given=f"{rival.account}\n")
+        output = run_set_merchant(acme.id, *arguments, "--yes", given=f"{rival.account}\n")
         assert "If you switch accounts" in output
         assert (stored(acme).stripe_secret_key, stored(acme).name) == (rival.account, "Rival")
 
     def test_of_an_unknown_account_needs_confirmation(self, acme: Shop) -> None:
-        error_output = told(acme.id, "--stripe-secret-key", given="rk_test_restricted\n")
+        error_output = run_set_merchant(
+            acme.id, "--stripe-secret-key", given="rk_test_restricted\n"
+        )
 
         assert "The new key belongs to an unknown account" in error_output
         assert stored(acme).stripe_secret_key == acme.account
 
     def test_that_the_provider_refuses_is_not_set(self, acme: Shop) -> None:
-        error_output = told(acme.id, "--stripe-secret-key", "--yes", given="sk_test_invalid\n")
+        error_output = run_set_merchant(
+            acme.id, "--stripe-secret-key", "--yes", given="sk_test_invalid\n"
+        )
 
         assert error_output == "refused: Stripe does not recognise the key; nothing was changed"
         assert stored(acme).stripe_secret_key == acme.account
@@ -154,9 +160,11 @@ class TestAProviderKey:
         arguments = ("--stripe-secret-key", "--yes")
 
         with Threads(1) as threads:
-            slow = threads.submit(told, acme.id, *arguments, given=f"{acme.account}_rolled\n")
+            slow = threads.submit(
+                run_set_merchant, acme.id, *arguments, given=f"{acme.account}_rolled\n"
+            )
             stripe.waiting_at(gate, at_least=1)
-            acme.charge_through(other)
+            acme.set_stripe_key(other)
             stripe.open_gate(gate)
             error_output = slow.result(PATIENCE)
 
@@ -167,7 +175,9 @@ class TestAProviderKey:
         Merchant.objects.filter(id=acme.id).update(stripe_secret_key_sealed="")
 
         secrets = f"{acme.account}\nwhsec_new\n"
-        output = told(acme.id, "--stripe-secret-key", "--stripe-webhook-secret", given=secrets)
+        output = run_set_merchant(
+            acme.id, "--stripe-secret-key", "--stripe-webhook-secret", given=secrets
+        )
 
         assert f"{acme.id} has a new stripe secret key, stripe webhook secret" in output
         assert stored(acme).stripe_webhook_secret == "whsec_new"

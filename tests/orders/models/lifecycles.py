@@ -13,9 +13,9 @@ from tests.orders.models.rows import (
     Row,
     a_checkout,
     a_merchant,
+    advance_to,
     an_operation,
     an_order,
-    brought_to,
     move,
 )
 
@@ -97,13 +97,13 @@ def required_timestamps(rule: str, status: str) -> dict[str, Any]:
     """Return the timestamps that other constraints require for this status."""
     if rule != OPERATIONS:
         return {}
-    row = brought_to(an_operation(), status)
+    row = advance_to(an_operation(), status)
     return {name: getattr(row, name) for name in ("submitted_at", "settled_at", "next_look_at")}
 
 
 def transition(rule: str, old: str, new: str) -> None:
     """Move a new row to `old` through allowed transitions, then set its status to `new`."""
-    move(brought_to(FACTORIES[rule](), old), new)
+    move(advance_to(FACTORIES[rule](), old), new)
 
 
 def insert_with_status(rule: str, status: str) -> None:
@@ -128,7 +128,7 @@ def change_price() -> None:
 
 def delete(rule: str, status: str) -> None:
     """Delete a row with raw SQL."""
-    row = brought_to(FACTORIES[rule](), status)
+    row = advance_to(FACTORIES[rule](), status)
     table, key = row._meta.db_table, row._meta.pk.column
     sql(f"DELETE FROM {table} WHERE {key} = %s", row.pk)  # noqa: S608
 

@@ -16,7 +16,7 @@ from orders.models import (
 )
 from orders.models.mandates import LIMITS
 from tests.audit.rules import Violation, sql
-from tests.orders.models.rows import a_checkout, a_merchant, a_name, an_operation, brought_to
+from tests.orders.models.rows import a_checkout, a_merchant, a_name, advance_to, an_operation
 
 NOW = timezone.now()
 CREATED = {"created_by": "merchant:default", "created_at": NOW, "updated_at": NOW}
@@ -67,13 +67,13 @@ def operation_on(subject, **changes):
 def two_operations(subject, status, **changes):
     fields = subjects()[subject] | changes
     for _ in range(2):
-        brought_to(an_operation(**fields), status)
+        advance_to(an_operation(**fields), status)
 
 
 def one_reference_twice():
     merchant = a_merchant()
     for _ in range(2):
-        brought_to(operation_on("payout", merchant=merchant, reference="tr_1"), "succeeded")
+        advance_to(operation_on("payout", merchant=merchant, reference="tr_1"), "succeeded")
 
 
 def update(make_row, *changes):

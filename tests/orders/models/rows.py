@@ -235,7 +235,7 @@ def move(row: Row, status: str) -> None:
     assert sql(statement, status, row.pk) == 1
 
 
-def brought_to(row: AnyRow, status: str) -> AnyRow:
+def advance_to(row: AnyRow, status: str) -> AnyRow:
     """Move a new row to a status through allowed transitions, and reload it."""
     for step in STATUS_PATHS[type(row)][status]:
         move(row, step)

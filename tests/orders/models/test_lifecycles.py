@@ -12,7 +12,7 @@ from django_fsm import ConcurrentTransition, TransitionNotAllowed
 
 from orders.core.rules.transitions import REACHED_FROM, can_transition, preconditions
 from orders.models import CheckoutSession, Operation, Order
-from tests.audit.rules import refused_by, undone
+from tests.audit.rules import rejected_by, rolled_back
 from tests.orders.models.lifecycles import (
     CHECKOUTS,
     EDGES,
@@ -23,7 +23,7 @@ from tests.orders.models.lifecycles import (
     insert_with_status,
     transition,
 )
-from tests.orders.models.rows import Row, a_checkout, an_operation, an_order, brought_to
+from tests.orders.models.rows import Row, a_checkout, advance_to, an_operation, an_order
 
 TransitionMethod = Callable[[Any], object]
 
@@ -89,20 +89,20 @@ class TestTransitions:
         ("rule", "old", "new"), [(rule, *edge) for rule in EDGES for edge in sorted(EDGES[rule])]
     )
     def test_trigger_accepts_allowed_edges(self, rule: str, old: str, new: str) -> None:
-        assert refused_by(partial(transition, rule, old, new)) == ""
+        assert rejected_by(partial(transition, rule, old, new)) == ""
 
     @pytest.mark.parametrize(
         ("rule", "status"),
         [(rule, status) for rule in INITIAL_STATUSES for status in sorted(INITIAL_STATUSES[rule])],
     )
     def test_trigger_accepts_initial_statuses(self, rule: str, status: str) -> None:
-        assert refused_by(partial(insert_with_status, rule, status)) == ""
+        assert rejected_by(partial(insert_with_status, rule, status)) == ""
 
     @pytest.mark.parametrize(
         ("rule", "status"), [(rule, status) for rule in EDGES for status in STATUSES[rule]]
     )
     def test_trigger_accepts_an_unchanged_status(self, rule: str, status: str) -> None:
-        assert refused_by(partial(transition, rule, status, status)) == ""
+        assert rejected_by(partial(transition, rule, status, status)) == ""
 
 
 class TestRace:
@@ -126,8 +126,8 @@ class TestRace:
     def test_has_one_winner(
         self, factory: Callable[[], Row], status: str, first: str, second: str
     ) -> None:
-        with undone():
-            row = brought_to(factory(), status)
+        with rolled_back():
+            row = advance_to(factory(), status)
             winner, loser = (type(row).objects.get(pk=row.pk) for _ in range(2))
             apply_transition(winner, first)
             with pytest.raises(ConcurrentTransition), transaction.atomic():
@@ -137,8 +137,8 @@ class TestRace:
             assert row.status == winner.status
 
     def test_does_not_affect_a_copy_loaded_after_the_first_save(self) -> None:
-        with undone():
-            row = brought_to(an_operation(), "submitting")
+        with rolled_back():
+            row = advance_to(an_operation(), "submitting")
             apply_transition(row, "lose_sight")
             apply_transition(type(row).objects.get(pk=row.pk), "succeed")
 

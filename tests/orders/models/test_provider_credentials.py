@@ -38,7 +38,7 @@ def test_a_webhook_secret_alone_configures_nothing(acme):
 
 
 def test_operations_refer_to_the_row(acme):
-    acme.ask(acme.bought(), "refund")
+    acme.order_action(acme.bought(), "refund")
 
     operations = Operation.objects.filter(merchant=acme.id)
     assert [operation.provider_credential for operation in operations] == [stored(acme)] * 2

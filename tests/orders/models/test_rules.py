@@ -7,8 +7,8 @@ from functools import partial
 
 import pytest
 
-from tests.audit.rules import Violation, refused_by, refused_without, rules_of
-from tests.orders.models.rows import a_checkout, an_operation, an_order, brought_to, move
+from tests.audit.rules import Violation, rejected_by, rejected_without, rules_of
+from tests.orders.models.rows import a_checkout, advance_to, an_operation, an_order, move
 from tests.orders.models.violations import NOW, VIOLATIONS
 
 pytestmark = pytest.mark.slow
@@ -57,11 +57,11 @@ class TestDatabaseRules:
     @pytest.mark.fast
     @pytest.mark.parametrize("violation", VIOLATIONS, ids=str)
     def test_reject_each_violation(self, violation: Violation) -> None:
-        assert refused_by(violation.breaks) == (violation.says or violation.rule)
+        assert rejected_by(violation.violate) == (violation.reported_rule or violation.rule)
 
     @pytest.mark.parametrize("violation", VIOLATIONS, ids=str)
     def test_violation_succeeds_without_its_rule(self, violation: Violation) -> None:
-        assert refused_without(violation) == ""
+        assert rejected_without(violation) == ""
 
     @pytest.mark.fast
     def test_are_all_covered(self) -> None:
@@ -74,14 +74,14 @@ class TestDatabaseRules:
 
 def is_rejected(write: Callable[[], object]) -> bool:
     """Whether a constraint or trigger rejects the write, which is always rolled back."""
-    return bool(refused_by(write))
+    return bool(rejected_by(write))
 
 
 class TestCheckout:
     @pytest.mark.parametrize("status", ["failed", "cancelled"])
     def test_may_be_charged_again_after_a_failed_or_cancelled_charge(self, status: str) -> None:
         def insert_both() -> None:
-            first = brought_to(an_operation(), status)
+            first = advance_to(an_operation(), status)
             an_operation(checkout=first.checkout)
 
         assert not is_rejected(insert_both)
@@ -89,14 +89,14 @@ class TestCheckout:
     @pytest.mark.parametrize("kind", ["refund", "capture", "void"])
     def test_may_have_other_operations_beside_its_charge(self, kind: str) -> None:
         def insert_both() -> None:
-            first = brought_to(an_operation(), "succeeded")
+            first = advance_to(an_operation(), "succeeded")
             an_operation(checkout=first.checkout, type=kind)
 
         assert not is_rejected(insert_both)
 
     def test_may_be_charged_again_once_its_charge_is_released(self) -> None:
         def insert_both() -> None:
-            first = brought_to(an_operation(), "succeeded")
+            first = advance_to(an_operation(), "succeeded")
             first.released_at = NOW
             first.save(update_fields=["released_at"])
             an_operation(checkout=first.checkout)
@@ -105,7 +105,7 @@ class TestCheckout:
 
     def test_may_have_a_new_order_once_its_order_is_cancelled(self) -> None:
         def insert_both() -> None:
-            first = brought_to(an_order(amount_captured=0), "cancelled")
+            first = advance_to(an_order(amount_captured=0), "cancelled")
             an_order(checkout=first.checkout)
 
         assert not is_rejected(insert_both)
@@ -118,7 +118,7 @@ class TestCheckout:
 class TestOperation:
     def test_may_be_retried_under_its_handler_key_after_a_failure(self) -> None:
         def insert_both() -> None:
-            first = brought_to(an_operation(), "failed")
+            first = advance_to(an_operation(), "failed")
             an_operation(checkout=first.checkout, handler_key=first.handler_key, retry_count=1)
 
         assert not is_rejected(insert_both)
@@ -135,7 +135,7 @@ class TestOperation:
             checkout = a_checkout()
             for kind in ("charge", "capture"):
                 operation = an_operation(checkout=checkout, type=kind, reference="pi_1")
-                brought_to(operation, "succeeded")
+                advance_to(operation, "succeeded")
 
         assert not is_rejected(charge_and_capture)
 
@@ -161,7 +161,7 @@ class TestOrder:
 
     def test_may_be_shipped_after_a_refund(self) -> None:
         def ship() -> None:
-            order = brought_to(an_order(amount_refunded=3000, amount_refund_pending=500), "created")
+            order = advance_to(an_order(amount_refunded=3000, amount_refund_pending=500), "created")
             move(order, "confirmed")
             move(order, "shipped")
 

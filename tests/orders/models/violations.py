@@ -41,11 +41,11 @@ from tests.orders.models.rows import (
     a_provider_comparison,
     a_provider_credential,
     a_provider_event,
+    advance_to,
     an_api_key,
     an_external_movement,
     an_operation,
     an_order,
-    brought_to,
 )
 from tests.orders.models.wrong_amounts import AMOUNTS, WRONG_PAYMENT_STATUSES
 
@@ -70,7 +70,7 @@ def another_charge_while(status: str) -> Violation:
     """Return a violation that charges a checkout again while its first charge has `status`."""
 
     def violate() -> None:
-        first = brought_to(an_operation(), status)
+        first = advance_to(an_operation(), status)
         an_operation(checkout=first.checkout)
 
     return Violation(ONE_CHARGE, f"another charge while one is {status}", violate)
@@ -80,7 +80,7 @@ def another_order_while(status: str) -> Violation:
     """Return a violation that adds an order to a checkout whose first order has `status`."""
 
     def violate() -> None:
-        first = brought_to(an_order(), status)
+        first = advance_to(an_order(), status)
         an_order(checkout=first.checkout)
 
     name = "one_live_order_per_checkout"
@@ -88,12 +88,12 @@ def another_order_while(status: str) -> Violation:
 
 
 def duplicate_attempt() -> None:
-    first = brought_to(an_operation(), "failed")
+    first = advance_to(an_operation(), "failed")
     an_operation(checkout=first.checkout, handler_key=first.handler_key)
 
 
 def retry_unresolved_attempt() -> None:
-    first = brought_to(an_operation(type="refund"), "indeterminate")
+    first = advance_to(an_operation(type="refund"), "indeterminate")
     an_operation(
         type="refund",
         checkout=first.checkout,
@@ -107,13 +107,13 @@ def duplicate_refund_reference() -> None:
     order = an_order()
     for _ in range(2):
         refund = an_operation(type="refund", checkout=order.checkout, order=order, reference="re_1")
-        brought_to(refund, "succeeded")
+        advance_to(refund, "succeeded")
 
 
 def second_capture_or_void(first: str, status: str, second: str) -> Violation:
 
     def violate() -> None:
-        operation = brought_to(an_operation(type=first), status)
+        operation = advance_to(an_operation(type=first), status)
         an_operation(type=second, checkout=operation.checkout, order=operation.order)
 
     name = "one_live_capture_or_void_per_order"
@@ -122,7 +122,7 @@ def second_capture_or_void(first: str, status: str, second: str) -> Violation:
 
 def mark_operation(kind: str, status: str, **timestamps: Any) -> None:
     """Insert an operation, then set its `released_at` or `reversed_at`."""
-    operation = brought_to(an_operation(type=kind), status)
+    operation = advance_to(an_operation(type=kind), status)
     for name, value in timestamps.items():
         setattr(operation, name, value)
     operation.save(update_fields=[*timestamps])
@@ -139,13 +139,13 @@ def submit_without_timestamp() -> None:
 
 
 def fail_without_timestamp() -> None:
-    operation = brought_to(an_operation(), "submitting")
+    operation = advance_to(an_operation(), "submitting")
     operation.fail()
     operation.save(update_fields=["status"])
 
 
 def indeterminate_without_look_up() -> None:
-    operation = brought_to(an_operation(), "submitting")
+    operation = advance_to(an_operation(), "submitting")
     operation.lose_sight()
     operation.save(update_fields=["status"])
 

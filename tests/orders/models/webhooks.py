@@ -132,7 +132,7 @@ VIOLATIONS = [
         "merchant_events_are_never_truncated",
         "a truncation",
         lambda: sql("TRUNCATE orders_merchantevent CASCADE"),
-        says=IMMUTABLE,
+        reported_rule=IMMUTABLE,
     ),
     Violation("disabled_endpoints_say_why", "no reason", partial(an_endpoint, disabled_at=NOW)),
     Violation(

@@ -127,13 +127,13 @@ def test_the_address_must_be_usable_and_in_time(acme):
     assert "another country" in ask_for_address(acme, order_id, country="FR").json()["detail"]
     assert ask_for_address(acme, order_id, postal_code="1").status == 400
     assert ask_for_address(acme, order_id, **ADDRESS).status == 409
-    assert acme.ask(order_id, "requests", {"type": "address"}).status == 400
+    assert acme.order_action(order_id, "requests", {"type": "address"}).status == 400
     model = StrictModel(acme)
     result = model.call("request_address_change", order_id=order_id, shipping_address=OFFICE)
     assert "Contact the merchant to confirm" in result["next_step"]
     buyer_decides(result["request"])
 
-    acme.ask(order_id, "ship")
+    acme.order_action(order_id, "ship")
 
     assert decide(acme, result["request"], "accept").status == 409
     assert "has shipped" in ask_for_address(acme, order_id).json()["detail"]
@@ -144,7 +144,7 @@ def test_without_email_the_merchant_asks_the_buyer_and_corrects_the_order(acme):
     request = ask_for_address(acme, order_id).json()
     assert "has not confirmed" in shipper.see(f"/orders/{order_id}")
 
-    acme.ask(order_id, "shipping", {"shipping_address": ADDRESS | OFFICE})
+    acme.order_action(order_id, "shipping", {"shipping_address": ADDRESS | OFFICE})
 
     assert "has the new address" in shipper.do(step(request, "accept"))
 
@@ -153,7 +153,7 @@ def test_without_email_the_merchant_asks_the_buyer_and_corrects_the_order(acme):
 def test_the_address_is_erased_everywhere(acme):
     order_id, fragments = buy_items(acme), ["Heron Yard", "E8 3PH"]
     request = ask_for_address(acme, order_id, line1=fragments[0], postal_code=fragments[1]).json()
-    acme.ask(order_id, "ship")
+    acme.order_action(order_id, "ship")
     while publish_events():
         pass
     assert "orders_orderrequest.shipping_address" in places(everything(), fragments)

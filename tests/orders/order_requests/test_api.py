@@ -108,17 +108,19 @@ def test_an_accepted_cancellation_stops_shipping_although_its_refund_failed(acme
     fail_next_refund(acme, stripe)
     decide(acme, request, "accept")
 
-    refused = acme.ask(request["order_id"], "ship")
+    refused = acme.order_action(request["order_id"], "ship")
 
     assert (refused.status, refused.json().get("code")) == (409, "invalid_transition")
-    assert acme.ask(request["order_id"], "ship", {"despite_cancellation": True}).status == 200
+    assert (
+        acme.order_action(request["order_id"], "ship", {"despite_cancellation": True}).status == 200
+    )
 
 
 def test_it_is_not_sent_after_the_merchant_has_refunded_by_amount(acme, stripe):
     request = requested(acme, shipped_items(acme), 1)
     fail_next_refund(acme, stripe)
     decide(acme, request, "accept")
-    acme.ask(request["order_id"], "refund", {"amount": 999})
+    acme.order_action(request["order_id"], "refund", {"amount": 999})
 
     assert decide(acme, request, "accept").status == 409
     assert acme.order(request["order_id"])["amount_refunded"] == 999
@@ -135,7 +137,7 @@ def test_a_pending_unknown_or_failed_refund_is_never_called_refunded(acme, strip
     seen = [current(acme, slow), current(acme, lost)]
 
     stripe.end_refund(reference, "failed", failure_reason="lost_or_stolen_card")
-    acme.hear_all(stripe, "refund.failed")
+    acme.post_events(stripe, "refund.failed")
     seen.append(current(acme, slow))
 
     assert [row["payment_action"]["status"] for row in seen] == ["pending", "pending", "failed"]
@@ -145,7 +147,7 @@ def test_a_pending_unknown_or_failed_refund_is_never_called_refunded(acme, strip
 def test_units_that_were_refunded_since_are_not_refunded_again(acme):
     order_id = shipped_items(acme)
     request = requested(acme, order_id, 2)
-    acme.ask(order_id, "refund", {"line_items": units(1)})
+    acme.order_action(order_id, "refund", {"line_items": units(1)})
 
     assert decide(acme, request, "accept").json()["amount"] == 999
 
@@ -153,7 +155,7 @@ def test_units_that_were_refunded_since_are_not_refunded_again(acme):
 def test_cancelling_a_partly_shipped_order_refunds_the_rest(acme):
     order_id = buy_items(acme)
     request = requested(acme, order_id)
-    assert acme.ask(order_id, "ship", {"line_items": units(3)}).status == 200
+    assert acme.order_action(order_id, "ship", {"line_items": units(3)}).status == 200
 
     refund = decide(acme, request, "accept").json()
 
@@ -163,11 +165,11 @@ def test_cancelling_a_partly_shipped_order_refunds_the_rest(acme):
 @pytest.mark.slow
 def test_an_overtaken_request_closes_and_blocks_no_other(acme, stripe):
     shipped, refunded, disputed = (requested(acme, acme.bought()) for _ in range(3))
-    acme.ask(shipped["order_id"], "ship")
-    acme.ask(refunded["order_id"], "refund")
+    acme.order_action(shipped["order_id"], "ship")
+    acme.order_action(refunded["order_id"], "refund")
     payment = acme.order(disputed["order_id"])["payment"]["reference"]
     stripe.dispute(payment, account=acme.account)
-    acme.hear_all(stripe)
+    acme.post_events(stripe)
 
     for request in (shipped, refunded, disputed):
         assert result_of(acme, request) == ("closed", None)
@@ -190,15 +192,15 @@ def test_a_free_order_is_accepted_without_a_payment(acme):
     assert result_of(acme, request) == ("accepted", None)
     assert send_request(acme, order_id).status == 409
     assert not is_listed(acme, order_id, "queue=to_ship")
-    assert acme.ask(order_id, "ship").status == 409
+    assert acme.order_action(order_id, "ship").status == 409
 
 
 @pytest.mark.slow
 def test_refunds_by_amount_are_deducted_on_request(acme):
     order_id = shipped_items(acme)
-    acme.ask(order_id, "refund", {"amount": 100})
+    acme.order_action(order_id, "refund", {"amount": 100})
     request = requested(acme, order_id, 1)
-    acme.ask(order_id, "refund", {"amount": 400})
+    acme.order_action(order_id, "refund", {"amount": 400})
 
     assert decide(acme, request, "accept", deduct_unassigned=True).json()["amount"] == 499
     assert decide(acme, requested(acme, order_id, 1), "accept").json()["amount"] == 999
@@ -207,7 +209,7 @@ def test_refunds_by_amount_are_deducted_on_request(acme):
 def test_a_return_waits_for_a_refund_by_amount_whose_outcome_is_unknown(acme, stripe):
     request = requested(acme, shipped_items(acme), 1)
     fail_next_refund(acme, stripe, "drop_before")
-    assert acme.ask(request["order_id"], "refund", {"amount": 999}).status == 202
+    assert acme.order_action(request["order_id"], "refund", {"amount": 999}).status == 202
 
     assert decide(acme, request, "accept", deduct_unassigned=True).status == 409
     assert stripe.summary(acme.account).refunds == 0
@@ -215,10 +217,12 @@ def test_a_return_waits_for_a_refund_by_amount_whose_outcome_is_unknown(acme, st
 
 def test_the_replacement_of_an_older_failed_refund_is_not_deducted(acme, stripe):
     order_id = shipped_items(acme)
-    stripe.end_refund(acme.ask(order_id, "refund", {"amount": 400}).json()["reference"], "failed")
-    acme.hear_all(stripe)
+    stripe.end_refund(
+        acme.order_action(order_id, "refund", {"amount": 400}).json()["reference"], "failed"
+    )
+    acme.post_events(stripe)
     request = requested(acme, order_id, 1)
-    acme.ask(order_id, "refund", {"amount": 400})
+    acme.order_action(order_id, "refund", {"amount": 400})
 
     assert decide(acme, request, "accept").status == 409
     assert decide(acme, request, "accept", deduct_unassigned=False).json()["amount"] == 999
@@ -227,13 +231,13 @@ def test_the_replacement_of_an_older_failed_refund_is_not_deducted(acme, stripe)
 def test_a_return_that_was_refunded_in_the_dashboard_is_not_refunded_again(acme, stripe):
     order_id = shipped_items(acme, "pm_card_pendingRefund")
     request = requested(acme, order_id, 0, 1)
-    refund = acme.refund_at_the_desk(stripe, order_id, 2000)
+    refund = acme.refund_in_dashboard(stripe, order_id, 2000)
     assert [decide(acme, request, "accept", deduct_unassigned=True).status for _ in range(2)] == [
         409,
         409,
     ]
     stripe.end_refund(refund["id"], "succeeded")
-    acme.hear_all(stripe)
+    acme.post_events(stripe)
 
     accepted = decide(acme, request, "accept", restock=True, deduct_unassigned=True).json()
 
@@ -245,12 +249,12 @@ def test_a_return_that_was_refunded_in_the_dashboard_is_not_refunded_again(acme,
 @pytest.mark.slow
 def test_a_dashboard_refund_is_deducted_although_a_refund_of_other_items_has_failed(acme, stripe):
     order_id = shipped_items(acme, "pm_card_pendingRefund")
-    mug = acme.ask(order_id, "refund", {"line_items": units(1), "restock": True}).json()
+    mug = acme.order_action(order_id, "refund", {"line_items": units(1), "restock": True}).json()
     stripe.end_refund(mug["reference"], "failed")
-    acme.hear_all(stripe)
+    acme.post_events(stripe)
     request = requested(acme, order_id, 0, 1)
-    stripe.end_refund(acme.refund_at_the_desk(stripe, order_id, 2000)["id"], "succeeded")
-    acme.hear_all(stripe)
+    stripe.end_refund(acme.refund_in_dashboard(stripe, order_id, 2000)["id"], "succeeded")
+    acme.post_events(stripe)
 
     assert decide(acme, request, "accept", deduct_unassigned=True).status == 200
 
@@ -260,17 +264,17 @@ def test_a_dashboard_refund_is_deducted_although_a_refund_of_other_items_has_fai
 @pytest.mark.slow
 def test_a_pending_refund_from_the_dashboard_is_not_called_refunded(acme, stripe):
     request = requested(acme, acme.bought("pm_card_pendingRefund"))
-    acme.refund_at_the_desk(stripe, request["order_id"])
-    acme.hear_all(stripe)
+    acme.refund_in_dashboard(stripe, request["order_id"])
+    acme.post_events(stripe)
 
     assert "refunded" not in current(acme, request)["status_message"]
 
 
 def test_refunding_the_unshipped_items_is_not_called_shipping_them(acme):
     order_id = buy_items(acme)
-    acme.ask(order_id, "ship", {"line_items": units(3)})
+    acme.order_action(order_id, "ship", {"line_items": units(3)})
     request = requested(acme, order_id)
-    acme.ask(order_id, "refund", {"line_items": units(0, 1)})
+    acme.order_action(order_id, "refund", {"line_items": units(0, 1)})
 
     assert current(acme, request)["status_message"].endswith("The items are already refunded.")
 
@@ -281,7 +285,7 @@ def test_a_refund_before_the_request_stops_a_client_only_if_it_fits_the_items(
     acme, earlier, status
 ):
     order_id = shipped_items(acme)
-    acme.ask(order_id, "refund", {"amount": earlier})
+    acme.order_action(order_id, "refund", {"amount": earlier})
 
     assert decide(acme, requested(acme, order_id, 1), "accept").status == status
     assert acme.order(order_id)["amount_refunded"] == earlier + 999 * (status == 200)

@@ -51,7 +51,7 @@ def test_a_return_that_never_arrives_is_declined(acme, stripe):
 
 def test_the_rest_can_be_cancelled_while_a_return_is_on_its_way(acme):
     order_id = buy_items(acme)
-    acme.ask(order_id, "ship", {"line_items": units(2)})
+    acme.order_action(order_id, "ship", {"line_items": units(2)})
     returned = requested(acme, order_id, 2)
     decide(acme, returned, "approve")
     cancellation = requested(acme, order_id)

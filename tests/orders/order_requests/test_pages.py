@@ -8,7 +8,7 @@ from orders.models import Merchant, Order
 from tests.order_requests import current, requested, shipped_items
 from tests.orders.reconciliation.test_stores import connect
 from tests.orders.stores.test_following import buy
-from tests.orders.ui.purchases.test_ship_many import pasted
+from tests.orders.ui.purchases.test_ship_many import preview_batch
 from tests.people import filled_in, member_of, staff_of
 from tests.stores import items, stock_of
 from tests.vat_shop import buy_items
@@ -65,7 +65,7 @@ def test_a_cancellation_warns_the_shipper_until_it_is_declined(acme):
     request = requested(acme, order_id)
     assert "asked to cancel" in form.send().text
     assert acme.order(order_id)["shipments"] == []
-    assert "asked to cancel" in pasted(shipper, f"{order_id}, 1Z999")[1]
+    assert "asked to cancel" in preview_batch(shipper, f"{order_id}, 1Z999")[1]
     shipper.see(step(request, "decline"), status=403)
 
     manager.do(step(request, "decline"), message="It is on the van.")
@@ -87,7 +87,7 @@ def test_the_form_refunds_only_what_it_showed(acme):
     order_id, manager = buy_items(acme), member_of(acme, "manager")
     request = requested(acme, order_id)
     form = manager.opens(step(request, "accept"))
-    acme.ask(order_id, "refund", {"amount": 500})
+    acme.order_action(order_id, "refund", {"amount": 500})
 
     assert form.send().status_code == 409
     assert current(acme, request)["status"] == "pending"
@@ -96,7 +96,7 @@ def test_the_form_refunds_only_what_it_showed(acme):
 
 def test_a_shipped_order_leaves_the_queue(acme):
     order_id = requested(acme, acme.bought())["order_id"]
-    acme.ask(order_id, "ship")
+    acme.order_action(order_id, "ship")
 
     assert order_id not in member_of(acme, "manager").see(QUEUE)
 
@@ -115,7 +115,7 @@ def test_support_accepts_only_within_its_limit(acme):
 def test_the_form_shows_what_it_deducts(acme):
     order_id, manager = shipped_items(acme), member_of(acme, "manager")
     request = requested(acme, order_id, 1)
-    acme.ask(order_id, "refund", {"amount": 999})
+    acme.order_action(order_id, "refund", {"amount": 999})
 
     page = manager.do(step(request, "accept"))
     for text in ("Choose whether to deduct", "deduct it: refund 0.00 USD", "No: refund 9.99 USD"):
@@ -131,8 +131,8 @@ def test_the_form_shows_what_it_deducts(acme):
 
 def test_the_form_asks_if_the_deduction_matters_only_for_fewer_units(acme):
     order_id, manager = shipped_items(acme), member_of(acme, "manager")
-    acme.ask(order_id, "refund", {"shipping_amount": 495})
-    acme.ask(order_id, "refund", {"amount": 400})
+    acme.order_action(order_id, "refund", {"shipping_amount": 495})
+    acme.order_action(order_id, "refund", {"amount": 400})
     accept = step(requested(acme, order_id, 3, 1), "accept")
 
     assert "decline the return" in manager.do(accept, received_0="0", received_1="0")
@@ -148,7 +148,7 @@ def test_a_store_restocks_a_return_without_a_refund_only_if_the_form_asked(acme,
     woo.add_shipping("Post", "5.00")
     connect(acme, woo)
     order_id = buy(acme, items(MUG=1, SAMPLE=1))
-    acme.ask(order_id, "ship")
+    acme.order_action(order_id, "ship")
 
     form = member_of(acme, "manager").see(step(requested(acme, order_id, 0, 1), "accept"))
 

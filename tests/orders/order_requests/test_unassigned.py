@@ -25,16 +25,16 @@ def captured(shop, stripe, way="amount", amount=3000):
         client = sdk.StripeClient(shop.account, base_addresses={"api": stripe.base_url})
         payment = shop.order(order_id)["payment"]["reference"]
         client.v1.payment_intents.capture(payment, {"amount_to_capture": amount})
-        shop.hear_all(stripe)
+        shop.post_events(stripe)
     else:
         body = {"amount": amount} if way == "amount" else {"line_items": units(2)}
-        assert shop.ask(order_id, "capture", body).status == 200
+        assert shop.order_action(order_id, "capture", body).status == 200
     assert shop.order(order_id)["amount_captured"] == amount
     return order_id
 
 
 def ship_beans(shop, order_id):
-    assert shop.ask(order_id, "ship", {"line_items": units(2)}).status == 200
+    assert shop.order_action(order_id, "ship", {"line_items": units(2)}).status == 200
 
 
 @pytest.mark.parametrize(
@@ -75,7 +75,7 @@ def test_cancelling_before_any_parcel_refunds_the_capture(acme, stripe):
 @pytest.mark.fast
 def test_the_merchant_is_asked_whether_to_deduct_a_refund_by_amount(acme):
     request = requested(acme, shipped_items(acme), 1)
-    acme.ask(request["order_id"], "refund", {"amount": 1000})
+    acme.order_action(request["order_id"], "refund", {"amount": 1000})
 
     refused = decide(acme, request, "accept")
 
@@ -87,7 +87,7 @@ def test_the_merchant_is_asked_whether_to_deduct_a_refund_by_amount(acme):
 @pytest.mark.parametrize("amount", [599, 999])
 def test_an_expected_amount_answers_the_question(acme, amount):
     request = requested(acme, shipped_items(acme), 1)
-    acme.ask(request["order_id"], "refund", {"amount": 400})
+    acme.order_action(request["order_id"], "refund", {"amount": 400})
 
     assert decide(acme, request, "accept", expected_amount=amount).json()["amount"] == amount
 
@@ -96,7 +96,7 @@ def test_an_expected_amount_answers_the_question(acme, amount):
 def test_a_resend_keeps_the_choice_and_a_refund_is_deducted_once(acme, stripe, deduct, amounts):
     order_id = shipped_items(acme)
     request = requested(acme, order_id, 1)
-    acme.ask(order_id, "refund", {"amount": 400})
+    acme.order_action(order_id, "refund", {"amount": 400})
     stripe.fault("rate_limited", account=acme.account, path="/v1/refunds", method="POST")
     assert decide(acme, request, "accept", deduct_unassigned=deduct).status == 503
 
@@ -112,9 +112,9 @@ def test_goodwill_that_began_before_the_request_stops_no_released_client(acme, s
         acme, "pm_card_visa" if way == "dashboard" else "pm_card_pendingRefund"
     )
     if way == "dashboard":
-        refund = acme.refund_at_the_desk(stripe, order_id, 400)
+        refund = acme.refund_in_dashboard(stripe, order_id, 400)
     else:
-        refund = acme.ask(order_id, "refund", {"amount": 400}).json()
+        refund = acme.order_action(order_id, "refund", {"amount": 400}).json()
     if way == "offline":
         stripe.end_refund(refund["reference"], "failed")
         acme.deliver_events()
@@ -126,6 +126,6 @@ def test_goodwill_that_began_before_the_request_stops_no_released_client(acme, s
     # The provider's times are whole seconds.
     movements = ExternalMovement.objects.filter(order=order_id)
     movements.update(made_at=F("made_at") - timedelta(seconds=2))
-    acme.ask(order_id, "shipping", {"carrier": "DHL"})
+    acme.order_action(order_id, "shipping", {"carrier": "DHL"})
 
     assert decide(acme, request, "accept").json().get("amount") == 999

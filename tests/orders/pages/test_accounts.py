@@ -25,7 +25,7 @@ from orders.merchants.team import change_role, remove_member
 from orders.merchants.team_lock import active_managers
 from orders.models import ApiKey, Invitation, Mail, Member, Merchant
 from tests.orders.mails.conftest import mails  # noqa: F401
-from tests.orders.mails.test_notices import received, with_address
+from tests.orders.mails.test_notices import add_email, received
 from tests.people import CONFIRMED, member_of, staff_of
 from tests.threads import at_once
 
@@ -210,7 +210,7 @@ class TestAnInvitation:
             "has expired": invite(manager, expired),
             "was revoked": invite(manager, revoked),
             "was replaced": invite(manager, resent),
-            "already has an account": invite(manager, with_address(member_of(rival, "viewer"))),
+            "already has an account": invite(manager, add_email(member_of(rival, "viewer"))),
             "is not valid": "/orders/invitation?token=%00é",
         }
         Invitation.objects.filter(email=expired).update(expires_at=timezone.now())
@@ -244,7 +244,7 @@ class TestAnInvitation:
     def test_is_not_sent_to_a_member_or_above_the_limit(self, manager, monkeypatch):
         monkeypatch.setattr(invitations, "MAX_PER_DAY", 1)
         invite(manager, an_email())
-        for email, error in [(with_address(manager).upper(), "already a"), (an_email(), "a day")]:
+        for email, error in [(add_email(manager).upper(), "already a"), (an_email(), "a day")]:
             form = {"email": email, "role": "viewer", "intent": intent()}
             assert error in manager.confirm("/orders/team/invite", form).text
 
@@ -263,7 +263,7 @@ def team_size(shop):
 class TestATeam:
     def test_removes_a_member_and_can_invite_them_again(self, acme, manager):
         leaver = member_of(acme, "manager")
-        email, their_link = with_address(leaver), invite(leaver, an_email(), "manager")
+        email, their_link = add_email(leaver), invite(leaver, an_email(), "manager")
         leaver.confirm("/orders/keys/new", {"role": "merchant", "intent": intent()})
         form = manager.opens(f"/orders/team/{membership(leaver).id}/remove")
 
@@ -333,7 +333,7 @@ class TestATeam:
 
 class TestSigningInByEmail:
     def test_shares_the_lockout_with_the_username(self, manager):
-        email = with_address(manager)
+        email = add_email(manager)
         for name in (email, email.upper(), email.title(), manager.username, email):
             sign_in(name, "wrong")
 
@@ -349,7 +349,7 @@ class TestSigningInByEmail:
         assert username_for(email, is_staff=False) == email
 
     def test_needs_the_password_and_a_free_address_to_change(self, acme, manager):
-        taken, free = with_address(member_of(acme, "viewer")), an_email()
+        taken, free = add_email(member_of(acme, "viewer")), an_email()
         for email, password, message in [
             (free, "wrong", "Incorrect password"),
             (taken, manager.password, "Another account"),
@@ -363,7 +363,7 @@ class TestAPasswordReset:
     @pytest.mark.parametrize("path", ["/orders/sign-in", "/admin/login/"])
     def test_ends_sessions_and_the_lockout(self, acme, mails, stranger, path):  # noqa: F811
         person = staff_of("auditor") if "admin" in path else member_of(acme, "viewer")
-        email = with_address(person)
+        email = add_email(person)
         person.see(person.home)
         for _ in range(5):
             sign_in(email, "wrong", path=path)
@@ -384,7 +384,7 @@ class TestAPasswordReset:
         assert {"request_password_reset", "reset_password"} < {row.mutation_type for row in entries}
 
     def test_keeps_the_second_factor(self, manager, mails, stranger):  # noqa: F811
-        email, thief = with_address(manager), Client()
+        email, thief = add_email(manager), Client()
         TOTPDevice.objects.create(user=membership(manager).user, confirmed=True)
         assert sign_in(email, manager.password, client=thief)["Location"] == "/orders/sign-in/code"
 
@@ -396,7 +396,7 @@ class TestAPasswordReset:
 
     def test_response_is_the_same_for_every_email(self, acme, manager, mails, stranger):  # noqa: F811
         removed = member_of(acme, "viewer")
-        emails = [with_address(manager), with_address(removed), an_email()]
+        emails = [add_email(manager), add_email(removed), an_email()]
         manager.do(f"/orders/team/{membership(removed).id}/remove")
         pages = set()
 

@@ -18,7 +18,7 @@ from tests.http_store import http_store as http_store
 from tests.mandates import new_mandate, read_mandate
 from tests.orders.admin.test_provider_credentials import provider_admin
 from tests.orders.mails.conftest import mails as mails
-from tests.orders.mails.test_notices import received, with_address
+from tests.orders.mails.test_notices import add_email, received
 from tests.orders.pages.test_accounts import CHOSEN, intent, membership, row_form, sign_in
 from tests.payouts import new_beneficiary
 from tests.people import PASSWORD, PASSWORD_FIELD, member_of, staff_of
@@ -35,7 +35,7 @@ class Team:
     def __init__(self, shop):
         self.shop = shop
         self.manager, self.other = member_of(shop, "manager"), member_of(shop, "manager")
-        self.emails = sorted(map(with_address, [self.manager, self.other]))
+        self.emails = sorted(map(add_email, [self.manager, self.other]))
         self.notices = Mail.objects.filter(merchant=shop.id, kind="security")
 
     def change(self, path, notice, *, by=None, repeats=2, **fields):
@@ -206,7 +206,7 @@ class TestSilencingAManager:
         path = f"/orders/team/{membership(team.other).id}/{action}"
         team.change(path, team.other.username, role="shipper")
 
-        assert len(received(mails, with_address(team.other))) == 2
+        assert len(received(mails, add_email(team.other))) == 2
 
     @pytest.mark.parametrize("email", ["", "elsewhere@example.com"])
     def test_notifies_their_old_email(self, team, email):

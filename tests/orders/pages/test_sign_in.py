@@ -221,7 +221,7 @@ class TestEveryPage:
     @pytest.mark.parametrize("role", ["viewer", "shipper"])
     def test_enforces_roles(self, acme, stripe, role):
         order_id = acme.bought()
-        acme.ask(order_id, "ship", {"line_items": [{"index": 0, "quantity": 1}]})
+        acme.order_action(order_id, "ship", {"line_items": [{"index": 0, "quantity": 1}]})
         requested(acme, order_id)
         client, pages = member_of(acme, role).client, page_paths(acme, order_id)
         for name in SHIPPERS if role == "shipper" else ():

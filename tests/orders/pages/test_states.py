@@ -18,13 +18,13 @@ from tests.shop import Shop
 def refund_with_lost_response(shop: Shop, stripe: SandboxControl, order_id: str) -> None:
     """Refund in full through Sarvex, and drop the provider's response."""
     stripe.fault("drop_after", account=shop.account, path="/v1/refunds", method="POST")
-    assert shop.ask(order_id, "refund").status == 202
+    assert shop.order_action(order_id, "refund").status == 202
 
 
 def refund_in_dashboard(shop: Shop, stripe: SandboxControl, order_id: str) -> None:
     """Refund in full in the provider's dashboard. The bank has not confirmed it yet."""
-    shop.refund_at_the_desk(stripe, order_id)
-    shop.hear_all(stripe, "refund.created")
+    shop.refund_in_dashboard(stripe, order_id)
+    shop.post_events(stripe, "refund.created")
 
 
 class TestRefundInProgress:
@@ -57,7 +57,7 @@ class TestRefundInProgress:
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
         order_id = acme.bought("pm_card_pendingRefund")
-        assert acme.ask(order_id, "refund", {"amount": 3499}).status == 202
+        assert acme.order_action(order_id, "refund", {"amount": 3499}).status == 202
 
         page = manager.get(f"/orders/{order_id}").content.decode()
 
@@ -69,12 +69,12 @@ class TestDashboardRefund:
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
         order_id = acme.bought("pm_card_pendingRefund")
-        assert acme.ask(order_id, "ship").status == 200
-        refund = acme.refund_at_the_desk(stripe, order_id)
-        acme.hear_all(stripe, "refund.created")
+        assert acme.order_action(order_id, "ship").status == 200
+        refund = acme.refund_in_dashboard(stripe, order_id)
+        acme.post_events(stripe, "refund.created")
         early = manager.get(f"/orders/{order_id}").content.decode()
         stripe.end_refund(refund["id"], "succeeded")
-        acme.hear_all(stripe, "refund.updated")
+        acme.post_events(stripe, "refund.updated")
 
         late = manager.get(f"/orders/{order_id}").content.decode()
 
@@ -86,10 +86,10 @@ class TestDashboardRefund:
 class TestReversedRefund:
     def test_is_shown_as_failed(self, acme: Shop, stripe: SandboxControl, manager: Client) -> None:
         order_id = acme.bought()
-        refund = acme.ask(order_id, "refund").json()
+        refund = acme.order_action(order_id, "refund").json()
         before = manager.get(f"/orders/{order_id}").content.decode()
         stripe.end_refund(refund["reference"], "failed")
-        acme.hear_all(stripe, "refund.failed")
+        acme.post_events(stripe, "refund.failed")
 
         page = manager.get(f"/orders/{order_id}").content.decode()
         sentences = what_happened(order_id, merchant_id=acme.id).sentences
@@ -105,7 +105,7 @@ class TestAnOrderThatIsBeingRefunded:
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
         refunding, paid = acme.bought("pm_card_pendingRefund"), acme.bought()
-        assert acme.ask(refunding, "refund").status == 202
+        assert acme.order_action(refunding, "refund").status == 202
 
         for query, expected in {
             "status=confirmed": paid,
@@ -124,7 +124,7 @@ class TestAnOrderThatIsBeingRefunded:
         order_id = acme.bought("pm_card_pendingRefund")
         person, path = member_of(acme, "manager"), f"/orders/{order_id}/ship"
         stale_form = person.opens(path, carrier="DHL")
-        assert acme.ask(order_id, "refund").status == 202
+        assert acme.order_action(order_id, "refund").status == 202
 
         response = stale_form.send()
 
@@ -138,7 +138,7 @@ class TestPendingRefund:
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
         order_id = acme.bought("pm_card_pendingRefund")
-        assert acme.ask(order_id, "refund", {"amount": 1000}).status == 202
+        assert acme.order_action(order_id, "refund", {"amount": 1000}).status == 202
         acme.let_time_pass(3601)
 
         page = manager.get(f"/orders/{order_id}").content.decode()
@@ -155,10 +155,10 @@ class TestUnknownCapture:
     ) -> None:
         order_id = acme.bought(capture="manual")
         stripe.fault("drop_after", account=acme.account, method="POST")
-        assert acme.ask(order_id, "capture").status == 202
+        assert acme.order_action(order_id, "capture").status == 202
 
-        refund = acme.ask(order_id, "refund", {"amount": 1000})
-        confirmed = acme.ask(order_id, "confirm", {"stock_available": True})
+        refund = acme.order_action(order_id, "refund", {"amount": 1000})
+        confirmed = acme.order_action(order_id, "confirm", {"stock_available": True})
         page = manager.get(f"/orders/{order_id}").content.decode()
         key = acme.order(order_id)["idempotency_key"]
         verdict = key_verdict(acme.id, key).sentence
@@ -178,12 +178,12 @@ class TestFailedAndCompletedRefunds:
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
         order_id = acme.bought()
-        assert acme.ask(order_id, "ship").status == 200
-        refund = acme.ask(order_id, "refund", {"amount": 1000}).json()
+        assert acme.order_action(order_id, "ship").status == 200
+        refund = acme.order_action(order_id, "refund", {"amount": 1000}).json()
         stripe.end_refund(refund["reference"], "failed")
-        acme.hear_all(stripe, "refund.failed")
+        acme.post_events(stripe, "refund.failed")
         page = manager.get(f"/orders/{order_id}").content.decode()
-        acme.ask(order_id, "refund", {"amount": 1000})
+        acme.order_action(order_id, "refund", {"amount": 1000})
 
         later = manager.get(f"/orders/{order_id}").content.decode()
 
@@ -194,11 +194,11 @@ class TestFailedAndCompletedRefunds:
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
         order_id = acme.bought()
-        assert acme.ask(order_id, "ship").status == 200
-        refund = acme.refund_at_the_desk(stripe, order_id)
-        acme.hear_all(stripe, "refund.created")
+        assert acme.order_action(order_id, "ship").status == 200
+        refund = acme.refund_in_dashboard(stripe, order_id)
+        acme.post_events(stripe, "refund.created")
         stripe.end_refund(refund["id"], "failed")
-        acme.hear_all(stripe, "refund.failed")
+        acme.post_events(stripe, "refund.failed")
 
         page = manager.get(f"/orders/{order_id}").content.decode()
 
@@ -222,11 +222,11 @@ class TestFailedAndCompletedRefunds:
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
         order_id = acme.bought()
-        refund = acme.ask(order_id, "refund", {"amount": 1000}).json()
+        refund = acme.order_action(order_id, "refund", {"amount": 1000}).json()
         stripe.end_refund(refund["reference"], "failed")
-        acme.refund_at_the_desk(stripe, order_id, 1000)
+        acme.refund_in_dashboard(stripe, order_id, 1000)
 
-        acme.hear_all(stripe, "refund.failed", "refund.created")
+        acme.post_events(stripe, "refund.failed", "refund.created")
 
         assert "Refund it again" not in manager.get(f"/orders/{order_id}").content.decode()
 
@@ -234,9 +234,9 @@ class TestFailedAndCompletedRefunds:
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
         order_id = acme.bought()
-        assert acme.ask(order_id, "ship").status == 200
+        assert acme.order_action(order_id, "ship").status == 200
         before = manager.get(f"/orders/{order_id}").content.decode()
-        assert acme.ask(order_id, "refund").status == 200
+        assert acme.order_action(order_id, "refund").status == 200
 
         page = manager.get(f"/orders/{order_id}").content.decode()
 
@@ -251,9 +251,9 @@ class TestRetriedRefund:
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
         order_id = acme.bought()
-        refund = acme.ask(order_id, "refund").json()
+        refund = acme.order_action(order_id, "refund").json()
         stripe.end_refund(refund["reference"], "failed")
-        acme.hear_all(stripe, "refund.failed")
+        acme.post_events(stripe, "refund.failed")
         refund_with_lost_response(acme, stripe, order_id)
 
         page = manager.get(f"/orders/{order_id}").content.decode()
@@ -269,7 +269,7 @@ class TestPartialCapture:
         order_id = acme.bought(capture="manual")
         payment = acme.order(order_id)["payment"]["reference"]
         capture_elsewhere(acme, stripe, payment, 3000)
-        acme.hear_all(stripe, "payment_intent.succeeded")
+        acme.post_events(stripe, "payment_intent.succeeded")
 
         page = manager.get(f"/orders/{order_id}").content.decode()
         headline = what_happened(order_id, merchant_id=acme.id).headline

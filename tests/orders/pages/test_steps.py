@@ -52,7 +52,7 @@ class TestADisputedOrder:
     ) -> None:
         order_id = acme.bought()
         stripe.dispute(acme.order(order_id)["payment"]["reference"], account=acme.account)
-        acme.hear_all(stripe, "charge.dispute.created")
+        acme.post_events(stripe, "charge.dispute.created")
 
         page = manager.get(f"/orders/{order_id}").content.decode()
 
@@ -65,7 +65,7 @@ class TestADisputedOrder:
     ) -> None:
         disputed, undisputed = acme.bought(), acme.bought()
         stripe.dispute(acme.order(disputed)["payment"]["reference"], account=acme.account)
-        acme.hear_all(stripe, "charge.dispute.created")
+        acme.post_events(stripe, "charge.dispute.created")
 
         for query, expected in {
             "status=confirmed": undisputed,

@@ -18,7 +18,7 @@ from orders.webhooks.publish import publish_events
 from tests.orders.models.webhooks import an_endpoint
 from tests.orders.webhooks.receivers import receiver
 from tests.orders.webhooks.sending import send_due
-from tests.orders.webhooks.test_send import tell
+from tests.orders.webhooks.test_send import emit_events
 from tests.people import CONFIRMED, filled_in, member_of
 from tests.shop import Shop
 
@@ -112,9 +112,9 @@ class TestAnEndpoint:
     def test_delivery_log_is_paginated(self, acme: Shop, manager: Client) -> None:
         with receiver() as shop:
             endpoint = create_endpoint(acme, url=shop.url)
-            tell(endpoint.merchant, 30)
+            emit_events(endpoint.merchant, 30)
             send_due()
-            tell(endpoint.merchant, 55)
+            emit_events(endpoint.merchant, 55)
             while publish_events():
                 pass
         for filters, number in (("", 85), ("only=undelivered", 55)):

@@ -85,8 +85,11 @@ class TestUnicode:
         assert {name: order[name] for name in (*basket, "buyer")} == {**basket, "buyer": buyer}
         assert stripe.summary(acme.account).charges == 1
         parcel = any_fields(rng, carrier=100, tracking_number=200)
-        assert acme.ask(order["order_id"], "ship", parcel).status == 200
-        assert acme.ask(order["order_id"], "refund", any_fields(rng, reason=500)).status == 200
+        assert acme.order_action(order["order_id"], "ship", parcel).status == 200
+        assert (
+            acme.order_action(order["order_id"], "refund", any_fields(rng, reason=500)).status
+            == 200
+        )
 
     def test_every_character_that_folds_makes_a_valid_vector_and_query(self):
         texts = [

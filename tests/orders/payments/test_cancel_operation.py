@@ -6,7 +6,7 @@ import pytest
 
 from audit.models import MutationAttempt
 from orders.sandbox.client import SandboxControl
-from tests.orders.api.late_money import take_back
+from tests.orders.api.late_money import post_cancel
 from tests.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
@@ -17,7 +17,7 @@ class TestCancelOperation:
         headers = {"Prefer": "respond-async"}
         accepted = acme.complete(acme.checkout(), new_key(), headers=headers).json()
 
-        response = take_back(acme, accepted)
+        response = post_cancel(acme, accepted)
 
         entry = MutationAttempt.objects.get(
             mutation_type="cancel_operation", operation_id=accepted["id"]

@@ -405,7 +405,7 @@ def test_a_queued_operation_whose_commit_was_not_acknowledged_is_left_to_the_wor
     if verb == "charge":
         request = partial(acme.complete, acme.checkout(), "key", headers=later)
     else:
-        request = partial(acme.ask, acme.bought(), "refund", key="key", headers=later)
+        request = partial(acme.order_action, acme.bought(), "refund", key="key", headers=later)
     requests_before = len(stripe.requests(account=acme.account))
 
     def lose_response_while_a_worker_begins(**fields):

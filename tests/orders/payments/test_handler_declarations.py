@@ -172,10 +172,10 @@ class Unsettled(StripeHandler):
 def test_a_refund_before_settlement_can_be_retried_under_its_key(acme, use):
     order, key = acme.bought(), new_key()
     use(Unsettled)
-    early = acme.ask(order, "refund", {"amount": 500}, key=key)
+    early = acme.order_action(order, "refund", {"amount": 500}, key=key)
     use(StripeHandler)
 
-    later = acme.ask(order, "refund", {"amount": 500}, key=key)
+    later = acme.order_action(order, "refund", {"amount": 500}, key=key)
 
     assert (early.status, early.json()["code"]) == (409, "payment_not_settled")
     assert (later.status, acme.order(order)["amount_refunded"]) == (200, 500)
@@ -196,8 +196,8 @@ def test_a_failed_capture_is_announced_once_and_stops_shipping(acme, use):
 
     assert acme.order(order)["capture_failed"] is True
     assert [event.get("capture_failed") for event in events_of(acme, "order")] == [None, True]
-    assert acme.ask(order, "ship").status == 409
-    assert acme.ask(order, "ship", {"despite_failed_capture": True}).status == 200
+    assert acme.order_action(order, "ship").status == 409
+    assert acme.order_action(order, "ship", {"despite_failed_capture": True}).status == 200
 
 
 class Batched(StripeHandler):
@@ -213,8 +213,8 @@ class TestAWebhook:
     def test_with_many_events_stores_all_once(self, acme, use):
         use(Batched)
 
-        statuses = [acme.hear({"id": "evt_1", "type": "ping"}).status for _ in range(2)]
-        acme.take_up_events()
+        statuses = [acme.post_event({"id": "evt_1", "type": "ping"}).status for _ in range(2)]
+        acme.apply_due_events()
 
         events = ProviderEvent.objects.filter(merchant=acme.id)
         assert (statuses, events.count()) == ([200, 200], 7)
@@ -223,7 +223,7 @@ class TestAWebhook:
     def test_that_cannot_be_verified_yet_is_requested_again(self, acme, use):
         use(Batched)
 
-        response = acme.hear({"id": "evt_1", "type": "unverifiable"})
+        response = acme.post_event({"id": "evt_1", "type": "unverifiable"})
 
         assert (response.status, json.loads(response.content)["retryable"]) == (503, True)
         assert not ProviderEvent.objects.filter(merchant=acme.id).exists()

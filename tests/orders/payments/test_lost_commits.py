@@ -45,13 +45,13 @@ def cancel(shop: Shop) -> Send:
 
 def confirm(shop: Shop) -> Send:
     order_id = shop.bought()
-    return lambda at, key: at.ask(order_id, "confirm", key=key)
+    return lambda at, key: at.order_action(order_id, "confirm", key=key)
 
 
 def ship(shop: Shop) -> Send:
     order_id = shop.bought()
-    assert shop.ask(order_id, "confirm").status == 200
-    return lambda at, key: at.ask(order_id, "ship", key=key)
+    assert shop.order_action(order_id, "confirm").status == 200
+    return lambda at, key: at.order_action(order_id, "ship", key=key)
 
 
 @pytest.mark.parametrize("verb", [create, cancel, confirm, ship])

@@ -49,12 +49,12 @@ class TestManyPaymentsPerMerchantOrder:
         orders = [shop.order(paid(shop)), shop.order(paid(shop))]
         second = orders[1]["payment"]["reference"]
         dispute = stripe.dispute(second, account=shop.account)
-        shop.hear_all(stripe, "charge.dispute.created")
+        shop.post_events(stripe, "charge.dispute.created")
 
         verdicts = [key_verdict(shop.id, order["idempotency_key"]).verdict for order in orders]
         kinds = [anomaly["kind"] for anomaly in anomalies(shop)]
         stripe.move_dispute(dispute["id"], "lost")
-        shop.hear_all(stripe)
+        shop.post_events(stripe)
 
         assert verdicts == ["more_than_once", "more_than_once"]
         assert kinds == ["two_payments_for_one_order"]
@@ -68,7 +68,7 @@ class TestManyPaymentsPerMerchantOrder:
         call_command("set_merchant", shop.id, "--order-payments=one", stdout=StringIO())
 
         assert problem(pay(shop), "merchant_order_already_paid")["order_id"] == order_id
-        assert shop.ask(order_id, "refund").status == 200
+        assert shop.order_action(order_id, "refund").status == 200
         assert pay(shop).status == 200
         [entry] = shop.mutations(mutation_type="set_order_payments")
         assert entry["handler_response"] == {"before": "many", "after": "one"}

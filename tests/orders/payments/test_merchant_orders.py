@@ -40,27 +40,27 @@ def anomalies(shop: Shop) -> list[dict[str, Any]]:
 
 
 def refunded(shop: Shop, stripe: SandboxControl) -> None:
-    assert shop.ask(paid(shop), "refund").status == 200
+    assert shop.order_action(paid(shop), "refund").status == 200
 
 
 def refunded_after_shipping(shop: Shop, stripe: SandboxControl) -> None:
     order_id = paid(shop)
-    assert shop.ask(order_id, "ship").status == 200
-    assert shop.ask(order_id, "refund").status == 200
+    assert shop.order_action(order_id, "ship").status == 200
+    assert shop.order_action(order_id, "refund").status == 200
 
 
 def refunded_at_the_provider(shop: Shop, stripe: SandboxControl) -> None:
     stripe.dashboard_refund(payment_of(shop, paid(shop)), account=shop.account)
-    shop.hear_all(stripe, "charge.refunded")
+    shop.post_events(stripe, "charge.refunded")
 
 
 def voided(shop: Shop, stripe: SandboxControl) -> None:
-    assert shop.ask(paid(shop, capture="manual"), "void").status == 200
+    assert shop.order_action(paid(shop, capture="manual"), "void").status == 200
 
 
 def released_by_the_provider(shop: Shop, stripe: SandboxControl) -> None:
     stripe.expire(payment_of(shop, paid(shop, capture="manual")))
-    shop.hear_all(stripe, "payment_intent.canceled")
+    shop.post_events(stripe, "payment_intent.canceled")
 
 
 def declined(shop: Shop, stripe: SandboxControl) -> None:
@@ -74,28 +74,28 @@ def not_sent(shop: Shop, stripe: SandboxControl) -> None:
 
 def lost_in_a_dispute(shop: Shop, stripe: SandboxControl) -> None:
     dispute = stripe.dispute(payment_of(shop, paid(shop)), account=shop.account)
-    shop.hear_all(stripe)
+    shop.post_events(stripe)
     stripe.move_dispute(dispute["id"], "lost")
-    shop.hear_all(stripe)
+    shop.post_events(stripe)
 
 
 def refunded_in_part(shop: Shop, stripe: SandboxControl) -> None:
-    assert shop.ask(paid(shop), "refund", {"amount": 3499}).status == 200
+    assert shop.order_action(paid(shop), "refund", {"amount": 3499}).status == 200
 
 
 def refund_pending(shop: Shop, stripe: SandboxControl) -> None:
-    assert shop.ask(paid(shop, "pm_card_pendingRefund"), "refund").status == 202
+    assert shop.order_action(paid(shop, "pm_card_pendingRefund"), "refund").status == 202
 
 
 def dashboard_refund_pending(shop: Shop, stripe: SandboxControl) -> None:
     payment = payment_of(shop, paid(shop, "pm_card_pendingRefund"))
     stripe.dashboard_refund(payment, account=shop.account)
-    shop.hear_all(stripe, "refund.created")
+    shop.post_events(stripe, "refund.created")
 
 
 def disputed(shop: Shop, stripe: SandboxControl) -> None:
     stripe.dispute(payment_of(shop, paid(shop)), account=shop.account)
-    shop.hear_all(stripe)
+    shop.post_events(stripe)
 
 
 def authorised(shop: Shop, stripe: SandboxControl) -> None:
@@ -181,7 +181,7 @@ class TestMerchantOrder:
         unknown = pay(acme)
 
         meanwhile = problem(pay(acme), "checkout_in_progress")
-        acme.hear_all(stripe, "payment_intent.succeeded")
+        acme.post_events(stripe, "payment_intent.succeeded")
 
         assert unknown.status == 202
         assert meanwhile["retryable"]
@@ -193,9 +193,9 @@ class TestMerchantOrder:
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = paid(acme)
-        assert acme.ask(order_id, "refund").status == 200
+        assert acme.order_action(order_id, "refund").status == 200
         stripe.end_refund(acme.operations(order_id=order_id)[0]["reference"], "failed")
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
 
         assert pay(acme).json()["order_id"] == order_id
 
@@ -203,15 +203,15 @@ class TestMerchantOrder:
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         first = paid(acme)
-        assert acme.ask(first, "refund").status == 200
+        assert acme.order_action(first, "refund").status == 200
         second = paid(acme)
         stripe.end_refund(acme.operations(order_id=first)[0]["reference"], "failed")
 
-        responses = acme.hear_all(stripe)
+        responses = acme.post_events(stripe)
 
         assert {response.status for response in responses} == {200}
         assert [anomaly["order_ids"] for anomaly in anomalies(acme)] == [[first, second]]
-        assert acme.ask(first, "refund").status == 200
+        assert acme.order_action(first, "refund").status == 200
         assert anomalies(acme) == []
         assert pay(acme).json()["order_id"] == second
 

@@ -17,7 +17,7 @@ pytestmark = pytest.mark.slow
 @pytest.mark.usefixtures("alone")
 def test_open_operations_and_credentials_survive_migrating_back_and_forth(acme, stripe):
     order_id = acme.bought("pm_card_pendingRefund")
-    ids = [acme.ask(order_id, "refund").json()["id"]]
+    ids = [acme.order_action(order_id, "refund").json()["id"]]
     for card in ("pm_sandbox_error_before", "pm_sandbox_drop_before"):
         ids.append(acme.complete(acme.checkout(), new_key(), card).json()["id"])
     order = acme.order(order_id)

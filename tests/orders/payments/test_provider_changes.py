@@ -48,10 +48,10 @@ def test_an_unsent_refund_is_retried_only_after_its_payment_was_read(acme, strip
     """The merchant may have refunded in the provider's dashboard in the meantime."""
     order_id, key = acme.bought(), new_key()
     stripe.fault("rate_limited", account=acme.account, method="POST")
-    assert acme.ask(order_id, "refund", {"amount": 1000}, key=key).status == 503
+    assert acme.order_action(order_id, "refund", {"amount": 1000}, key=key).status == 503
     stripe.fault("error_before", account=acme.account, method="GET", status=500, times=None)
 
-    retry = acme.ask(order_id, "refund", {"amount": 1000}, key=key)
+    retry = acme.order_action(order_id, "refund", {"amount": 1000}, key=key)
 
     assert retry.status == 503
     assert stripe.summary(acme.account).refunds == 0

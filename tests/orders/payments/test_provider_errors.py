@@ -61,7 +61,7 @@ class TestStoredError:
 
     def test_holds_a_refund(self, acme, stripe):
         order_id = acme.bought()
-        retry = partial(acme.ask, order_id, "refund", {"amount": 2000}, key=new_key())
+        retry = partial(acme.order_action, order_id, "refund", {"amount": 2000}, key=new_key())
         stripe.fault("error_then_complete", account=acme.account, method="POST")
         retry()
         acme.let_time_pass(HOUR)
@@ -74,7 +74,7 @@ class TestStoredError:
 
     @pytest.mark.parametrize("action", ["capture", "void"])
     def test_holds_a_capture_or_void(self, acme, stripe, action):
-        retry = partial(acme.ask, acme.bought(capture="manual"), action, key=new_key())
+        retry = partial(acme.order_action, acme.bought(capture="manual"), action, key=new_key())
         stripe.fault("error_then_complete", account=acme.account, method="POST")
         retry()
         acme.let_time_pass(HOUR)

@@ -96,19 +96,19 @@ def cancelled_checkout(shop: Shop) -> Send:
 
 
 def partial_refund(shop: Shop) -> Send:
-    return partial(shop.ask, shop.bought(), "refund", {"amount": 500}, key="verb")
+    return partial(shop.order_action, shop.bought(), "refund", {"amount": 500}, key="verb")
 
 
 def refund_beyond_the_payment(shop: Shop) -> Send:
     """Refund more than was paid."""
-    return partial(shop.ask, shop.bought(), "refund", {"amount": 3501}, key="verb")
+    return partial(shop.order_action, shop.bought(), "refund", {"amount": 3501}, key="verb")
 
 
 def verb(name: str, **checkout: str) -> Callable[[Shop], Send]:
     """Return a case that runs the named action on a new order."""
 
     def ready(shop: Shop) -> Send:
-        return partial(shop.ask, shop.bought(**checkout), name, key="verb")
+        return partial(shop.order_action, shop.bought(**checkout), name, key="verb")
 
     return ready
 

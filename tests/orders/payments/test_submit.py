@@ -32,7 +32,7 @@ class TestReplacedSecretKey:
 
         def submit_with_new_key(intent: Intent, *, actor: str) -> Answer | None:
             """Submit as after an unacknowledged COMMIT, which reloads the merchant."""
-            acme.charge_through(f"{former}_new")
+            acme.set_stripe_key(f"{former}_new")
             handler = handler_for("stripe", Merchant.objects.get(id=acme.id))
             return submit.submit(replace(intent, handler=handler), actor=actor)
 

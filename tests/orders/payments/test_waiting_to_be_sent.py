@@ -51,7 +51,7 @@ class TestOperationQueuedBeforeARestore:
     ) -> None:
         order_id, key = acme.bought(), new_key()
         body = {"amount": 1000}
-        accepted = acme.ask(order_id, "refund", body, key=key, headers=ASYNC).json()
+        accepted = acme.order_action(order_id, "refund", body, key=key, headers=ASYNC).json()
         close_all()
         deliver_outbox()
         assert operation(acme, accepted)["status"] == "accepted"
@@ -63,7 +63,7 @@ class TestOperationQueuedBeforeARestore:
         assert (current["status"], current["error"]["code"]) == ("failed", "not_sent")
         assert stripe.summary(acme.account).refunds == 0
         assert acme.order(order_id)["amount_refund_pending"] == 0
-        assert acme.ask(order_id, "refund", body, key=key).status == 200
+        assert acme.order_action(order_id, "refund", body, key=key).status == 200
         assert stripe.summary(acme.account).refunds == 1
 
     def test_gets_its_order_if_it_was_sent_in_the_lost_period(
@@ -99,7 +99,7 @@ class TestOperationQueuedBeforeARestore:
     ) -> None:
         """The queued capture was cancelled before the void, and that cancellation is lost too."""
         order = acme.order(acme.bought(capture="manual"))
-        assert acme.ask(order["order_id"], "capture", headers=ASYNC).status == 202
+        assert acme.order_action(order["order_id"], "capture", headers=ASYNC).status == 202
         path = f"/v1/payment_intents/{order['payment']['reference']}/cancel"
         requests.post(f"{stripe.base_url}{path}", auth=(acme.account, ""), timeout=PATIENCE)
         close_all()

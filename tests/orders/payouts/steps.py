@@ -12,7 +12,7 @@ from orders.models import Merchant
 from orders.payouts.reconcile import reconcile_payouts
 from orders.reconciliation.resolve_operation import resolve_operation
 from orders.subscribers.recovery import guard_intention
-from tests.databases import take_over
+from tests.databases import switch_timeline
 from tests.payouts import connect
 from tests.shop import new_key
 
@@ -98,4 +98,4 @@ def lose_payouts(payee):
         cursor.execute("SET CONSTRAINTS ALL IMMEDIATE")
         for table in LOST:
             cursor.execute(f"ALTER TABLE {table} ENABLE TRIGGER USER")
-    take_over()
+    switch_timeline()

@@ -61,7 +61,7 @@ class TestLostTransfer:
     @pytest.mark.fast
     def test_of_another_merchant_on_the_same_account_is_left_alone(self, acme, rival, payee):
         payee.pay()
-        rival.charge_through(acme.account)
+        rival.set_stripe_key(acme.account)
 
         for event in connect(acme).events():
             assert rival.deliver(event).status == 200

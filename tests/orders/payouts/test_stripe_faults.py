@@ -67,7 +67,7 @@ class TestLostResponse:
     def test_stays_unknown_if_the_key_now_belongs_to_another_account(self, acme, payee):
         connect(acme).fault("drop_after", kind="payout")
         operation_id = payee.pay().json()["id"]
-        acme.charge_through(f"{acme.account}other")
+        acme.set_stripe_key(f"{acme.account}other")
 
         assert look_up(acme, operation_id, after=300)["status"] == "indeterminate"
 
@@ -223,7 +223,7 @@ class TestReconciliation:
 
     def test_reports_a_paid_payout_that_the_provider_does_not_show(self, acme, payee):
         payee.pay()
-        acme.charge_through(f"{acme.account}other")
+        acme.set_stripe_key(f"{acme.account}other")
 
         assert (reconcile(acme), payee.statuses()) == (["payout_unreadable"], ["paid"])
 

@@ -13,7 +13,7 @@ from orders.api.protocols.sign_ins import takes_sign_ins
 from orders.models import Mail, Platform
 from sarvex.dev import demo
 from sarvex.dev.demo_agents import seed_agent_settings, seed_public_keys
-from tests.orders.mails.test_notices import with_address
+from tests.orders.mails.test_notices import add_email
 from tests.orders.platforms.commands import audited, run
 from tests.people import member_of
 from tests.shop import open_shop
@@ -124,7 +124,7 @@ class TestPublicSettings:
 class TestAccess:
     @override_settings(SENDS_MAIL=True)
     def test_is_audited_and_its_opening_is_reported_to_managers(self, acme, rival):
-        with_address(member_of(acme, "manager"))
+        add_email(member_of(acme, "manager"))
         notices = Mail.objects.filter(merchant=acme.id, subject__contains="chose to")
 
         run("set_agent_settings", acme.id, "--guests=on", "--buyers=off")

@@ -22,15 +22,15 @@ def test_a_disputed_order_offers_a_pdf_with_the_facts_of_the_page(acme, stripe):
     for number, quantities in enumerate([(2,), (0, 1)], 1):
         parcel = {"carrier": "UPS", "tracking_number": f"1Z{number}"}
         parcel |= {"tracking_url": f"https://t.example/{number}", "line_items": units(*quantities)}
-        acme.ask(order_id, "ship", parcel)
-    acme.ask(order_id, "refund", {"line_items": units(1)})
+        acme.order_action(order_id, "ship", parcel)
+    acme.order_action(order_id, "refund", {"line_items": units(1)})
     order = Order.objects.get(id=order_id)
     order.parcels[0]["delivered_at"] = "2026-03-04T10:00:00Z"
     Order.objects.filter(id=order_id).update(parcels=order.parcels)
     client = member_of(acme, "viewer").client
     assert "Upload" not in text_of(client.get(f"/orders/{order_id}"))
     stripe.dispute(order.payment_reference, account=acme.account)
-    acme.hear_all(stripe, "charge.dispute.created")
+    acme.post_events(stripe, "charge.dispute.created")
 
     page = text_of(client.get(f"/orders/{order_id}"))
     pdf = client.get(f"/orders/{order_id}/evidence?format=pdf")
@@ -84,7 +84,7 @@ def test_shortens_a_long_order_to_the_page_limit_and_still_adds_up(acme, stripe)
         for index in range(500)
     ]
     order_id = acme.bought(line_items=lines)
-    acme.ask(order_id, "ship", {"carrier": "UPS", "tracking_number": "1Z999"})
+    acme.order_action(order_id, "ship", {"carrier": "UPS", "tracking_number": "1Z999"})
 
     files = archive(acme, order_id)
 

@@ -22,8 +22,8 @@ def order_id(acme, stripe):
     """Three mugs and a tee. One mug has shipped, and another is refunded."""
     order_id = buy_items(acme, codes=["TEN"])
     parcel = {"carrier": "Royal Mail", "tracking_number": "RM1", "tracking_url": TRACKING}
-    assert acme.ask(order_id, "ship", parcel | {"line_items": units(1)}).status == 200
-    assert acme.ask(order_id, "refund", {"line_items": units(1)}).status < 300
+    assert acme.order_action(order_id, "ship", parcel | {"line_items": units(1)}).status == 200
+    assert acme.order_action(order_id, "refund", {"line_items": units(1)}).status < 300
     return order_id
 
 
@@ -132,7 +132,7 @@ class TestThePackingSlip:
 
     def test_of_a_cancelled_order_has_nothing_to_pack(self, acme, stripe):
         order_id = acme.bought(capture="manual")
-        acme.ask(order_id, "void", {})
+        acme.order_action(order_id, "void", {})
 
         page = member_of(acme, "shipper").client.get(f"/orders/{order_id}/packing-slip")
 

@@ -63,7 +63,7 @@ class TestBuyerVerdict:
             assert verdict.similar == [other]
             assert "with the same items for 35.00 USD" in verdict.sentence
 
-        assert acme.ask(second.id, "refund").status == 200
+        assert acme.order_action(second.id, "refund").status == 200
         verdict = buyer_verdict(first)
         assert (verdict.verdict, verdict.similar) == ("alone", [second])
         assert "Yes; the second charge was refunded." in verdict.sentence
@@ -74,10 +74,10 @@ class TestBuyerVerdict:
         first, second = (
             order_of(acme.complete(acme.checkout(buyer=BUYER), new_key())) for _ in range(2)
         )
-        assert acme.ask(second.id, "ship").status == 200
+        assert acme.order_action(second.id, "ship").status == 200
         assert len(anomalies(acme.id, now=timezone.now())) == 1
 
-        assert acme.ask(second.id, "refund").status == 200
+        assert acme.order_action(second.id, "refund").status == 200
 
         assert anomalies(acme.id, now=timezone.now()) == []
         assert buyer_verdict(first).verdict == "alone"

@@ -19,8 +19,8 @@ from orders.payments import look_up as reconcile
 from orders.payments.outcomes import mismatches
 from orders.payments.settle import settle
 from orders.sandbox.client import SandboxControl
-from tests.orders.admin.test_settling_by_hand import FINDING, settle_page
-from tests.orders.api.late_money import strayed
+from tests.orders.admin.test_manual_resolution import EVIDENCE, resolve_path
+from tests.orders.api.late_money import make_late_charge
 from tests.orders.purchases.histories import History
 from tests.orders.ui.purchases.test_purchase_page import charge_verdict, headline
 from tests.people import member_of, staff_of
@@ -43,7 +43,7 @@ def look_up(operation: dict[str, Any]) -> None:
 
 
 def mark_failed(operation: dict[str, Any]) -> None:
-    staff_of("finance").do(settle_page(operation), verdict="failed", reference="", reason=FINDING)
+    staff_of("finance").do(resolve_path(operation), verdict="failed", reference="", reason=EVIDENCE)
 
 
 def status(shop: Shop, checkout: str) -> str:
@@ -82,7 +82,7 @@ class TestAWrongAmount:
         stripe.dashboard_refund(operation["reference"], account=acme.account)
         mark_failed(operation)
         history.check()
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
 
         page = manager.see(f"/orders/{checkout}")
         assert headline(page)[0].startswith(f"{REFUNDED}.")
@@ -121,7 +121,7 @@ class TestAWrongAmount:
         assert status(acme, checkout).startswith("Charged 89.00 USD in error, not refunded yet.")
 
         stripe.dashboard_refund(operation["reference"], account=acme.account)
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
 
         assert status(acme, checkout).startswith(f"{REFUNDED}.")
 
@@ -133,7 +133,7 @@ class TestAWrongAmount:
         history.check()
 
         stripe.end_refund(refund["id"], "failed")
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
 
         history.check()
         assert status(acme, checkout).startswith("Charged 89.00 USD in error, not refunded yet.")
@@ -147,7 +147,7 @@ class TestAWrongAmount:
         outage = stripe.fault(
             "error_before", account=acme.account, method="GET", status=500, times=None
         )
-        assert "89.00 USD as not returned" in staff_of("finance").see(settle_page(operation))
+        assert "89.00 USD as not returned" in staff_of("finance").see(resolve_path(operation))
         assert Operation.objects.get(id=operation["id"]).status == "indeterminate"
         # An earlier release did not record the amount, so nothing stops staff.
         Operation.objects.filter(id=operation["id"]).update(
@@ -156,16 +156,16 @@ class TestAWrongAmount:
         mark_failed(operation)
         stripe.clear_faults(outage)
 
-        acme.hear_all(stripe, "charge.refunded")
+        acme.post_events(stripe, "charge.refunded")
 
         assert status(acme, checkout).startswith(f"{REFUNDED}.")
 
     def test_in_a_former_account_is_not_released_without_a_warning(self, acme, stripe):
         _, operation = overcharged(acme)
         acme.let_time_pass(120)
-        acme.charge_through(f"{acme.account}_new")
+        acme.set_stripe_key(f"{acme.account}_new")
 
-        assert "had not been returned" in staff_of("finance").see(settle_page(operation))
+        assert "had not been returned" in staff_of("finance").see(resolve_path(operation))
         mark_failed(operation)
 
         assert Operation.objects.get(id=operation["id"]).status == "indeterminate"
@@ -212,13 +212,13 @@ def test_a_wrong_currency_is_named(acme: Shop, stripe: SandboxControl) -> None:
 
 
 def test_a_late_charge_that_was_refunded_is_named(acme: Shop, stripe: SandboxControl) -> None:
-    checkout, _, _ = strayed(acme, stripe)
+    checkout, _, _ = make_late_charge(acme, stripe)
     history = History(checkout)
     history.check()
     payment = Operation.objects.get(checkout=checkout).contradicted_by
 
     stripe.dashboard_refund(payment, account=acme.account)
-    acme.hear_all(stripe, "charge.refunded")
+    acme.post_events(stripe, "charge.refunded")
 
     history.check()
     assert status(acme, checkout).startswith("Charged 35.00 USD in error, refunded.")

@@ -8,7 +8,7 @@ from orders.clock import database_now
 from orders.models import Order
 from orders.payments import look_up
 from orders.sandbox.client import SandboxControl
-from tests.orders.admin.test_settling_by_hand import FINDING, mute, settle_page
+from tests.orders.admin.test_manual_resolution import EVIDENCE, fail_look_ups, resolve_path
 from tests.orders.purchases.histories import History
 from tests.people import staff_of
 from tests.shop import Shop, new_key
@@ -32,14 +32,14 @@ def test_through_an_orders_life(acme: Shop, stripe: SandboxControl) -> None:
         ("ship", {"carrier": "DHL"}),
         ("refund", {"amount": 500}),
     ):
-        response = acme.ask(order.id, action, body)
+        response = acme.order_action(order.id, action, body)
         assert response.status == 200
         history.check()
     stripe.end_refund(response.json()["reference"], "failed")
-    acme.refund_at_the_desk(stripe, order.id, 700)
-    acme.hear_all(stripe)
+    acme.refund_in_dashboard(stripe, order.id, 700)
+    acme.post_events(stripe)
     history.check()
-    assert acme.ask(order.id, "shipping", {"carrier": "UPS"}).status == 200
+    assert acme.order_action(order.id, "shipping", {"carrier": "UPS"}).status == 200
 
     titles = history.check()
 
@@ -56,11 +56,11 @@ def test_when_a_failed_payment_turns_out_to_be_made(acme: Shop, stripe: SandboxC
     acme.let_time_pass(120)
     history = History(checkout)  # ageing the operation moves the time at which it was sent
     history.check()
-    mute(acme, stripe)
-    staff_of("finance").do(settle_page(charge), verdict="failed", reference="", reason=FINDING)
+    fail_look_ups(acme, stripe)
+    staff_of("finance").do(resolve_path(charge), verdict="failed", reference="", reason=EVIDENCE)
     history.check()
 
-    acme.hear_all(stripe, "payment_intent.succeeded")
+    acme.post_events(stripe, "payment_intent.succeeded")
 
     titles = history.check()
     assert "Payment of 35.00 USD marked as failed" in titles

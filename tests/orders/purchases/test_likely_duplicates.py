@@ -95,7 +95,7 @@ def test_every_view_agrees_on_the_same_buyer(acme: Shop) -> None:
 def test_the_headline_warns_until_it_is_dismissed(acme: Shop) -> None:
     first, second = (buy(acme, metadata={"merchant_order_id": n}) for n in ("W-1", "W-2"))
     manager = member_of(acme, "manager")
-    acme.ask(first.id, "ship")
+    acme.order_action(first.id, "ship")
 
     page = manager.see(f"/orders/{second.id}")
 
@@ -111,7 +111,7 @@ def test_the_headline_warns_until_it_is_dismissed(acme: Shop) -> None:
     confirm_repeat(first.checkout, second.checkout, reason="A gift", actor="staff:x", now=now)
     assert headline(manager.see(f"/orders/{second.id}"))[0] == "Paid: 35.00 USD."
     assert History(second.checkout_id).check()[-1] == "Marked as not a duplicate"
-    acme.ask(second.id, "refund")
+    acme.order_action(second.id, "refund")
     assert double_charge_check(first).sentence == "No. 35.00 USD was charged once."
 
 
@@ -130,20 +130,20 @@ class TestARefundedDuplicate:
     def test_is_shown_on_both_orders(self, acme: Shop, stripe: SandboxControl) -> None:
         first, second = buy(acme), buy(acme)
 
-        acme.ask(second.id, "refund", {"amount": 1000})
+        acme.order_action(second.id, "refund", {"amount": 1000})
         assert double_charge_check(first).sentence.startswith("Possibly")
         assert (
             f"10.00 USD of order {second.name} was refunded." in double_charge_check(first).besides
         )
 
-        acme.refund_at_the_desk(stripe, second.id)
-        acme.hear_all(stripe, "charge.refunded")
+        acme.refund_in_dashboard(stripe, second.id)
+        acme.post_events(stripe, "charge.refunded")
         for order, nth in ((first, "first"), (second, "second")):
             assert double_charge_check(order).sentence == "Yes; the second charge was refunded."
             assert double_charge_check(order).besides.startswith(f"This order is the {nth}; ")
         assert unresolved_duplicates([first, second]) == {}
 
-        acme.ask(first.id, "refund")
+        acme.order_action(first.id, "refund")
         assert double_charge_check(first).sentence == "Yes; both charges were refunded."
 
     @pytest.mark.parametrize(
@@ -163,7 +163,7 @@ class TestARefundedDuplicate:
     ) -> None:
         first, second = buy(acme, **changes), buy(acme)
 
-        acme.ask(first.id, action)
+        acme.order_action(first.id, action)
 
         assert (
             double_charge_check(first).sentence == double_charge_check(second).sentence == sentence
@@ -173,7 +173,7 @@ class TestARefundedDuplicate:
     def test_is_found_by_the_merchants_order_number(self, acme: Shop) -> None:
         number = {"merchant_order_id": "W-7"}
         first = buy(acme, buyer_fields(), metadata=number)
-        acme.ask(first.id, "refund")
+        acme.order_action(first.id, "refund")
 
         second = buy(acme, buyer_fields(), metadata=number)
 
@@ -183,14 +183,14 @@ class TestARefundedDuplicate:
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         first, second = buy(acme), buy(acme)
-        refund = acme.ask(second.id, "refund").json()
+        refund = acme.order_action(second.id, "refund").json()
         stripe.end_refund(refund["reference"], "failed")
-        acme.hear_all(stripe, "refund.failed")
+        acme.post_events(stripe, "refund.failed")
         assert double_charge_check(first).sentence == "Yes; the refund of the second charge failed."
         assert double_charge_check(first).tone == "warn"
 
         stripe.fault("drop_after", account=acme.account, path="/v1/refunds", method="POST")
-        assert acme.ask(second.id, "refund").status == 202
+        assert acme.order_action(second.id, "refund").status == 202
         assert (
             double_charge_check(first).sentence
             == "Yes; the refund of the second charge is not confirmed yet."

@@ -35,11 +35,11 @@ def test_a_dispute_under_review_asks_for_no_response(
 ) -> None:
     order_id = acme.bought()
     dispute = stripe.dispute(payment_of(acme, order_id), reason=reason)
-    acme.hear_all(stripe, "charge.dispute.created")
+    acme.post_events(stripe, "charge.dispute.created")
     assert "Respond to the" in purchase(acme, order_id)["status_advice"]
 
     stripe.move_dispute(dispute["id"], f"{prefix}under_review")
-    acme.hear_all(stripe, "charge.dispute.updated")
+    acme.post_events(stripe, "charge.dispute.updated")
 
     state = purchase(acme, order_id)
     assert state["status_detail"] == ("inquiry" if prefix else "disputed")
@@ -55,9 +55,9 @@ def test_an_expired_authorisation_says_so(
     stripe.expire(payment_of(acme, order_id))
 
     if found_by == "event":
-        acme.hear_all(stripe, "payment_intent.canceled")
+        acme.post_events(stripe, "payment_intent.canceled")
     else:
-        acme.ask(order_id, "capture")
+        acme.order_action(order_id, "capture")
 
     message = "Authorisation expired: 35.00 USD was not captured in time. No money was taken."
     assert purchase(acme, order_id)["status_message"] == message
@@ -67,6 +67,6 @@ def test_an_expired_authorisation_says_so(
 def test_a_voided_authorisation_does_not_say_that_it_expired(acme: Shop) -> None:
     order_id = acme.bought(capture="manual")
 
-    acme.ask(order_id, "void")
+    acme.order_action(order_id, "void")
 
     assert "authorisation of 35.00 USD was voided" in purchase(acme, order_id)["status_message"]

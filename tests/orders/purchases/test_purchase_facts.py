@@ -17,7 +17,7 @@ from orders.purchases.purchase_facts import (
     states_of_orders,
 )
 from orders.sandbox.client import SandboxControl
-from tests.orders.api.late_money import strayed
+from tests.orders.api.late_money import make_late_charge
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.restores import bought, close_all, lose_purchase
 from tests.shop import Shop, new_key
@@ -33,21 +33,23 @@ def paid_orders(shop: Shop, stripe: SandboxControl) -> dict[str, Sign]:
         orders[order_id] = flag
         return order_id
 
-    assert shop.ask(add(shop.bought(), Sign.SHIPPED), "ship").status == 200
+    assert shop.order_action(add(shop.bought(), Sign.SHIPPED), "ship").status == 200
     partly_refunded = add(shop.bought(), Sign.PARTIALLY_REFUNDED)
-    assert shop.ask(partly_refunded, "ship").status == 200
-    assert shop.ask(partly_refunded, "refund", {"amount": 500}).status == 200
-    assert shop.ask(add(shop.bought(), Sign.REFUNDED), "refund").status == 200
-    assert shop.ask(add(shop.bought(capture="manual"), Sign.CANCELLED), "void").status == 200
+    assert shop.order_action(partly_refunded, "ship").status == 200
+    assert shop.order_action(partly_refunded, "refund", {"amount": 500}).status == 200
+    assert shop.order_action(add(shop.bought(), Sign.REFUNDED), "refund").status == 200
+    assert (
+        shop.order_action(add(shop.bought(capture="manual"), Sign.CANCELLED), "void").status == 200
+    )
     refund_pending = add(shop.bought("pm_card_pendingRefund"), Sign.REFUND_PENDING)
-    assert shop.ask(refund_pending, "refund").status == 202
+    assert shop.order_action(refund_pending, "refund").status == 202
     unknown = add(shop.bought(), Sign.BEING_CHECKED)
     stripe.fault("drop_after", account=shop.account, path="/v1/refunds", method="POST")
-    assert shop.ask(unknown, "refund", {"amount": 700}).status == 202
+    assert shop.order_action(unknown, "refund", {"amount": 700}).status == 202
     failed = add(shop.bought(), Sign.REFUND_FAILED)
-    refund = shop.ask(failed, "refund").json()
+    refund = shop.order_action(failed, "refund").json()
     stripe.end_refund(refund["reference"], "failed")
-    shop.hear_all(stripe, "refund.failed")
+    shop.post_events(stripe, "refund.failed")
     for flag, outcome in ((Sign.DISPUTED, ""), (Sign.DISPUTE_LOST, "lost"), (Sign.TO_SHIP, "won")):
         disputed = add(shop.bought(), flag)
         payment = shop.order(disputed)["payment"]["reference"]
@@ -55,7 +57,7 @@ def paid_orders(shop: Shop, stripe: SandboxControl) -> dict[str, Sign]:
         if outcome:
             stripe.move_dispute(dispute["id"], outcome)
     inquired = add(shop.bought("pm_card_createDisputeInquiry"), Sign.INQUIRY)
-    shop.hear_all(
+    shop.post_events(
         stripe,
         *{event["type"] for event in stripe.events(shop.account) if "dispute" in event["type"]},
     )
@@ -67,7 +69,7 @@ def checkouts_without_orders(shop: Shop, stripe: SandboxControl) -> dict[str, Si
     """Create checkouts without orders, and return their expected states by ID."""
     declined, unknown, canceled = shop.checkout(), shop.checkout(), shop.checkout()
     unpaid, expired = shop.checkout(), shop.checkout()
-    charged_late, _, _ = strayed(shop, stripe)
+    charged_late, _, _ = make_late_charge(shop, stripe)
     assert (
         shop.complete(declined, new_key(), "pm_card_chargeDeclinedInsufficientFunds").status == 402
     )
@@ -156,7 +158,7 @@ class TestStatesAfterARestore:
     ) -> None:
         order = acme.bought(capture="manual")
         stripe.expire(acme.order(order)["payment"]["reference"])
-        acme.hear_all(stripe, "payment_intent.canceled")
+        acme.post_events(stripe, "payment_intent.canceled")
         rows = Order.objects.filter(id=order)
         assert [state.code for state in states_of_orders(rows).values()] == [Sign.CANCELLED]
 

@@ -69,7 +69,7 @@ class TestRequestLookUp:
     ) -> None:
         order = order_of(acme.complete(acme.checkout(), new_key()))
         stripe.dispute(order.payment_reference, account=acme.account)
-        acme.hear_all(stripe, "charge.dispute.created")
+        acme.post_events(stripe, "charge.dispute.created")
 
         sentences = what_happened(order.id, merchant_id=acme.id).sentences
 

@@ -16,8 +16,8 @@ from orders.core.money import money_position
 from orders.models import CheckoutSession, Order
 from orders.purchases.timeline import HistoryEntry, purchase_timeline
 from orders.sandbox.client import SandboxControl
-from tests.idempotency.rows import a_written_event
-from tests.orders.models.rows import a_checkout, an_operation, brought_to
+from tests.idempotency.rows import a_saved_event
+from tests.orders.models.rows import a_checkout, advance_to, an_operation
 from tests.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
@@ -38,7 +38,7 @@ class TestATimeline:
         checkout, key = acme.checkout(), new_key()
         acme.complete(checkout, key)
         acme.complete(checkout, key)
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
         order = order_of(acme, checkout)
 
         entries = timeline_of(order)
@@ -82,11 +82,11 @@ class TestATimeline:
         acme.complete(checkout, new_key(), "pm_card_chargeDeclined")
         acme.complete(checkout, new_key())
         order = order_of(acme, checkout)
-        acme.ask(order.id, "refund", {"amount": 500})
-        acme.ask(order.id, "refund", {"amount": 999_999})
-        acme.ask(order.id, "ship", {"carrier": "DHL"})
+        acme.order_action(order.id, "refund", {"amount": 500})
+        acme.order_action(order.id, "refund", {"amount": 999_999})
+        acme.order_action(order.id, "ship", {"carrier": "DHL"})
         stripe.dispute(order.payment_reference)
-        acme.hear_all(stripe, "charge.dispute.created")
+        acme.post_events(stripe, "charge.dispute.created")
 
         titles = [entry.title for entry in timeline_of(order)]
 
@@ -113,8 +113,8 @@ class TestATimeline:
 
     def test_marks_system_entries_as_technical(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought()
-        acme.ask(order_id, "refund", {"reason": "Too small"})
-        acme.hear_all(stripe)
+        acme.order_action(order_id, "refund", {"reason": "Too small"})
+        acme.post_events(stripe)
 
         entries = timeline_of(Order.objects.get(id=order_id))
 
@@ -145,7 +145,7 @@ class TestATimeline:
             acme.complete(checkout, new_key())
             order = order_of(acme, checkout)
             for _ in range(times):
-                acme.ask(order.id, "refund", {"amount": 100})
+                acme.order_action(order.id, "refund", {"amount": 100})
             request_log.flush_and_wait()
             order = order_of(acme, checkout)
             with CaptureQueriesContext(connection) as captured:
@@ -162,10 +162,10 @@ class TestMoney:
         checkout = acme.checkout()
         acme.complete(checkout, new_key())
         order_id = order_of(acme, checkout).id
-        acme.ask(order_id, "refund", {"amount": 500})
-        acme.ask(order_id, "refund", {"amount": 300}, headers={"Prefer": "respond-async"})
+        acme.order_action(order_id, "refund", {"amount": 500})
+        acme.order_action(order_id, "refund", {"amount": 300}, headers={"Prefer": "respond-async"})
         stripe.fault("drop_before", account=acme.account, method="POST")
-        assert acme.ask(order_id, "refund", {"amount": 200}).status == 202
+        assert acme.order_action(order_id, "refund", {"amount": 200}).status == 202
 
         position = money_position(order_of(acme, checkout))
 
@@ -180,7 +180,7 @@ class TestMoney:
         assert money_position(order).authorised == 3500
         assert money_position(order).refundable == 0
 
-        acme.ask(order.id, "capture")
+        acme.order_action(order.id, "capture")
 
         position = money_position(order_of(acme, checkout))
         assert (position.authorised, position.captured, position.refundable) == (0, 3500, 3500)
@@ -192,7 +192,7 @@ class TestMoney:
         acme.complete(checkout, new_key())
         reference = order_of(acme, checkout).payment_reference
         stripe.dashboard_refund(reference, amount=700)
-        acme.hear_all(stripe, "refund.created", "charge.refunded")
+        acme.post_events(stripe, "refund.created", "charge.refunded")
 
         position = money_position(order_of(acme, checkout))
 
@@ -213,12 +213,12 @@ class TestAttention:
         now = timezone.now()
         hour = timedelta(hours=1)
         checkout = a_checkout(merchant_id=acme.id)
-        unknown = brought_to(an_operation(checkout=checkout), "indeterminate")
+        unknown = advance_to(an_operation(checkout=checkout), "indeterminate")
         waiting = an_operation(checkout=a_checkout(merchant_id=acme.id), created_at=now - hour)
-        a_written_event(merchant=acme.id, parked_at=now - 2 * hour)
-        a_written_event(merchant=acme.id, due_at=now - 3 * hour)
-        a_written_event(merchant=acme.id, due_at=now + hour)
-        delivered = a_written_event(merchant=acme.id, due_at=now - 9 * hour)
+        a_saved_event(merchant=acme.id, parked_at=now - 2 * hour)
+        a_saved_event(merchant=acme.id, due_at=now - 3 * hour)
+        a_saved_event(merchant=acme.id, due_at=now + hour)
+        delivered = a_saved_event(merchant=acme.id, due_at=now - 9 * hour)
         OutboxEvent.objects.filter(id=delivered.id).update(delivered_at=now)
 
         attention = needs_attention(acme.id, now=now)
@@ -240,7 +240,7 @@ class TestAttention:
         for _ in range(3):
             acme.complete(acme.checkout(buyer={"email": "zoe@example.com"}), new_key())
         acme.complete(acme.checkout(), new_key())
-        unknown = brought_to(
+        unknown = advance_to(
             an_operation(checkout=a_checkout(merchant_id=acme.id)), "indeterminate"
         )
         acme.let_time_pass(3700)

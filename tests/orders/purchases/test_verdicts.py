@@ -14,7 +14,7 @@ from orders.purchases import verdicts
 from orders.purchases.request_status import what_happened
 from orders.purchases.verdicts import checkout_verdict, key_verdict
 from orders.sandbox.client import SandboxControl
-from tests.idempotency.rows import let_answers_age
+from tests.idempotency.rows import backdate_responses
 from tests.orders.purchases.orders import order_of
 from tests.shop import Shop, new_key
 
@@ -143,7 +143,7 @@ class TestKeyVerdict:
         order = order_of(acme.complete(acme.checkout(capture="manual"), key))
         assert key_verdict(acme.id, key).sentence.startswith("Authorised once: 35.00 USD")
 
-        assert acme.ask(order.id, "void").status == 200
+        assert acme.order_action(order.id, "void").status == 200
 
         verdict = key_verdict(acme.id, key)
         assert verdict.verdict == "not_at_all"
@@ -154,14 +154,14 @@ class TestKeyVerdict:
     def test_captured_authorisation_is_a_charge(self, acme: Shop, stripe: SandboxControl) -> None:
         key = new_key()
         order = order_of(acme.complete(acme.checkout(capture="manual"), key))
-        assert acme.ask(order.id, "capture").status == 200
+        assert acme.order_action(order.id, "capture").status == 200
 
         assert key_verdict(acme.id, key).sentence.startswith("Charged once: 35.00 USD as pi_")
 
     def test_retried_refund_is_reported_once(self, acme: Shop, stripe: SandboxControl) -> None:
         order, key = order_of(acme.complete(acme.checkout(), new_key())), new_key()
         for _ in range(2):
-            acme.ask(order.id, "refund", {"amount": 500}, key=key)
+            acme.order_action(order.id, "refund", {"amount": 500}, key=key)
         arrivals.flush_and_wait()
 
         assert key_verdict(acme.id, key).sentence.startswith("Refunded once: 5.00 USD as re_")
@@ -182,7 +182,7 @@ class TestKeyVerdict:
         key = new_key()
         order = order_of(acme.complete(acme.checkout(), key))
         stripe.fault("drop_before", account=acme.account, method="POST")
-        let_answers_age(timedelta(hours=25), merchant=acme.id)
+        backdate_responses(timedelta(hours=25), merchant=acme.id)
         assert acme.complete(acme.checkout(), key).status == 202
 
         verdict = key_verdict(acme.id, key)

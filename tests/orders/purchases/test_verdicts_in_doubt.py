@@ -16,8 +16,13 @@ from orders.purchases.purchase_facts import states_of_orders
 from orders.purchases.request_status import what_happened
 from orders.purchases.verdicts import buyer_verdict, checkout_verdict, key_verdict
 from orders.sandbox.client import SandboxControl
-from tests.idempotency.rows import let_answers_age
-from tests.orders.admin.test_settling_by_hand import FINDING, lost, mute, settle_page
+from tests.idempotency.rows import backdate_responses
+from tests.orders.admin.test_manual_resolution import (
+    EVIDENCE,
+    fail_look_ups,
+    resolve_path,
+    unknown_operation,
+)
 from tests.orders.api.late_money import deliver
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.people import staff_of
@@ -35,8 +40,8 @@ def verdict_of(checkout_id: str) -> Any:
 
 def settle(operation: dict[str, Any], verdict: str) -> None:
     """Resolve an operation manually as finance staff."""
-    page = settle_page(operation)
-    staff_of("finance").do(page, verdict=verdict, reference="", reason=FINDING)
+    page = resolve_path(operation)
+    staff_of("finance").do(page, verdict=verdict, reference="", reason=EVIDENCE)
 
 
 class TestAVerdict:
@@ -60,9 +65,9 @@ class TestAVerdict:
     ) -> None:
         other, key = acme.bought(), new_key()
         acme.complete(acme.checkout(), key)
-        let_answers_age(timedelta(hours=25), merchant=acme.id)
+        backdate_responses(timedelta(hours=25), merchant=acme.id)
         stripe.fault("drop_before", account=acme.account, method="POST")
-        assert acme.ask(other, "refund", {"amount": 500}, key=key).status == 202
+        assert acme.order_action(other, "refund", {"amount": 500}, key=key).status == 202
 
         assert key_verdict(acme.id, key).verdict == "not_known"
 
@@ -97,24 +102,24 @@ class TestAVerdict:
     ) -> None:
         buyer = {"email": "zoe@example.com"}
         first, second = acme.bought(buyer=buyer), acme.bought(buyer=buyer)
-        refund = acme.ask(first, "refund").json()["reference"]
+        refund = acme.order_action(first, "refund").json()["reference"]
         assert buyer_verdict(Order.objects.get(id=second)).verdict == "alone"
         stripe.end_refund(refund, "failed")
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
 
         assert buyer_verdict(Order.objects.get(id=second)).verdict == "likely_duplicates"
 
     def test_reports_a_capture_after_an_incorrectly_resolved_void(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        order_id, operation = lost(acme, stripe, "void", capture="manual")
-        mute(acme, stripe)
+        order_id, operation = unknown_operation(acme, stripe, "void", capture="manual")
+        fail_look_ups(acme, stripe)
         settle(operation, "succeeded")
         stripe.clear_faults()
         payment = acme.order(order_id)["payment"]["reference"]
         client = sdk.StripeClient(acme.account, base_addresses={"api": stripe.base_url})
         client.v1.payment_intents.capture(payment)
-        acme.hear_all(stripe, "payment_intent.succeeded")
+        acme.post_events(stripe, "payment_intent.succeeded")
 
         order = Order.objects.get(id=order_id)
         verdict = what_happened(order_id, merchant_id=acme.id)
@@ -133,10 +138,10 @@ class TestAVerdict:
         checkout, key = acme.checkout(), new_key()
         stripe.fault("drop_after", account=acme.account, method="POST")
         operation = acme.complete(checkout, key).json()
-        mute(acme, stripe)
+        fail_look_ups(acme, stripe)
         settle(operation, "failed")
         stripe.clear_faults()
-        acme.hear_all(stripe, "payment_intent.succeeded")
+        acme.post_events(stripe, "payment_intent.succeeded")
         deliver(acme, key)
         [order] = acme.orders(checkout_session_id=checkout)
 
@@ -254,7 +259,7 @@ class TestAVerdictAfterARestore:
     ) -> None:
         order_id, key = acme.bought(buyer={"email": "zoe@example.com"}), new_key()
         stripe.fault("rate_limited", account=acme.account, method="POST")
-        assert acme.ask(order_id, "refund", key=key).status == 503
+        assert acme.order_action(order_id, "refund", key=key).status == 503
         closed = Merchant.objects.filter(id=acme.id)
 
         for since, verdict in ((None, "not_at_all"), (database_now(), "not_known")):

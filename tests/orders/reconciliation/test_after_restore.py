@@ -19,7 +19,7 @@ from orders.reconciliation.after_restore import close_merchants, compare_merchan
 from orders.sandbox.client import SandboxControl
 from tests.databases import settable_clock
 from tests.orders.api.intents import charge_at, make_intent
-from tests.orders.api.late_money import deliver, let_days_pass, take_back
+from tests.orders.api.late_money import deliver, let_days_pass, post_cancel
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.patience import PATIENCE
 from tests.people import member_of
@@ -44,7 +44,7 @@ class TestAMerchantStaysClosed:
     ) -> None:
         order_id, key = acme.bought(), new_key()
         payment = acme.order(order_id)["payment"]["reference"]
-        acme.ask(order_id, "refund", {"amount": 1000}, key=key)
+        acme.order_action(order_id, "refund", {"amount": 1000}, key=key)
         lose_refunds(acme, order_id)
         acme.bought()
         close_all()
@@ -54,9 +54,9 @@ class TestAMerchantStaysClosed:
         error = after_restore()[1]
         stripe.clear_faults()
         let_days_pass(acme, stripe, 3)
-        early = acme.ask(order_id, "refund", {"amount": 1000}, key=key)
+        early = acme.order_action(order_id, "refund", {"amount": 1000}, key=key)
         after_restore()
-        response = acme.ask(order_id, "refund", {"amount": 1000}, key=key)
+        response = acme.order_action(order_id, "refund", {"amount": 1000}, key=key)
 
         assert acme.id in error
         assert (early.status, response.status) == (503, 200)
@@ -100,7 +100,7 @@ class TestAMerchantStaysClosed:
         lose_purchase(lost)
         close_all()
 
-        cancellation = take_back(acme, accepted)
+        cancellation = post_cancel(acme, accepted)
         canceled = acme.call("POST", f"/checkout/{lost}/cancel", {}, key=new_key())
 
         for response in (cancellation, canceled):
@@ -114,7 +114,7 @@ class TestOrderFromBeforeTheLostPeriod:
         """The provider's lists do not show these changes, and it does not resend their events."""
         authorised, disputed = acme.bought(capture="manual"), acme.bought()
         dispute = stripe.dispute(acme.order(disputed)["payment"]["reference"], account=acme.account)
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
         path = f"/v1/payment_intents/{acme.order(authorised)['payment']['reference']}/capture"
         requests.post(f"{stripe.base_url}{path}", auth=(acme.account, ""), timeout=PATIENCE)
         stripe.move_dispute(dispute["id"], "won")
@@ -135,7 +135,7 @@ class TestOrderFromBeforeTheLostPeriod:
         path = f"/v1/payment_intents/{order['payment']['reference']}"
         if is_being_captured:
             stripe.fault("drop_before", account=acme.account, path=f"{path}/capture", method="POST")
-            assert acme.ask(order["order_id"], "capture").status == 202
+            assert acme.order_action(order["order_id"], "capture").status == 202
         requests.post(f"{stripe.base_url}{path}/cancel", auth=(acme.account, ""), timeout=PATIENCE)
         close_all()
         for operation in acme.operations(status="indeterminate"):
@@ -156,12 +156,12 @@ class TestOrderRefundedInTheLostPeriod:
         stripe.dashboard_refund(payment, account=acme.account)
         close_all()
 
-        early, page = acme.ask(order_id, "ship"), manager.see(f"/orders/{order_id}")
+        early, page = acme.order_action(order_id, "ship"), manager.see(f"/orders/{order_id}")
         after_restore()
 
         assert (early.status, early.json()["code"]) == (503, "service_unavailable")
         assert "Do not ship the order yet: it may have been refunded." in page
-        assert acme.ask(order_id, "ship").json()["code"] == "invalid_transition"
+        assert acme.order_action(order_id, "ship").json()["code"] == "invalid_transition"
         assert "Refunded: 35.00 USD" in member_of(acme, "manager").see(f"/orders/{order_id}")
 
     def test_cannot_be_confirmed_before_reconciliation(self, stripe: SandboxControl) -> None:
@@ -171,7 +171,7 @@ class TestOrderRefundedInTheLostPeriod:
         stripe.dashboard_refund(payment, account=shop.account)
         close_all()
 
-        early = shop.ask(order_id, "confirm")
+        early = shop.order_action(order_id, "confirm")
         after_restore()
 
         assert early.status == 503
@@ -285,24 +285,24 @@ class TestALostRefundThatWasFound:
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id, key = acme.bought(), new_key()
-        acme.ask(order_id, "refund", {"amount": 1000}, key=key)
+        acme.order_action(order_id, "refund", {"amount": 1000}, key=key)
         lose_refunds(acme, order_id)
         reconciled(acme)
 
-        other = acme.ask(order_id, "refund", {"amount": 2000}, key=key)
+        other = acme.order_action(order_id, "refund", {"amount": 2000}, key=key)
 
         assert (other.status, other.json()["code"]) == (409, "idempotency_key_reused")
-        assert acme.ask(order_id, "refund", {"amount": 1000}, key=key).status == 200
+        assert acme.order_action(order_id, "refund", {"amount": 1000}, key=key).status == 200
 
 
 class TestLostRefundWithAnExpiredProviderKey:
     def test_is_not_reported_as_declined(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id, key = acme.bought(), new_key()
-        first = acme.ask(order_id, "refund", {"amount": 3500}, key=key).json()
+        first = acme.order_action(order_id, "refund", {"amount": 3500}, key=key).json()
         lose_refunds(acme, order_id)
         let_days_pass(acme, stripe, 2)
 
-        again = acme.ask(order_id, "refund", {"amount": 3500}, key=key)
+        again = acme.order_action(order_id, "refund", {"amount": 3500}, key=key)
 
         assert (again.status, again.json().get("reference")) == (200, first["reference"])
         assert stripe.summary(acme.account).refunds == 1

@@ -29,7 +29,7 @@ class TestAfterARestore:
         for response in (
             acme.complete(checkout, key),
             acme.complete(fresh, new_key()),
-            acme.ask(paid, "refund", {"amount": 1000}),
+            acme.order_action(paid, "refund", {"amount": 1000}),
         ):
             assert (response.status, response.json()["code"]) == (503, "service_unavailable")
             assert response.headers["Retry-After"] == "60"
@@ -65,11 +65,11 @@ class TestAfterARestore:
     ) -> None:
         acme.bought()
         close_all()
-        acme.charge_through("sk_test_another")
+        acme.set_stripe_key("sk_test_another")
 
         assert acme.id in after_restore()[1]
 
-        acme.charge_through(acme.account)
+        acme.set_stripe_key(acme.account)
         assert acme.id not in after_restore()[1]
 
     def test_new_events_are_numbered_after_the_lost_ones(self, acme: Shop) -> None:

@@ -19,7 +19,7 @@ from orders.sandbox.client import SandboxControl
 from orders.tasks import read_balances
 from tests.orders.api.payments import payment_of
 from tests.orders.models.rows import a_merchant
-from tests.orders.ui.test_exports import lines, taken
+from tests.orders.ui.test_exports import csv_rows, download_export
 from tests.patience import PATIENCE
 from tests.shop import Shop, open_shop
 
@@ -54,7 +54,7 @@ class TestMoneyMovements:
         kept, refunded, disputed = (
             acme.bought(metadata={"merchant_order_id": f"W-{number}"}) for number in (1, 2, 3)
         )
-        assert acme.ask(refunded, "refund", {"amount": 1000}).status == 200
+        assert acme.order_action(refunded, "refund", {"amount": 1000}).status == 200
         dispute = stripe.dispute(payment_of(acme, disputed), account=acme.account)
         stripe.move_dispute(dispute["id"], "lost")
         balance = balance_of(stripe, acme)
@@ -105,7 +105,7 @@ class TestMoneyMovements:
     def test_of_another_merchant_at_the_same_account_are_not_shown(
         self, acme: Shop, rival: Shop, stripe: SandboxControl
     ) -> None:
-        rival.charge_through(acme.account)
+        rival.set_stripe_key(acme.account)
         order_id = rival.bought()
         stripe.dispute(payment_of(rival, order_id), account=acme.account)
         acme.bought()
@@ -158,9 +158,9 @@ class TestAnIncompleteFile:
         form = {"file": "money-movements", "merchant": "", "since": day, "until": day}
         a_merchant()  # without a provider's key, and so without a balance
         read(acme)
-        assert lines(taken("finance", acme, **form)) == []
+        assert csv_rows(download_export("finance", acme, **form)) == []
 
         open_shop("unread")
 
-        [row] = lines(taken("finance", acme, **form))
+        [row] = csv_rows(download_export("finance", acme, **form))
         assert row["date"] == f"Not complete: movements since {day} 00:00 UTC may be missing."

@@ -11,10 +11,10 @@ from orders.clock import database_now
 from orders.models import Operation, ProviderEvent
 from orders.payments import look_up as reconcile
 from tests.orders.api.intents import make_intent
-from tests.orders.api.late_money import give_up
+from tests.orders.api.late_money import fail_as_not_sent
 from tests.orders.api.merchant_events import events_of, status_detail
+from tests.orders.api.order_actions import state
 from tests.orders.api.payments import money, stripe_client
-from tests.orders.api.verbs import state
 from tests.patience import PATIENCE
 from tests.shop import new_key
 from tests.threads import Threads
@@ -55,9 +55,9 @@ class TestAnEventBeforeTheResponse:
     @pytest.mark.parametrize("card", ["pm_card_visa", "pm_card_pendingRefund"])
     def test_fails_the_refund(self, acme, stripe, card):
         order_id = acme.bought(card)
-        with slow_response(stripe, acme, lambda: acme.ask(order_id, "refund")) as response:
+        with slow_response(stripe, acme, lambda: acme.order_action(order_id, "refund")) as response:
             stripe.end_refund(latest(stripe, acme, "refund.created"), "failed")
-            acme.hear_all(stripe, "refund.failed")
+            acme.post_events(stripe, "refund.failed")
 
         assert response.result().status == 402
         assert money(acme, order_id) == (0, 0, 0, 3500)
@@ -66,12 +66,12 @@ class TestAnEventBeforeTheResponse:
 
     def test_fails_a_refund_that_is_being_looked_up(self, acme, stripe):
         order_id = acme.bought("pm_card_pendingRefund")
-        refund = acme.ask(order_id, "refund").json()
+        refund = acme.order_action(order_id, "refund").json()
         stripe.end_refund(refund["reference"], "succeeded")
         look_up = partial(reconcile.look_up, refund["id"], actor="system:test", now=database_now())
         with slow_response(stripe, acme, look_up, "GET"):
             stripe.end_refund(refund["reference"], "failed")
-            acme.hear_all(stripe, "refund.failed")
+            acme.post_events(stripe, "refund.failed")
 
         assert state(acme, order_id) == ("confirmed", "captured")
 
@@ -79,8 +79,8 @@ class TestAnEventBeforeTheResponse:
         checkout = acme.checkout(capture="manual")
         with slow_response(stripe, acme, lambda: acme.complete(checkout, "key")) as response:
             stripe.expire(latest(stripe, acme, "payment_intent.amount_capturable_updated"))
-            acme.hear_all(stripe, "payment_intent.canceled")
-        acme.take_up_events()
+            acme.post_events(stripe, "payment_intent.canceled")
+        acme.apply_due_events()
 
         assert state(acme, response.result().json()["order_id"]) == ("cancelled", "voided")
 
@@ -89,8 +89,8 @@ class TestAnEventBeforeTheResponse:
         with slow_response(stripe, acme, partial(hand_off, acme, acme.checkout())):
             intent = latest(stripe, acme, "payment_intent.requires_action")
             stripe.authenticate(intent, succeed=succeed)
-            acme.hear_all(stripe)
-        acme.take_up_events()
+            acme.post_events(stripe)
+        acme.apply_due_events()
 
         assert [operation["status"] for operation in acme.operations()] == [status]
         assert not ProviderEvent.objects.filter(merchant=acme.id, processed_at=None)
@@ -98,7 +98,7 @@ class TestAnEventBeforeTheResponse:
     @pytest.mark.fast
     def test_is_stored_without_the_action_url(self, acme, stripe):
         with slow_response(stripe, acme, partial(hand_off, acme, acme.checkout())) as response:
-            acme.hear_all(stripe, "payment_intent.requires_action")
+            acme.post_events(stripe, "payment_intent.requires_action")
 
         stored = ProviderEvent.objects.values().get(merchant=acme.id, processed_at=None)
         assert response.result().json()["next_action"]["url"] not in str(stored)
@@ -112,7 +112,7 @@ class TestAnOutdatedEvent:
         checkout = acme.checkout(capture=capture)
         stripe.fault("drop_before", account=acme.account, method="POST")
         operation = acme.complete(checkout, "late").json()
-        give_up(acme, "late")
+        fail_as_not_sent(acme, "late")
         acme.complete(checkout, "paid")
         late = stripe_client(acme, stripe).v1.payment_intents.create(
             {
@@ -133,11 +133,11 @@ class TestAnOutdatedEvent:
         if not readable:
             stripe.fault("error_before", account=acme.account, method="GET", times=None)
         for event in outdated:
-            acme.hear(event)
+            acme.post_event(event)
         stripe.clear_faults()
 
         assert status_detail(acme, checkout) != "charged_twice"
-        acme.take_up_events()
+        acme.apply_due_events()
         assert acme.get("{m}/anomalies").json()["data"] == []
         assert events_of(acme, "order.updated") == []
 
@@ -145,14 +145,14 @@ class TestAnOutdatedEvent:
         intent = hand_off(acme, acme.checkout()).json()["reference"]
         stripe.authenticate(intent, succeed=False)
         stripe.authenticate(intent)
-        acme.hear_all(stripe, "payment_intent.payment_failed")
+        acme.post_events(stripe, "payment_intent.payment_failed")
 
         assert len(acme.orders()) == 1
 
     def test_records_a_dashboard_refund_that_has_already_failed(self, acme, stripe):
         order_id = acme.bought()
-        stripe.end_refund(acme.refund_at_the_desk(stripe, order_id, 1000)["id"], "failed")
-        acme.hear_all(stripe)
+        stripe.end_refund(acme.refund_in_dashboard(stripe, order_id, 1000)["id"], "failed")
+        acme.post_events(stripe)
 
         assert status_detail(acme, order_id) == "refund_failed"
         assert money(acme, order_id) == (0, 0, 0, 3500)
@@ -163,9 +163,9 @@ class TestAnEventWhileTheProviderIsUnreadable:
         intent = hand_off(acme, acme.checkout()).json()["reference"]
         stripe.authenticate(intent, succeed=False)
         stripe.fault("error_before", account=acme.account, method="GET", times=None)
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
         stripe.clear_faults()
-        acme.take_up_events()
+        acme.apply_due_events()
 
         assert acme.operations()[0]["status"] == "failed"
 
@@ -174,6 +174,6 @@ class TestAnEventWhileTheProviderIsUnreadable:
         declined = acme.complete(checkout, "key", "pm_card_chargeDeclined").json()
         make_intent(stripe, acme, declined["operation"]["id"])
         stripe.fault("error_before", account=acme.account, method="GET", times=None)
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
 
         assert acme.complete(checkout, new_key()).json()["code"] == "checkout_in_progress"

@@ -6,7 +6,7 @@ import pytest
 
 from orders.payments.sync.provider_changes import sync_payment
 from tests.orders.api.merchant_events import events_of
-from tests.orders.api.payments import lines, payment_of, stripe_client
+from tests.orders.api.payments import audit_entries, payment_of, stripe_client
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 
 pytestmark = pytest.mark.slow
@@ -28,21 +28,21 @@ class TestAReview:
     def test_warns_until_it_is_approved(self, shop, stripe):
         order_id = shop.bought()
         review = stripe.open_review(payment_of(shop, order_id))
-        shop.hear_all(stripe)
+        shop.post_events(stripe)
         sync_payment(order_id, actor="system:test", request_id="")
         assert warnings(shop) == ["review"]
 
         stripe.close_review(review["id"])
-        shop.hear_all(stripe)
+        shop.post_events(stripe)
 
         assert warnings(shop) == ["review", None]
-        entries = lines(shop, order_id, "fraud_warning")
+        entries = audit_entries(shop, order_id, "fraud_warning")
         assert [entry["to_status"] for entry in entries] == ["review", "cleared"]
 
     def test_stays_closed_when_its_events_are_reversed(self, shop, stripe):
         stripe.close_review(stripe.open_review(payment_of(shop, shop.bought()))["id"])
-        shop.hear_all(stripe, "review.closed")
-        shop.hear_all(stripe, "review.opened")
+        shop.post_events(stripe, "review.closed")
+        shop.post_events(stripe, "review.opened")
 
         assert warnings(shop) == []
 
@@ -52,15 +52,15 @@ class TestAReview:
         shop.complete(checkout, "key")
         stripe.open_review(stripe_client(shop, stripe).v1.payment_intents.list().data[0].id)
         stripe.fault("error_before", account=shop.account, method="GET")
-        shop.hear_all(stripe, "review.opened")
-        shop.take_up_events()
+        shop.post_events(stripe, "review.opened")
+        shop.apply_due_events()
 
         assert [order["fraud_warning"] for order in events_of(shop, "order.created")] == ["review"]
         assert warnings(shop) == []
 
     def test_is_cleared_by_reconciliation_if_its_closing_event_is_lost(self, acme, stripe):
         review = stripe.open_review(payment_of(acme, acme.bought()))
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
         stripe.close_review(review["id"])
         reconciled(acme)
 
@@ -72,17 +72,17 @@ class TestAnEarlyFraudWarning:
         payment = payment_of(shop, shop.bought())
         stripe.early_fraud_warning(payment)
         stripe.close_review(stripe.open_review(payment)["id"])
-        shop.hear_all(stripe)
+        shop.post_events(stripe)
 
         assert warnings(shop) == ["early_fraud_warning"]
 
     def test_is_hidden_from_agents_and_does_not_block_shipping(self, acme, stripe):
         order_id = acme.bought()
         stripe.early_fraud_warning(payment_of(acme, order_id))
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
 
         assert b"fraud" not in acme.get(f"{{m}}/orders/{order_id}", role="agent").content
-        assert acme.ask(order_id, "ship").status == 200
+        assert acme.order_action(order_id, "ship").status == 200
         assert warnings(acme) == ["early_fraud_warning"] * 2
 
     @pytest.mark.fast

@@ -44,7 +44,7 @@ def pending(shop):
 
 
 def status_after_retry(shop, reference):
-    shop.take_up_events()
+    shop.apply_due_events()
     assert not pending(shop).exists()
     return ExternalMovement.objects.get(merchant=shop.id, reference=reference).status
 
@@ -71,9 +71,9 @@ def test_each_change_is_applied_once_the_provider_shows_it(handler):
 
 def test_the_remainder_of_a_partial_capture_leaves_no_event_waiting(acme, stripe):
     stripe.configure_account(acme.account, legacy_partial_capture=True)
-    acme.ask(acme.bought(capture="manual"), "capture", {"amount": 1000})
+    acme.order_action(acme.bought(capture="manual"), "capture", {"amount": 1000})
 
-    acme.hear_all(stripe)
+    acme.post_events(stripe)
 
     assert ProviderEvent.objects.filter(merchant=acme.id, type="refund.created").exists()
     assert not pending(acme).exists()
@@ -94,21 +94,21 @@ def test_an_unconfirmed_dispute_is_an_anomaly_and_holds_its_order(is_closed):
         shop.deliver_events()
         assert anomalies_of(shop) == []
         pending(shop).update(received_at=now - timedelta(hours=25))
-        shop.take_up_events()
+        shop.apply_due_events()
 
         found = {(anomaly["kind"], *anomaly["order_ids"]) for anomaly in anomalies_of(shop)}
         assert found == {("event_not_confirmed", order_id)}
-        assert shop.ask(order_id, "ship").status == 409
+        assert shop.order_action(order_id, "ship").status == 409
 
         watch_anomalies()
         for finding in Finding.objects.filter(merchant=shop.id) if is_closed else ():
             claim = staff_claim(shop, finding.subject)
             close_finding(finding_id=finding.id, reason="No dispute there.", claim=claim, now=now)
-        shop.take_up_events()
-    shop.take_up_events()  # the provider shows the dispute
+        shop.apply_due_events()
+    shop.apply_due_events()  # the provider shows the dispute
 
     assert (anomalies_of(shop), pending(shop).count()) == ([], 0)
-    assert shop.ask(order_id, "ship").status == (200 if is_closed else 409)
+    assert shop.order_action(order_id, "ship").status == (200 if is_closed else 409)
 
 
 @pytest.mark.parametrize("handler", ["stripe", "adyen", "braintree", "shop_pay"])
@@ -118,10 +118,10 @@ def test_a_waiting_dispute_stops_shipping(handler):
     with lagging(shop, payment):
         shop.provider().dispute(payment)
 
-    response = shop.ask(order_id, "ship")
+    response = shop.order_action(order_id, "ship")
 
     assert (response.status, response.json().get("code")) == (409, "invalid_transition")
-    assert shop.ask(order_id, "ship", {"despite_dispute": True}).status == 200
+    assert shop.order_action(order_id, "ship", {"despite_dispute": True}).status == 200
 
 
 def test_a_waiting_refund_does_not_stop_shipping():
@@ -129,4 +129,4 @@ def test_a_waiting_refund_does_not_stop_shipping():
     with lagging(shop, payment):
         shop.provider().refund_outside(payment, 500)
 
-    assert shop.ask(shop.orders()[0]["order_id"], "ship").status == 200
+    assert shop.order_action(shop.orders()[0]["order_id"], "ship").status == 200

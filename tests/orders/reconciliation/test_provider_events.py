@@ -38,7 +38,7 @@ class TestAnEventAboutAPaymentThatIsBeingLookedUp:
         operation.looking_until = database_now() + timedelta(minutes=1)
         operation.save(update_fields=["looking_until"])  # a look-up whose process has died
 
-        responses = [*acme.hear_all(stripe), *acme.hear_all(stripe)]
+        responses = [*acme.post_events(stripe), *acme.post_events(stripe)]
         waited = pending_events(acme)
         acme.let_time_pass(300)
         call_command("reconcile_operations")
@@ -60,11 +60,11 @@ class TestAnEventThatFails:
         )
         stripe.dashboard_refund(payment, 1000, account=acme.account)
         stripe.fault("error_before", status=500, account=acme.account, method="GET", times=9)
-        acme.hear_all(stripe, "refund.created")
+        acme.post_events(stripe, "refund.created")
         stripe.clear_faults()
         assert acme.order(order_id)["amount_refunded"] == 0
 
-        acme.take_up_events()
+        acme.apply_due_events()
 
         assert acme.order(order_id)["amount_refunded"] == 1000
         poisoned.refresh_from_db()

@@ -9,7 +9,7 @@ import pytest
 
 from orders.models import ExternalMovement, Operation
 from orders.sandbox.client import SandboxControl
-from tests.books import at_the_provider
+from tests.books import provider_payment
 from tests.orders.api.payments import money, payment_of, stripe_client
 from tests.shop import Reply, Shop, new_key, open_shop
 
@@ -62,7 +62,9 @@ def report(
 ) -> Reply:
     """Make the provider report this state for an order's payment, and deliver an event."""
     payment = payment_of(shop, order_id)
-    bodies = {"/v1/payment_intents/*": {**at_the_provider(stripe, shop, payment), **(intent or {})}}
+    bodies = {
+        "/v1/payment_intents/*": {**provider_payment(stripe, shop, payment), **(intent or {})}
+    }
     for kind, listed in (("refunds", refunds), ("disputes", disputes)):
         bodies[f"/v1/{kind}"] = {
             "object": "list", "data": listed or [], "has_more": False, "url": f"/v1/{kind}",
@@ -83,7 +85,7 @@ def report(
 def deliver_refund_event(shop: Shop, payment: str) -> Reply:
     charge = {"id": "ch_1", "object": "charge", "payment_intent": payment}
     event = {"id": f"evt_{new_key()}", "type": "charge.refunded", "data": {"object": charge}}
-    return shop.hear(event)
+    return shop.post_event(event)
 
 
 def anomalies(shop: Shop) -> list[str]:
@@ -213,7 +215,7 @@ class TestProviderReport:
     def test_of_one_payment_for_two_charges_leaves_the_second_unknown(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        payment = at_the_provider(stripe, acme, payment_of(acme, acme.bought()))
+        payment = provider_payment(stripe, acme, payment_of(acme, acme.bought()))
         checkout, key = acme.checkout(), new_key()
         stripe.fault("error_before", account=acme.account, method="POST", status=200,
                      body=json.dumps({**payment, "metadata": {}}))  # fmt: skip
@@ -232,7 +234,10 @@ class TestProviderReport:
             payment = payment_of(acme, order_id)
             stripe.dashboard_refund(payment, 1000, account=acme.account)
             charge = {"id": "ch_1", "object": "charge", "payment_intent": payment}
-            assert acme.hear({"type": "charge.refunded", "data": {"object": charge}}).status == 200
+            assert (
+                acme.post_event({"type": "charge.refunded", "data": {"object": charge}}).status
+                == 200
+            )
 
         assert [money(acme, order_id)[0] for order_id in orders] == [1000, 1000]
 
@@ -254,12 +259,12 @@ class TestOvercapture:
         shop = open_shop("overcapture")
         order_id = shop.bought(capture="manual")
         capture_more(shop, stripe, order_id)
-        responses = shop.hear_all(stripe)
+        responses = shop.post_events(stripe)
 
         [anomaly] = shop.get("{m}/anomalies").json()["data"]
         order = shop.order(order_id)
         [entry] = shop.mutations(order_id=order_id, mutation_type="external_capture")
-        refunded = shop.ask(order_id, "refund")
+        refunded = shop.order_action(order_id, "refund")
 
         assert {response.status for response in responses} == {200}
         assert (order["status"], order["payment"]["status"]) == ("confirmed", "captured")
@@ -277,10 +282,10 @@ class TestOvercapture:
         order_id = shop.bought(capture="manual")
         capture_more(shop, stripe, order_id)
 
-        response = shop.ask(order_id, "capture")
+        response = shop.order_action(order_id, "capture")
         assert (response.status, response.json()["code"]) == (409, "invalid_transition")
         assert anomalies(shop) == [CAPTURED_MORE]
-        assert shop.ask(order_id, "refund", {"amount": 525}).status == 200
+        assert shop.order_action(order_id, "refund", {"amount": 525}).status == 200
 
         assert anomalies(shop) == []
 
@@ -298,7 +303,7 @@ class TestOvercapture:
             payment_id, params={"amount_to_capture": 4025}
         )
 
-        shop.hear_all(stripe, "payment_intent.succeeded")
+        shop.post_events(stripe, "payment_intent.succeeded")
 
         [order] = shop.orders(checkout_session_id=checkout)
         assert (order["status"], order["amount_captured"]) == ("confirmed", 4025)

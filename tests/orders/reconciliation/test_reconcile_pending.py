@@ -29,8 +29,8 @@ class TestReconciliation:
         stripe.configure_account(acme.account, legacy_partial_capture=True)
         checkout = acme.checkout()
         intent = hand_off(acme, checkout).json()["reference"]
-        acme.ask(acme.bought("pm_card_pendingRefund"), "refund", {"amount": 1000})
-        acme.ask(acme.bought(capture="manual"), "capture", {"amount": 1000})
+        acme.order_action(acme.bought("pm_card_pendingRefund"), "refund", {"amount": 1000})
+        acme.order_action(acme.bought(capture="manual"), "capture", {"amount": 1000})
         acme.bought(discount_amount=3500)
 
         output = compare()
@@ -43,8 +43,8 @@ class TestReconciliation:
 
     def test_accepts_a_pending_refund_beside_an_unsent_one(self, acme):
         order_id = acme.bought("pm_card_pendingRefund")
-        acme.ask(order_id, "refund", {"amount": 1000})
-        acme.ask(order_id, "refund", {"amount": 500}, headers={"Prefer": "respond-async"})
+        acme.order_action(order_id, "refund", {"amount": 1000})
+        acme.order_action(order_id, "refund", {"amount": 500}, headers={"Prefer": "respond-async"})
 
         assert "pi_" not in reconciled(acme)[0]
 
@@ -63,7 +63,7 @@ class TestReconciliation:
     def test_keeps_the_reason_of_a_pending_dashboard_refund(self, acme, stripe):
         order_id = acme.bought()
         stripe.configure_account(acme.account, insufficient_balance=True)
-        acme.refund_at_the_desk(stripe, order_id, 1000)
+        acme.refund_in_dashboard(stripe, order_id, 1000)
         reconciled(acme)
         assert ExternalMovement.objects.get(order=order_id).pending_reason == "insufficient_funds"
 

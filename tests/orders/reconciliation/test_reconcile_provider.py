@@ -39,8 +39,8 @@ def verdict_of(order_id: str) -> Verdict:
 
 class TestReconcilingWithTheProvider:
     def test_finds_nothing_if_the_records_match(self, acme: Shop, stripe: SandboxControl) -> None:
-        acme.ask(acme.bought(), "refund", {"amount": 1000})
-        acme.ask(acme.bought(capture="manual"), "void")
+        acme.order_action(acme.bought(), "refund", {"amount": 1000})
+        acme.order_action(acme.bought(capture="manual"), "void")
         acme.bought(capture="manual")
 
         report, needs_review = reconciled(acme)
@@ -52,7 +52,7 @@ class TestReconcilingWithTheProvider:
 
     def test_needs_no_review_for_a_pending_refund(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought("pm_card_pendingRefund")
-        assert acme.ask(order_id, "refund", {"amount": 1000}).status == 202
+        assert acme.order_action(order_id, "refund", {"amount": 1000}).status == 202
 
         report, needs_review = reconciled(acme)
 
@@ -80,7 +80,7 @@ class TestReconcilingWithTheProvider:
     def test_ignores_other_merchants_payments_in_the_same_account(
         self, acme: Shop, rival: Shop, stripe: SandboxControl
     ) -> None:
-        rival.charge_through(acme.account)
+        rival.set_stripe_key(acme.account)
         acme.bought()
         rival.bought()
         charge_at(stripe, acme, sarvex_operation="op_elsewhere", sarvex_merchant="elsewhere")
@@ -154,7 +154,7 @@ class TestReconcilingWithTheProvider:
     ) -> None:
         lapsed, captured = acme.bought(capture="manual"), acme.bought(capture="manual")
         refunded = acme.bought()
-        refund = acme.ask(refunded, "refund", {"amount": 1000}).json()["reference"]
+        refund = acme.order_action(refunded, "refund", {"amount": 1000}).json()["reference"]
         stripe.shift_clock(3 * 86_400)
         stripe.expire(acme.order(lapsed)["payment"]["reference"])
         path = f"/v1/payment_intents/{acme.order(captured)['payment']['reference']}/capture"
@@ -205,15 +205,15 @@ class TestReconcilingWithTheProvider:
         first = acme.order(order_id)["payment"]["reference"]
         operation = acme.operations(order_id=order_id)[0]
         second = charge_at(stripe, acme, sarvex_operation=operation["id"])
-        acme.hear_all(stripe, "payment_intent.succeeded")
+        acme.post_events(stripe, "payment_intent.succeeded")
         [anomaly] = acme.get("{m}/anomalies").json()["data"]
         charged_twice = verdict_of(order_id)
 
         stripe.dashboard_refund(second, 1000, account=acme.account)
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
         in_part = acme.get("{m}/anomalies").json()["data"]
         stripe.dashboard_refund(second, account=acme.account)
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
 
         assert f"{first} and {second}" in anomaly["detail"]
         assert charged_twice.verdict == "more_than_once"
@@ -285,7 +285,7 @@ class TestReconcilingWithTheProvider:
         order_id = acme.bought()
         noon = datetime.now(UTC).replace(hour=12)
         Operation.objects.filter(order_id=order_id).update(created_at=noon, submitted_at=noon)
-        acme.charge_through("sk_test_another")
+        acme.set_stripe_key("sk_test_another")
 
         report, needs_review = reconciled(acme)
 

@@ -94,7 +94,7 @@ def after_listing(monkeypatch, action):
 
 class TestReconcileStore:
     def test_finds_nothing_in_a_matching_store(self, acme, store, row):
-        acme.ask(row.pk, "refund", {"amount": 500})
+        acme.order_action(row.pk, "refund", {"amount": 500})
         sync_due()
 
         output, error = reconcile(acme)
@@ -206,7 +206,7 @@ class TestReconcileStore:
 
     def test_skips_orders_that_wait_for_their_sync(self, acme, row):
         acme.bought()
-        acme.ask(row.pk, "refund", {"amount": 500})
+        acme.order_action(row.pk, "refund", {"amount": 500})
 
         output, error = reconcile(acme)
 
@@ -214,7 +214,7 @@ class TestReconcileStore:
         assert "0 orders compared, 2 still being synced" in output
 
     def test_ignores_a_refund_that_was_synced_after_the_listing(self, acme, row, monkeypatch):
-        after_listing(monkeypatch, lambda: (acme.ask(row.pk, "refund"), sync_due()))
+        after_listing(monkeypatch, lambda: (acme.order_action(row.pk, "refund"), sync_due()))
 
         assert (reconcile(acme)[1], kinds(acme)) == ("", [])
 
@@ -223,7 +223,7 @@ class TestReconcileStore:
         read_order = WooCommerce.read_order
 
         def refund_then_read(self, *ids):
-            assert acme.ask(row.pk, "refund", {"amount": 500}).status == 200
+            assert acme.order_action(row.pk, "refund", {"amount": 500}).status == 200
             return read_order(self, *ids)
 
         monkeypatch.setattr(WooCommerce, "read_order", refund_then_read)

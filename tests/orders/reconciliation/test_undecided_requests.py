@@ -20,7 +20,7 @@ from tests.shop import new_key, open_shop
 @pytest.mark.slow
 def test_a_refund_that_awaits_its_webhook_cannot_be_marked_failed(stripe):
     shop = open_shop("acme", handlers=("adyen",))
-    refund = shop.ask(shop.buy(), "refund").json()
+    refund = shop.order_action(shop.buy(), "refund").json()
     shop.let_time_pass(3600)
     operation = Operation.objects.get(id=refund["id"])
 

@@ -9,7 +9,7 @@ import pytest
 
 from orders.models import ExternalMovement
 from orders.sandbox.client import SandboxControl
-from tests.orders.api.payments import lines, money, payment_of, stripe_client
+from tests.orders.api.payments import audit_entries, money, payment_of, stripe_client
 from tests.shop import Reply, Shop, new_key
 from tests.threads import Threads
 
@@ -21,7 +21,7 @@ def replace_in_dashboard(
 ) -> None:
     """Lose a refund request in transit, and make the same refund in the provider's dashboard."""
     stripe.fault("drop_before", account=shop.account, path="/v1/refunds", method="POST")
-    assert shop.ask(order_id, "refund", refund, key=key).status == 202
+    assert shop.order_action(order_id, "refund", refund, key=key).status == 202
     stripe.dashboard_refund(payment_of(shop, order_id), refund["amount"], account=shop.account)
 
 
@@ -31,16 +31,16 @@ class TestDashboardRefund:
         order_id = acme.bought()
         stripe.dashboard_refund(payment_of(acme, order_id), 1000, account=acme.account)
 
-        responses = acme.hear_all(stripe, "refund.created", "charge.refunded")
+        responses = acme.post_events(stripe, "refund.created", "charge.refunded")
 
         assert {response.status for response in responses} == {200}
         assert money(acme, order_id) == (1000, 1000, 0, 2500)
         assert acme.order(order_id)["payment"]["status"] == "partially_refunded"
-        assert [entry["to_status"] for entry in lines(acme, order_id, "external_refund")] == [
-            "succeeded"
-        ]
-        assert acme.ask(order_id, "refund", {"amount": 2501}).status == 409
-        assert acme.ask(order_id, "refund", {"amount": 2500}).status == 200
+        assert [
+            entry["to_status"] for entry in audit_entries(acme, order_id, "external_refund")
+        ] == ["succeeded"]
+        assert acme.order_action(order_id, "refund", {"amount": 2501}).status == 409
+        assert acme.order_action(order_id, "refund", {"amount": 2500}).status == 200
         assert stripe.summary(acme.account).amount_refunded == 3500
 
     @pytest.mark.fast
@@ -48,7 +48,7 @@ class TestDashboardRefund:
         order_id = acme.bought()
 
         for amount in (1000, 500):
-            acme.refund_at_the_desk(stripe, order_id, amount)
+            acme.refund_in_dashboard(stripe, order_id, amount)
             acme.deliver_events()
 
         assert money(acme, order_id) == (1500, 1500, 0, 2000)
@@ -56,10 +56,10 @@ class TestDashboardRefund:
     def test_in_full_closes_the_order(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought()
         stripe.dashboard_refund(payment_of(acme, order_id), account=acme.account)
-        acme.hear_all(stripe, "charge.refunded")
+        acme.post_events(stripe, "charge.refunded")
 
         assert acme.order(order_id)["status"] == "refunded"
-        assert acme.ask(order_id, "refund").status == 409
+        assert acme.order_action(order_id, "refund").status == 409
         assert stripe.summary(acme.account).refunds == 1
 
     def test_is_applied_once_despite_duplicate_and_reordered_events(
@@ -71,15 +71,15 @@ class TestDashboardRefund:
         events = stripe.events(acme.account)
 
         def deliver_event(event: dict[str, Any]) -> Reply:
-            return acme.hear(event)
+            return acme.post_event(event)
 
         with Threads(4) as pool:
             responses = list(pool.map(deliver_event, [*reversed(events), *events, *events]))
 
         assert {response.status for response in responses} == {200}
-        acme.take_up_events()
+        acme.apply_due_events()
         assert money(acme, order_id) == (1200, 1200, 0, 2300)
-        assert len(lines(acme, order_id, "external_refund")) == 2
+        assert len(audit_entries(acme, order_id, "external_refund")) == 2
         assert ExternalMovement.objects.filter(order_id=order_id).count() == 2
 
     @pytest.mark.fast
@@ -88,9 +88,9 @@ class TestDashboardRefund:
     ) -> None:
         order_id = acme.bought()
         stripe.fault("drop_before", account=acme.account, path="/v1/refunds", method="POST")
-        assert acme.ask(order_id, "refund").status == 202
+        assert acme.order_action(order_id, "refund").status == 202
         stripe.dashboard_refund(payment_of(acme, order_id), account=acme.account)
-        acme.hear_all(stripe, "charge.refunded")
+        acme.post_events(stripe, "charge.refunded")
 
         assert ExternalMovement.objects.get(order_id=order_id).overlaps
         assert acme.order(order_id)["amount_refund_pending"] == 3500
@@ -103,15 +103,15 @@ class TestDashboardRefund:
         """Support saw that the refund had not arrived, and made it in the dashboard."""
         order_id, key, refund = acme.bought(), new_key(), {"amount": 1000}
         replace_in_dashboard(acme, stripe, order_id, refund, key)
-        acme.hear_all(stripe, "refund.created")
+        acme.post_events(stripe, "refund.created")
         acme.let_time_pass(63)
 
-        again = acme.ask(order_id, "refund", refund, key=key)
+        again = acme.order_action(order_id, "refund", refund, key=key)
         refund_count = stripe.summary(acme.account).refunds
 
         assert (again.status, again.json()["code"], refund_count) == (409, "invalid_transition", 1)
         assert "as re_" in again.json()["violations"][0]
-        assert acme.ask(order_id, "refund", refund).status == 200
+        assert acme.order_action(order_id, "refund", refund).status == 200
 
     @pytest.mark.fast
     def test_that_replaces_a_lost_refund_is_detected_before_its_event(
@@ -121,7 +121,7 @@ class TestDashboardRefund:
         replace_in_dashboard(acme, stripe, order_id, refund, key)
         acme.let_time_pass(63)
 
-        again = acme.ask(order_id, "refund", refund, key=key)
+        again = acme.order_action(order_id, "refund", refund, key=key)
 
         assert (again.status, again.json().get("code")) == (409, "invalid_transition")
         assert stripe.summary(acme.account).refunds == 1
@@ -137,7 +137,7 @@ class TestDashboardRefund:
         )
         stripe.dashboard_refund(intent, 1000, account=acme.account)
 
-        deliveries = acme.hear_all(stripe, "refund.created")
+        deliveries = acme.post_events(stripe, "refund.created")
 
         assert [response.status for response in deliveries] == [200]
         order = acme.orders(idempotency_key=key)[0]
@@ -150,19 +150,19 @@ class TestDashboardRefund:
             "type": "charge.refunded",
             "data": {"object": {"id": "ch_1", "object": "charge", "payment_intent": None}},
         }
-        assert acme.hear(event).json()["effect"] == "not a Sarvex payment"
+        assert acme.post_event(event).json()["effect"] == "not a Sarvex payment"
         assert money(acme, order_id) == (0, 0, 0, 3500)
 
     def test_of_another_merchants_payment_in_the_same_account_is_ignored(
         self, acme: Shop, rival: Shop, stripe: SandboxControl
     ) -> None:
-        rival.charge_through(acme.account)
+        rival.set_stripe_key(acme.account)
         order_id = rival.bought()
-        rival.ask(order_id, "refund", {"amount": 500})
+        rival.order_action(order_id, "refund", {"amount": 500})
         stripe.dashboard_refund(payment_of(rival, order_id), 1000, account=acme.account)
         stripe.dispute(payment_of(rival, order_id), account=acme.account)
 
-        responses = acme.hear_all(stripe)
+        responses = acme.post_events(stripe)
 
         assert {response.status for response in responses} == {200}
         effects = {response.json()["effect"] for response in responses}
@@ -173,7 +173,7 @@ class TestDashboardRefund:
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = acme.bought()
-        refund = acme.ask(order_id, "refund", {"amount": 1000}).json()
+        refund = acme.order_action(order_id, "refund", {"amount": 1000}).json()
         charged = next(
             event
             for event in stripe.events(acme.account)
@@ -182,7 +182,7 @@ class TestDashboardRefund:
         charged["id"] = f"evt_{new_key()}"
         charged["data"]["object"]["metadata"]["sarvex_operation"] = refund["id"]
 
-        assert acme.hear(charged).status == 200
+        assert acme.post_event(charged).status == 200
         assert money(acme, order_id) == (1000, 0, 0, 2500)
 
     def test_in_full_closes_the_order_only_once_it_succeeds(
@@ -190,14 +190,14 @@ class TestDashboardRefund:
     ) -> None:
         order_id = acme.bought("pm_card_pendingRefund")
         refund = stripe.dashboard_refund(payment_of(acme, order_id), account=acme.account)
-        acme.hear_all(stripe, "refund.created")
+        acme.post_events(stripe, "refund.created")
         while_pending = acme.order(order_id)
         stripe.end_refund(refund["id"], "failed")
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
         after_failure = acme.order(order_id)
         again = stripe.dashboard_refund(payment_of(acme, order_id), account=acme.account)
         stripe.end_refund(again["id"], "succeeded")
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
 
         assert (while_pending["status"], while_pending["amount_refundable"]) == ("confirmed", 0)
         assert (after_failure["status"], after_failure["amount_refundable"]) == ("confirmed", 3500)
@@ -221,7 +221,7 @@ class TestDashboardRefund:
             body=json.dumps(page),
         )
 
-        acme.hear_all(stripe, "refund.created")
+        acme.post_events(stripe, "refund.created")
 
         assert money(acme, order_id) == (0, 0, 0, 3500)
         assert ExternalMovement.objects.get(order_id=order_id).overlaps
@@ -231,7 +231,7 @@ class TestDashboardRefund:
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = acme.bought()
-        assert acme.ask(order_id, "refund", {"amount": 1000}).status == 200
+        assert acme.order_action(order_id, "refund", {"amount": 1000}).status == 200
         ours = acme.operations(order_id=order_id)[0]
         stripe_client(acme, stripe).v1.refunds.create(
             params={
@@ -241,7 +241,7 @@ class TestDashboardRefund:
             }
         )
 
-        acme.hear_all(stripe, "refund.created", "charge.refunded")
+        acme.post_events(stripe, "refund.created", "charge.refunded")
 
         assert money(acme, order_id) == (2000, 1000, 0, 1500)
         assert ExternalMovement.objects.get(order_id=order_id).overlaps
@@ -252,11 +252,13 @@ class TestDashboardRefund:
     ) -> None:
         order_id = acme.bought()
         stripe.fault("drop_before", account=acme.account, path="/v1/refunds", method="POST")
-        unknown = acme.ask(order_id, "refund", {"amount": 1000})
+        unknown = acme.order_action(order_id, "refund", {"amount": 1000})
 
-        response = acme.ask(order_id, "refund", {"amount": 500, "expected_amount_refunded": 0})
+        response = acme.order_action(
+            order_id, "refund", {"amount": 500, "expected_amount_refunded": 0}
+        )
 
         assert (response.status, response.json()["code"]) == (409, "operation_in_progress")
         assert response.json()["operation"]["id"] == unknown.json()["id"]
-        assert acme.ask(order_id, "refund", {"amount": 500}).status == 200
+        assert acme.order_action(order_id, "refund", {"amount": 500}).status == 200
         assert stripe.summary(acme.account).refunds == 1

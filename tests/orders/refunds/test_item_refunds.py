@@ -4,7 +4,7 @@ from functools import partial
 
 import pytest
 
-from tests.orders.admin.test_settling_by_hand import mute, settle_page
+from tests.orders.admin.test_manual_resolution import fail_look_ups, resolve_path
 from tests.people import member_of, staff_of
 from tests.shop import new_key
 from tests.stores import stock_of
@@ -15,7 +15,9 @@ pytestmark = pytest.mark.slow
 
 
 def refund(shop, order_id, *quantities, key="", **fields):
-    return shop.ask(order_id, "refund", {"line_items": units(*quantities), **fields}, key=key)
+    return shop.order_action(
+        order_id, "refund", {"line_items": units(*quantities), **fields}, key=key
+    )
 
 
 def refunded(shop, order_id):
@@ -46,7 +48,7 @@ def test_discounted_items_and_shipping_add_up_to_the_total(acme):
 
     amounts = [refund(acme, order_id, 1).json()["amount"] for _ in range(3)]
     amounts.append(refund(acme, order_id, 0, 1).json()["amount"])
-    amounts.append(acme.ask(order_id, "refund", {"shipping_amount": 412}).json()["amount"])
+    amounts.append(acme.order_action(order_id, "refund", {"shipping_amount": 412}).json()["amount"])
 
     assert amounts == [899, 899, 899, 1800, 495]
     assert acme.order(order_id)["status"] == "refunded"
@@ -66,7 +68,7 @@ def test_a_refund_of_the_rest_restocks_only_the_units_that_are_not_refunded(acme
     order_id = buy_items(acme)
     refund(acme, order_id, 1)
 
-    rest = acme.ask(order_id, "refund", {"restock": True}).json()
+    rest = acme.order_action(order_id, "refund", {"restock": True}).json()
 
     assert (rest["amount"], rest["order"]["status"]) == (5492 - 999, "refunded")
     assert (stock_of(acme), stock_of(acme, "TEE")) == ((9, 0), (10, 0))
@@ -74,7 +76,7 @@ def test_a_refund_of_the_rest_restocks_only_the_units_that_are_not_refunded(acme
 
 def test_an_earlier_refund_by_amount_counts_towards_the_last_items(acme):
     order_id = buy_items(acme)
-    acme.ask(order_id, "refund", {"amount": 1000})
+    acme.order_action(order_id, "refund", {"amount": 1000})
 
     assert refund(acme, order_id, 3, 1).json()["amount"] == 4492
 
@@ -94,7 +96,7 @@ def test_a_pending_refund_holds_its_units_and_restocks_nothing_if_it_fails(acme,
     assert (refunded(acme, order_id), stock_of(acme, "TEE")) == ([0, 0], (9, 0))
 
     stripe.end_refund(pending.json()["reference"], "failed")
-    acme.hear_all(stripe, "refund.failed", "refund.updated")
+    acme.post_events(stripe, "refund.failed", "refund.updated")
 
     assert stock_of(acme, "TEE") == (9, 0)
     assert refund(acme, order_id, 0, 1).status == 202
@@ -104,7 +106,7 @@ def test_a_pending_refund_holds_its_units_and_restocks_nothing_if_it_fails(acme,
 def test_a_pending_refund_holds_the_shipping(acme):
     order_id = acme.bought("pm_card_pendingRefund")
 
-    responses = [acme.ask(order_id, "refund", {"shipping_amount": 500}) for _ in range(2)]
+    responses = [acme.order_action(order_id, "refund", {"shipping_amount": 500}) for _ in range(2)]
 
     assert [response.status for response in responses] == [202, 409]
 
@@ -112,7 +114,7 @@ def test_a_pending_refund_holds_the_shipping(acme):
 def test_a_bounced_refund_can_be_repeated_without_restocking_again(acme, stripe):
     order_id = buy_items(acme)
     stripe.end_refund(refund(acme, order_id, 1, restock=True).json()["reference"], "failed")
-    acme.hear_all(stripe)
+    acme.post_events(stripe)
     assert refunded(acme, order_id) == [0, 0]
 
     assert refund(acme, order_id, 1, restock=True).json()["amount"] == 999
@@ -136,7 +138,7 @@ def test_a_bounced_refund_can_be_repeated_without_restocking_again(acme, stripe)
 def test_a_refund_that_does_not_fit_the_order_moves_nothing(acme, body, status):
     order_id = buy_items(acme)
 
-    assert acme.ask(order_id, "refund", body).status == status
+    assert acme.order_action(order_id, "refund", body).status == status
     assert acme.order(order_id)["amount_refundable"] == 5492
 
 
@@ -149,39 +151,39 @@ class TestAFailedRefund:
     def order_id(self, acme, stripe):
         order_id = buy_items(acme, "pm_card_pendingRefund")
         stripe.end_refund(refund(acme, order_id, 0, 1, restock=True).json()["reference"], "failed")
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
         return order_id
 
     def test_passes_its_items_to_a_replacement_by_amount(self, acme, stripe, order_id):
-        replacement = acme.ask(order_id, "refund", {"amount": 2000}).json()
+        replacement = acme.order_action(order_id, "refund", {"amount": 2000}).json()
         stripe.end_refund(replacement["reference"], "succeeded")
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
 
         assert (refunded(acme, order_id), stock_of(acme, "TEE")) == ([0, 1], (10, 0))
 
     @pytest.mark.fast
     def test_passes_its_items_to_a_dashboard_refund_of_its_amount(self, acme, stripe, order_id):
-        stripe.end_refund(acme.refund_at_the_desk(stripe, order_id, 2000)["id"], "succeeded")
-        acme.hear_all(stripe)
+        stripe.end_refund(acme.refund_in_dashboard(stripe, order_id, 2000)["id"], "succeeded")
+        acme.post_events(stripe)
 
         assert (refunded(acme, order_id), stock_of(acme, "TEE")) == ([0, 1], (10, 0))
-        assert acme.ask(order_id, "ship", {"line_items": units(0, 1)}).status == 409
+        assert acme.order_action(order_id, "ship", {"line_items": units(0, 1)}).status == 409
         assert refund(acme, order_id, 0, 1).status == 409
 
     def test_gets_its_items_back_if_the_dashboard_refund_fails_too(self, acme, stripe, order_id):
-        replacement = acme.refund_at_the_desk(stripe, order_id, 2000)
-        acme.hear_all(stripe)
+        replacement = acme.refund_in_dashboard(stripe, order_id, 2000)
+        acme.post_events(stripe)
         assert (refunded(acme, order_id), stock_of(acme, "TEE")) == ([0, 0], (9, 0))
         assert refund(acme, order_id, 0, 1).status == 409
 
         stripe.end_refund(replacement["id"], "failed")
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
 
         assert refund(acme, order_id, 0, 1).status == 202
 
     def test_does_not_pass_its_items_to_a_refund_of_another_amount(self, acme, stripe, order_id):
-        stripe.end_refund(acme.refund_at_the_desk(stripe, order_id, 2200)["id"], "succeeded")
-        acme.hear_all(stripe)
+        stripe.end_refund(acme.refund_in_dashboard(stripe, order_id, 2200)["id"], "succeeded")
+        acme.post_events(stripe)
 
         assert (refunded(acme, order_id), stock_of(acme, "TEE")) == ([0, 0], (9, 0))
 
@@ -192,7 +194,7 @@ class TestAFailedRefund:
         assert refund(acme, order_id, 0, 1).status == 409
 
     def test_paid_another_way_completes_an_order_whose_other_items_shipped(self, acme, order_id):
-        acme.ask(order_id, "ship", {"line_items": units(3)})
+        acme.order_action(order_id, "ship", {"line_items": units(3)})
 
         member_of(acme, "manager").do(f"/orders/{order_id}/paid-another-way", note="Cash")
 
@@ -204,8 +206,10 @@ def test_the_replacement_of_a_refund_by_amount_takes_no_items_from_an_older_fail
 
     for body in (mug | {"restock": True}, {"amount": 999}):
         for status in ("failed", "succeeded"):
-            stripe.end_refund(acme.ask(order_id, "refund", body).json()["reference"], status)
-            acme.hear_all(stripe)
+            stripe.end_refund(
+                acme.order_action(order_id, "refund", body).json()["reference"], status
+            )
+            acme.post_events(stripe)
 
     assert (refunded(acme, order_id), stock_of(acme)) == ([1, 0], (8, 0))
 
@@ -213,13 +217,13 @@ def test_the_replacement_of_a_refund_by_amount_takes_no_items_from_an_older_fail
 def test_a_failed_refund_passes_its_items_on_only_once(acme, stripe):
     order_id = buy_items(acme, "pm_card_pendingRefund")
     stripe.end_refund(refund(acme, order_id, 1, restock=True).json()["reference"], "failed")
-    acme.hear_all(stripe)
+    acme.post_events(stripe)
 
     for sent, status in ((999, "succeeded"), (999, "failed"), (999, "succeeded")):
-        made = acme.refund_at_the_desk(stripe, order_id, sent)
-        acme.hear_all(stripe)
+        made = acme.refund_in_dashboard(stripe, order_id, sent)
+        acme.post_events(stripe)
         stripe.end_refund(made["id"], status)
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
 
     assert (refunded(acme, order_id), stock_of(acme)) == ([1, 0], (8, 0))
 
@@ -232,13 +236,13 @@ def test_two_failed_refunds_of_one_amount_each_pass_on_their_own_items(
     order_id = acme.bought("pm_card_pendingRefund", line_items=lines)
     for failed in [refund(acme, order_id, 1), refund(acme, order_id, 0, 1)]:
         stripe.end_refund(failed.json()["reference"], "failed")
-    acme.hear_all(stripe)
+    acme.post_events(stripe)
 
     if is_one_by_item:
         stripe.end_refund(refund(acme, order_id, 0, 1).json()["reference"], "succeeded")
     for _ in range(2 - is_one_by_item):
-        stripe.end_refund(acme.refund_at_the_desk(stripe, order_id, 1000)["id"], "succeeded")
-    acme.hear_all(stripe)
+        stripe.end_refund(acme.refund_in_dashboard(stripe, order_id, 1000)["id"], "succeeded")
+    acme.post_events(stripe)
 
     assert refunded(acme, order_id) == [1, 1]
 
@@ -246,9 +250,9 @@ def test_two_failed_refunds_of_one_amount_each_pass_on_their_own_items(
 def test_a_bounce_and_its_dashboard_replacement_can_arrive_in_one_sync(acme, stripe):
     order_id = buy_items(acme)
     stripe.end_refund(refund(acme, order_id, 3).json()["reference"], "failed")
-    acme.refund_at_the_desk(stripe, order_id, 2997)
+    acme.refund_in_dashboard(stripe, order_id, 2997)
 
-    acme.hear_all(stripe)
+    acme.post_events(stripe)
 
     assert refunded(acme, order_id) == [3, 0]
 
@@ -258,14 +262,14 @@ def test_a_refund_that_was_resolved_as_failed_but_was_made_keeps_its_items(acme,
     stripe.fault("drop_after", account=acme.account, method="POST")
     unknown = refund(acme, order_id, 1, key=key, restock=True).json()
     acme.let_time_pass(63)
-    mute(acme, stripe)
+    fail_look_ups(acme, stripe)
     staff_of("finance").do(
-        settle_page(unknown), verdict="failed", reference="", reason="Not there."
+        resolve_path(unknown), verdict="failed", reference="", reason="Not there."
     )
     assert acme.order(order_id)["amount_refund_pending"] == 0
 
     stripe.clear_faults()
-    acme.hear_all(stripe)
+    acme.post_events(stripe)
 
     assert (refunded(acme, order_id), stock_of(acme)) == ([1, 0], (8, 0))
     refund(acme, order_id, 1, key=key, restock=True)
@@ -279,7 +283,7 @@ def test_the_provider_takes_every_part_of_a_total_that_does_not_divide(acme, cur
     order_id = acme.bought(currency=currency, line_items=lines, tax_amount=310, discount_amount=170)
 
     responses = [refund(acme, order_id, *chosen) for chosen in [(1,), (0, 1), (1,), (1,)]]
-    responses.append(acme.ask(order_id, "refund", {"shipping_amount": 500}))
+    responses.append(acme.order_action(order_id, "refund", {"shipping_amount": 500}))
 
     assert sum(response.json()["amount"] for response in responses) == 4440
     assert acme.order(order_id)["status"] == "refunded"

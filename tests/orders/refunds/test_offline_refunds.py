@@ -8,7 +8,7 @@ from orders.models import OfflineRefund
 from orders.sandbox.client import SandboxControl
 from tests.orders.ui.purchases.test_refunds_owed import assert_owes, fail, refund
 from tests.orders.ui.states import is_listed, purchase
-from tests.orders.ui.test_exports import lines
+from tests.orders.ui.test_exports import csv_rows
 from tests.orders.ui.test_totals import FIGURE
 from tests.people import member_of, staff_of
 from tests.shop import Shop, new_key
@@ -30,7 +30,7 @@ class TestPaidAnotherWay:
         stripe.end_refund(
             refund(acme, order_id, 3500), "failed", failure_reason="lost_or_stolen_card"
         )
-        acme.hear_all(stripe, "refund.failed")
+        acme.post_events(stripe, "refund.failed")
         page = manager.see(f"/orders/{order_id}")
         assert "The card was reported lost or stolen." in page
         assert path_of(order_id) in page
@@ -51,7 +51,7 @@ class TestPaidAnotherWay:
         order = acme.order(order_id)
         amounts = ("amount_refunded", "amount_refunded_offline", "amount_refundable")
         assert [order[name] for name in amounts] == [0, 3500, 0]
-        second = acme.ask(order_id, "refund")
+        second = acme.order_action(order_id, "refund")
         assert (second.status, "paid another way" in second.json()["detail"]) == (409, True)
         entries = [row for row in acme.mutations() if row["mutation_type"] == "offline_refund"]
         assert [row["actor"] for row in entries] == [manager.actor]
@@ -84,14 +84,14 @@ class TestPaidAnotherWay:
     ) -> None:
         order_id, key = acme.bought(), new_key()
         stripe.fault("rate_limited", account=acme.account, method="POST")
-        assert acme.ask(order_id, "refund", {"amount": 1000}, key=key).status == 503
+        assert acme.order_action(order_id, "refund", {"amount": 1000}, key=key).status == 503
         path = f"/admin/purchases/{order_id}/paid-another-way/"
         staff_of("support").see(path, status=403)
         member_of(acme, "viewer").see(path_of(order_id), status=403)
 
         staff_of("finance").do(path, note=NOTE)
 
-        assert acme.ask(order_id, "refund", {"amount": 1000}, key=key).status == 409
+        assert acme.order_action(order_id, "refund", {"amount": 1000}, key=key).status == 409
         assert stripe.summary(acme.account).refunds == 0
 
 
@@ -112,14 +112,14 @@ class TestAfterPayingAnotherWay:
         body = {"amount": 1000, "expected_amount_refunded": 0}
 
         for stale in (body, {"amount": 1000, "expected_amount_refunded_offline": 0}):
-            response = acme.ask(order_id, "refund", stale)
+            response = acme.order_action(order_id, "refund", stale)
             assert response.status == 409
             assert response.json()["amount_refunded_offline"] == 1000
             assert response.json()["expected_amount_refunded_offline"] == 0
         assert acme.order(order_id)["amount_refunded"] == 0
 
         current = {**body, "expected_amount_refunded_offline": 1000}
-        assert acme.ask(order_id, "refund", current).status == 200
+        assert acme.order_action(order_id, "refund", current).status == 200
         member_of(acme, "manager").do(f"/orders/{order_id}/refund", amount="5.00")
         assert acme.order(order_id)["amount_refunded"] == 1500
         assert "paid twice" not in purchase(acme, order_id)["status_advice"]
@@ -127,8 +127,8 @@ class TestAfterPayingAnotherWay:
     def test_a_dashboard_refund_brings_a_warning(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = paid_another_way(acme, stripe)
 
-        acme.refund_at_the_desk(stripe, order_id, 1000)
-        acme.hear_all(stripe, "refund.created")
+        acme.refund_in_dashboard(stripe, order_id, 1000)
+        acme.post_events(stripe, "refund.created")
 
         page = member_of(acme, "manager").see(f"/orders/{order_id}")
         assert "The buyer may have been paid twice: 10.00 USD was paid another way" in page
@@ -136,7 +136,7 @@ class TestAfterPayingAnotherWay:
     def test_the_orders_export_has_it(self, acme: Shop, stripe: SandboxControl) -> None:
         paid_another_way(acme, stripe)
 
-        [row] = lines(member_of(acme, "manager").client.post("/orders/export"))
+        [row] = csv_rows(member_of(acme, "manager").client.post("/orders/export"))
 
         assert list(row.items())[38] == ("amount_refunded_offline", "10.00")
 

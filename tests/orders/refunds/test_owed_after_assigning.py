@@ -23,11 +23,11 @@ def owed(order_id):
 
 
 def refund(shop, order_id, body):
-    return shop.ask(order_id, "refund", body).json()["reference"]
+    return shop.order_action(order_id, "refund", body).json()["reference"]
 
 
 def assign(shop, order_id, body):
-    assert shop.ask(order_id, "assign", body).status == 200
+    assert shop.order_action(order_id, "assign", body).status == 200
 
 
 @pytest.mark.parametrize(

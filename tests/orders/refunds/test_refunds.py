@@ -11,7 +11,7 @@ from django.db import transaction
 from orders.core import locks
 from orders.models import Operation
 from orders.sandbox.client import SandboxControl
-from tests.orders.api.verbs import sent, state
+from tests.orders.api.order_actions import sent, state
 from tests.patience import PATIENCE
 from tests.shop import Reply, Shop, new_key, open_shop
 from tests.threads import Threads
@@ -24,7 +24,8 @@ class TestARefund:
         order_id = acme.bought()
 
         responses = [
-            acme.ask(order_id, "refund", {"amount": amount}) for amount in (3499, 2, 3500, 1, 1)
+            acme.order_action(order_id, "refund", {"amount": amount})
+            for amount in (3499, 2, 3500, 1, 1)
         ]
 
         assert [response.status for response in responses] == [200, 409, 409, 200, 409]
@@ -45,10 +46,10 @@ class TestARefund:
         order_id, key = acme.bought(), new_key()
         with monkeypatch.context() as unplugged:
             unplugged.setattr(settings, "STRIPE_API_BASE", "http://127.0.0.1:9")
-            assert acme.ask(order_id, "refund", key=key).status == 503
-        assert acme.ask(order_id, "refund", {"amount": 1000}).status == 200
+            assert acme.order_action(order_id, "refund", key=key).status == 503
+        assert acme.order_action(order_id, "refund", {"amount": 1000}).status == 200
 
-        response = acme.ask(order_id, "refund", key=key)
+        response = acme.order_action(order_id, "refund", key=key)
 
         assert response.json()["code"] == "refund_exceeds_captured"
         assert stripe.summary(acme.account).amount_refunded == 1000
@@ -59,7 +60,7 @@ class TestARefund:
         order_id = acme.bought()
         body = {"amount": 1000, "expected_amount_refunded": 0}
 
-        responses = [acme.ask(order_id, "refund", body) for _ in range(2)]
+        responses = [acme.order_action(order_id, "refund", body) for _ in range(2)]
 
         assert [response.status for response in responses] == [200, 409]
         assert responses[1].json()["code"] == "amount_changed"
@@ -79,7 +80,7 @@ class TestARefund:
         self, acme: Shop, stripe: SandboxControl, reason: str, at_stripe: str | None
     ) -> None:
         order_id = acme.bought()
-        response = acme.ask(order_id, "refund", {"reason": reason})
+        response = acme.order_action(order_id, "refund", {"reason": reason})
 
         assert response.json()["reason"] == reason
         assert sent(stripe, acme, "refund")[0]["params"].get("reason") == at_stripe
@@ -102,7 +103,7 @@ class TestARefund:
         self, acme: Shop, stripe: SandboxControl, body: dict[str, Any], field: str
     ) -> None:
         order_id = acme.bought()
-        response = acme.ask(order_id, "refund", body)
+        response = acme.order_action(order_id, "refund", body)
 
         assert (response.status, response.json()["code"]) == (400, "invalid_request")
         assert field in response.json()["errors"]
@@ -118,8 +119,8 @@ class TestARefund:
         item = {"name": "Tee", "quantity": 1, "unit_amount": unit}
         order_id = shop.bought(currency=currency, line_items=[item], shipping_amount=0)
 
-        shop.ask(order_id, "refund", {"amount": part, "currency": currency})
-        shop.ask(order_id, "refund")
+        shop.order_action(order_id, "refund", {"amount": part, "currency": currency})
+        shop.order_action(order_id, "refund")
 
         amounts = [int(request["params"]["amount"]) for request in sent(stripe, shop, "refund")]
         assert amounts == [part, unit - part]
@@ -131,7 +132,7 @@ class TestARefund:
         item = {"name": "Tee", "quantity": 1, "unit_amount": 12340}
         order_id = acme.bought(currency="kwd", line_items=[item], shipping_amount=0)
 
-        response = acme.ask(order_id, "refund", {"amount": 1234})
+        response = acme.order_action(order_id, "refund", {"amount": 1234})
 
         assert (response.status, list(response.json()["errors"])) == (400, ["amount"])
         assert acme.order(order_id)["amount_refund_pending"] == 0
@@ -150,29 +151,29 @@ class TestARefund:
             message="Insufficient funds.",
         )
 
-        response = acme.ask(order_id, "refund", key=key)
+        response = acme.order_action(order_id, "refund", key=key)
 
         assert (response.status, response.json()["decline_code"]) == (402, "balance_insufficient")
         assert response.json()["operation"]["status"] == "failed"
         order = acme.order(order_id)
         assert (order["amount_refundable"], order["status"]) == (3500, "confirmed")
-        assert acme.ask(order_id, "refund", key=key).content == response.content
-        assert acme.ask(order_id, "refund").status == 200
+        assert acme.order_action(order_id, "refund", key=key).content == response.content
+        assert acme.order_action(order_id, "refund").status == 200
 
     def test_is_settled_by_the_providers_event_without_a_retry(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id, key = acme.bought(), new_key()
         stripe.fault("drop_after", account=acme.account, path="/v1/refunds", method="POST")
-        assert acme.ask(order_id, "refund", key=key).status == 202
+        assert acme.order_action(order_id, "refund", key=key).status == 202
 
         for _ in range(2):
-            acme.hear_all(stripe, "refund.created")
+            acme.post_events(stripe, "refund.created")
 
         operation = acme.operations(idempotency_key=key)[0]
         assert (operation["status"], operation["reference"][:3]) == ("succeeded", "re_")
         assert state(acme, order_id) == ("refunded", "refunded")
-        assert acme.ask(order_id, "refund", key=key).replayed
+        assert acme.order_action(order_id, "refund", key=key).replayed
         assert stripe.summary(acme.account).refunds == 1
 
     def test_is_accepted_while_another_operation_of_its_checkout_is_being_settled(
@@ -184,7 +185,7 @@ class TestARefund:
 
         def request_refund() -> Reply:
             later = {"Prefer": "respond-async"}
-            return acme.ask(order_id, "refund", {"amount": 1000}, headers=later)
+            return acme.order_action(order_id, "refund", {"amount": 1000}, headers=later)
 
         with Threads(1) as pool, transaction.atomic():
             locks.operation(charge.id)
@@ -196,14 +197,14 @@ class TestARefund:
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         def request_refund() -> Reply:
-            return acme.ask(order_id, "refund", {"amount": 1000})
+            return acme.order_action(order_id, "refund", {"amount": 1000})
 
         order_id, gate = acme.bought(), new_key("gate")
         stripe.gate(gate, when="after", account=acme.account, path="/v1/refunds", times=1)
         with Threads(1) as pool:
             future = pool.submit(request_refund)
             assert stripe.waiting_at(gate, at_least=1) == 1
-            deliveries = acme.hear_all(stripe, "refund.created")
+            deliveries = acme.post_events(stripe, "refund.created")
             stripe.open_gate(gate)
             response = future.result(PATIENCE)
 

@@ -19,8 +19,8 @@ from orders.refunds.refund_request_rules import AlreadyDecided, PaidMeanwhile, S
 from orders.refunds.refuse_refund import refuse_refund
 from orders.refunds.request_refund import AlreadyRequested, request_refund
 from tests.order_requests import requested
-from tests.orders.admin.conftest import limit
-from tests.orders.api.late_money import take_back
+from tests.orders.admin.conftest import set_support_limit
+from tests.orders.api.late_money import post_cancel
 from tests.orders.payouts.steps import staff_claim
 from tests.orders.ui.purchases.test_refunds_owed import fail, refund
 from tests.shop import new_key
@@ -79,7 +79,7 @@ class TestARefundRequest:
     def test_cannot_be_approved_after_another_refund(self, acme, headers):
         order_id = acme.bought()
         request = request_approval(acme, order_id)
-        acme.ask(order_id, "refund", {"amount": 1000}, headers=headers)
+        acme.order_action(order_id, "refund", {"amount": 1000}, headers=headers)
 
         with pytest.raises(AmountRefundedChanged):
             approve(acme, request)
@@ -104,10 +104,10 @@ class TestAFailedRefund:
     def test_is_owed_until_a_replacement_is_sent_or_a_dispute_takes_the_money(self, acme, stripe):
         order_id = acme.bought()
         fail(acme, stripe, refund(acme, order_id, 1000))
-        queued = acme.ask(order_id, "refund", {"amount": 600}, headers=QUEUED).json()
+        queued = acme.order_action(order_id, "refund", {"amount": 600}, headers=QUEUED).json()
         assert owed(order_id) == 400
 
-        take_back(acme, queued)
+        post_cancel(acme, queued)
 
         assert owed(order_id) == 1000
         refund(acme, order_id, 100)
@@ -120,11 +120,11 @@ class TestAFailedRefund:
     def test_is_not_retried_after_a_payment_made_another_way(self, acme, stripe):
         order_id, key = acme.bought(), new_key()
         stripe.fault("rate_limited", account=acme.account, method="POST")
-        assert acme.ask(order_id, "refund", {"amount": 1000}, key=key).status == 503
+        assert acme.order_action(order_id, "refund", {"amount": 1000}, key=key).status == 503
 
         pay_another_way(acme, order_id, 1000)
 
-        assert acme.ask(order_id, "refund", {"amount": 1000}, key=key).status == 409
+        assert acme.order_action(order_id, "refund", {"amount": 1000}, key=key).status == 409
 
 
 def test_a_request_that_support_accepts_stays_within_its_limit_and_counts(acme):
@@ -140,10 +140,10 @@ def test_a_request_that_support_accepts_stays_within_its_limit_and_counts(acme):
             now=timezone.now(),
         )
 
-    limit(acme, 3499)
+    set_support_limit(acme, 3499)
     with pytest.raises(AboveLimit):
         accept()
-    limit(acme, 3500)
+    set_support_limit(acme, 3500)
     with pytest.raises(AmountRefundedChanged):
         accept(expected_amount=0)
     with pytest.raises(PaidMeanwhile):

@@ -33,31 +33,31 @@ def counts(order, state):
 
 
 def ship(shop, order_id):
-    return counts(shop.ask(order_id, "ship").json(), "shipped")
+    return counts(shop.order_action(order_id, "ship").json(), "shipped")
 
 
 def refund_outside(shop, stripe, order_id, amount):
-    refund = shop.refund_at_the_desk(stripe, order_id, amount)
-    shop.hear_all(stripe)
+    refund = shop.refund_in_dashboard(stripe, order_id, amount)
+    shop.post_events(stripe)
     return refund["id"]
 
 
 def bounce(shop, stripe, reference):
     stripe.end_refund(reference, "failed")
-    shop.hear_all(stripe)
+    shop.post_events(stripe)
 
 
 def test_a_capture_by_item_releases_the_other_units_and_their_stock_once(acme):
     order_id, key = buy(acme, capture="manual"), new_key()
 
-    first, _ = (acme.ask(order_id, "capture", BEANS, key=key).json() for _ in range(2))
+    first, _ = (acme.order_action(order_id, "capture", BEANS, key=key).json() for _ in range(2))
 
     assert (first["amount"], counts(first["order"], "released")) == (3000, [0, 2])
     assert "amount_unassigned" not in first["order"]
     assert (stock_of(acme, "BEANS")[0], stock_of(acme)[0]) == (8, 10)
-    assert acme.ask(order_id, "refund", MUGS).json()["code"] == "refund_exceeds_captured"
+    assert acme.order_action(order_id, "refund", MUGS).json()["code"] == "refund_exceeds_captured"
     assert (ship(acme, order_id), acme.order(order_id)["status"]) == ([2, 0], "shipped")
-    rest = acme.ask(order_id, "refund", {"restock": True}).json()
+    rest = acme.order_action(order_id, "refund", {"restock": True}).json()
     assert (rest["amount"], counts(rest["order"], "refunded")) == (3000, [2, 0])
     assert (stock_of(acme, "BEANS")[0], stock_of(acme)[0]) == (10, 10)
 
@@ -72,7 +72,7 @@ def test_a_capture_by_item_includes_the_shipping_unless_told_otherwise(acme, mor
     )
     order_id = acme.complete(cart, new_key()).json()["order_id"]
 
-    capture = acme.ask(order_id, "capture", {"line_items": units(0, 1), **more}).json()
+    capture = acme.order_action(order_id, "capture", {"line_items": units(0, 1), **more}).json()
 
     assert (capture["amount"], capture["order"].get("amount_unassigned")) == (amount, None)
 
@@ -82,17 +82,17 @@ def test_a_capture_that_does_not_fit_the_order_takes_nothing(acme):
     wrong = [{"line_items": units(*each)} for each in ([], [3], [0, 0, 0, 1])]
 
     for body in (*wrong, SAMPLE, BEANS | {"amount": 3001}, {"shipping_amount": 0}):
-        assert acme.ask(order_id, "capture", body).status == 400, body
+        assert acme.order_action(order_id, "capture", body).status == 400, body
     assert acme.order(order_id)["amount_captured"] == 0
 
 
 def test_the_rest_of_a_capture_by_amount_is_not_refunded_but_assigned(acme):
     order_id = buy(acme, capture="manual")
-    capture = acme.ask(order_id, "capture", {"amount": 3000}).json()
+    capture = acme.order_action(order_id, "capture", {"amount": 3000}).json()
     assert capture["order"]["amount_unassigned"] == 1800
 
-    assert acme.ask(order_id, "refund", MUGS).status == 409
-    order = acme.ask(order_id, "assign", MUGS | {"restock": True}).json()
+    assert acme.order_action(order_id, "refund", MUGS).status == 409
+    order = acme.order_action(order_id, "assign", MUGS | {"restock": True}).json()
 
     assert (counts(order, "released"), stock_of(acme)[0]) == ([0, 2], 10)
     assert ship(acme, order_id) == [2, 0]
@@ -101,9 +101,9 @@ def test_the_rest_of_a_capture_by_amount_is_not_refunded_but_assigned(acme):
 def test_a_dashboard_refund_is_assigned_once_and_its_units_do_not_ship(acme, stripe):
     order_id = buy(acme)
     refund_outside(acme, stripe, order_id, 3000)
-    assert acme.ask(order_id, "refund", BEANS).status == 409
+    assert acme.order_action(order_id, "refund", BEANS).status == 409
 
-    first, second = (acme.ask(order_id, "assign", body) for body in (BEANS, MUGS))
+    first, second = (acme.order_action(order_id, "assign", body) for body in (BEANS, MUGS))
 
     assert (counts(first.json(), "refunded"), second.status) == ([2, 0], 409)
     assert ship(acme, order_id) == [0, 2]
@@ -111,13 +111,16 @@ def test_a_dashboard_refund_is_assigned_once_and_its_units_do_not_ship(acme, str
 
 def test_each_of_several_refunds_is_assigned_by_name(acme, stripe):
     order_id = buy(acme)
-    ours = acme.ask(order_id, "refund", {"amount": 500}).json()["id"]
+    ours = acme.order_action(order_id, "refund", {"amount": 500}).json()["id"]
     theirs = refund_outside(acme, stripe, order_id, 2000)
 
     for body in (MUGS, {"refund": theirs}, MUGS | {"refund": ours}, MUGS | {"refund": "re_0"}):
-        assert acme.ask(order_id, "assign", body).status == 400, body
+        assert acme.order_action(order_id, "assign", body).status == 400, body
     bodies = [MUGS | {"refund": theirs}, {"refund": ours, "goodwill": True}, {"goodwill": True}]
-    left = [acme.ask(order_id, "assign", body).json().get("amount_unassigned") for body in bodies]
+    left = [
+        acme.order_action(order_id, "assign", body).json().get("amount_unassigned")
+        for body in bodies
+    ]
 
     assert (left, ship(acme, order_id)) == ([700, 200, None], [2, 0])
 
@@ -128,36 +131,39 @@ def test_units_are_owed_again_when_their_assigned_refund_bounces(acme, stripe, i
     if is_outside:
         reference = refund_outside(acme, stripe, order_id, 1800)
     else:
-        reference = acme.ask(order_id, "refund", {"amount": 1800}).json()["reference"]
-    assert counts(acme.ask(order_id, "assign", mugs).json(), "refunded") == [0, 2]
+        reference = acme.order_action(order_id, "refund", {"amount": 1800}).json()["reference"]
+    assert counts(acme.order_action(order_id, "assign", mugs).json(), "refunded") == [0, 2]
 
     bounce(acme, stripe, reference)
 
     assert counts(acme.order(order_id), "refunded") == [0, 0]
-    assert (acme.ask(order_id, "refund", mugs).json()["amount"], stock_of(acme)[0]) == (1800, 10)
+    assert (acme.order_action(order_id, "refund", mugs).json()["amount"], stock_of(acme)[0]) == (
+        1800,
+        10,
+    )
 
 
 def test_an_unknown_refund_only_holds_its_assigned_units_until_it_succeeds(acme, stripe):
     order_id = buy(acme)
     stripe.fault("drop_after", account=acme.account, method="POST")
-    assert acme.ask(order_id, "refund", {"amount": 1800}).status == 202
+    assert acme.order_action(order_id, "refund", {"amount": 1800}).status == 202
 
-    order = acme.ask(order_id, "assign", MUGS | {"restock": True}).json()
+    order = acme.order_action(order_id, "assign", MUGS | {"restock": True}).json()
     assert (counts(order, "refunded"), stock_of(acme)[0]) == ([0, 0], 8)
-    acme.hear_all(stripe)
+    acme.post_events(stripe)
 
     assert (counts(acme.order(order_id), "refunded"), stock_of(acme)[0]) == ([0, 2], 10)
 
 
 def test_items_that_may_have_been_repaid_by_amount_need_a_confirmation(acme, stripe):
     order_id = buy(acme)
-    bounce(acme, stripe, acme.ask(order_id, "refund", MUGS).json()["reference"])
-    acme.ask(order_id, "refund", {"amount": 1850})
+    bounce(acme, stripe, acme.order_action(order_id, "refund", MUGS).json()["reference"])
+    acme.order_action(order_id, "refund", {"amount": 1850})
 
-    again = acme.ask(order_id, "refund", MUGS | {"expected_amount_refunded": 1850})
+    again = acme.order_action(order_id, "refund", MUGS | {"expected_amount_refunded": 1850})
     assert (again.status, acme.order(order_id)["amount_refunded"]) == (409, 1850)
     assert "18.50 USD was refunded" in again.json()["detail"]
-    confirmed = acme.ask(order_id, "refund", MUGS | {"despite_unassigned": True})
+    confirmed = acme.order_action(order_id, "refund", MUGS | {"despite_unassigned": True})
 
     assert confirmed.json()["order"]["amount_refunded"] == 3650
 
@@ -166,17 +172,20 @@ def test_items_that_may_have_been_repaid_by_amount_need_a_confirmation(acme, str
 def test_the_api_asks_about_other_amounts_only_if_the_merchant_wants(acme, holds_all, status):
     Merchant.objects.filter(id=acme.id).update(enforces_all_holds=holds_all)
     order_id = buy(acme)
-    acme.ask(order_id, "refund", {"amount": 1000})
+    acme.order_action(order_id, "refund", {"amount": 1000})
 
-    assert acme.ask(order_id, "refund", MUGS).status == status
+    assert acme.order_action(order_id, "refund", MUGS).status == status
 
 
 def test_units_that_were_never_charged_are_not_refunded_after_shipping(acme):
     order_id = buy(acme, capture="manual")
-    acme.ask(order_id, "capture", {"amount": 3000})
+    acme.order_action(order_id, "capture", {"amount": 3000})
     ship(acme, order_id)
 
-    assert [acme.ask(order_id, "refund", body).status for body in (MUGS, BEANS)] == [409, 200]
+    assert [acme.order_action(order_id, "refund", body).status for body in (MUGS, BEANS)] == [
+        409,
+        200,
+    ]
 
 
 @pytest.mark.parametrize(
@@ -185,72 +194,74 @@ def test_units_that_were_never_charged_are_not_refunded_after_shipping(acme):
 def test_money_that_fits_whole_units_needs_a_confirmation(acme, earlier, mugs):
     order_id = buy_items(acme)
     for amount in earlier:
-        acme.ask(order_id, "refund", {"amount": amount})
+        acme.order_action(order_id, "refund", {"amount": amount})
 
-    assert acme.ask(order_id, "refund", {"line_items": units(mugs)}).status == 409
+    assert acme.order_action(order_id, "refund", {"line_items": units(mugs)}).status == 409
 
 
 def test_a_refund_of_other_items_does_not_pay_for_a_failed_one(acme, stripe):
     order_id = buy(acme)
-    bounce(acme, stripe, acme.ask(order_id, "refund", MUGS).json()["reference"])
+    bounce(acme, stripe, acme.order_action(order_id, "refund", MUGS).json()["reference"])
 
-    bag = acme.ask(order_id, "refund", {"line_items": units(1)}).json()
+    bag = acme.order_action(order_id, "refund", {"line_items": units(1)}).json()
     assert amounts_owed([order_id]) == {order_id: 1800}
     bounce(acme, stripe, bag["reference"])
     assert amounts_owed([order_id]) == {order_id: 3300}
-    acme.ask(order_id, "refund", MUGS)
+    acme.order_action(order_id, "refund", MUGS)
     assert amounts_owed([order_id]) == {order_id: 1500}
-    acme.ask(order_id, "refund", {"line_items": units(1)})
+    acme.order_action(order_id, "refund", {"line_items": units(1)})
     assert amounts_owed([order_id]) == {order_id: 0}
 
 
 def test_the_last_items_do_not_give_away_a_restocking_fee(acme, stripe):
     order_id = buy(acme)
-    acme.ask(order_id, "refund", BEANS | {"amount": 1500})
+    acme.order_action(order_id, "refund", BEANS | {"amount": 1500})
     refund_outside(acme, stripe, order_id, 1800)
 
-    assert acme.ask(order_id, "refund", MUGS).status == 409
+    assert acme.order_action(order_id, "refund", MUGS).status == 409
 
 
 def test_an_amount_below_the_price_takes_a_unit_only_if_confirmed(acme):
     order_id, bag = buy(acme), {"line_items": units(1)}
-    acme.ask(order_id, "refund", {"amount": 100})
+    acme.order_action(order_id, "refund", {"amount": 100})
 
-    assert acme.ask(order_id, "assign", bag).status == 400
-    assert acme.ask(order_id, "assign", bag | {"despite_shortfall": True}).status == 200
+    assert acme.order_action(order_id, "assign", bag).status == 400
+    assert acme.order_action(order_id, "assign", bag | {"despite_shortfall": True}).status == 200
 
 
 def test_a_lost_refund_that_was_called_goodwill_gets_its_items_on_a_retry(acme, stripe):
     order_id, key = buy(acme), new_key()
-    acme.ask(order_id, "refund", MUGS, key=key)
+    acme.order_action(order_id, "refund", MUGS, key=key)
     lose_refunds(acme, order_id)
-    acme.hear_all(stripe)
-    acme.ask(order_id, "assign", {"goodwill": True})
+    acme.post_events(stripe)
+    acme.order_action(order_id, "assign", {"goodwill": True})
 
-    acme.ask(order_id, "refund", MUGS, key=key)
+    acme.order_action(order_id, "refund", MUGS, key=key)
 
     assert (acme.order(order_id)["amount_refunded"], ship(acme, order_id)) == (1800, [2, 0])
 
 
 def test_items_of_an_assigned_refund_that_failed_while_pending_need_a_confirmation(acme, stripe):
     order_id = buy(acme, pm="pm_card_pendingRefund")
-    pending = acme.ask(order_id, "refund", {"amount": 1800})
-    assert (pending.status, acme.ask(order_id, "assign", MUGS).status) == (202, 200)
+    pending = acme.order_action(order_id, "refund", {"amount": 1800})
+    assert (pending.status, acme.order_action(order_id, "assign", MUGS).status) == (202, 200)
     bounce(acme, stripe, pending.json()["reference"])
-    acme.ask(order_id, "refund", {"amount": 1850})
+    acme.order_action(order_id, "refund", {"amount": 1850})
 
-    assert acme.ask(order_id, "refund", MUGS).status == 409
+    assert acme.order_action(order_id, "refund", MUGS).status == 409
 
 
 def test_an_item_refund_that_a_restore_lost_counts_once(acme, stripe):
     order_id, key, mug = buy(acme), new_key(), {"line_items": units(0, 1)}
-    acme.ask(order_id, "refund", mug, key=key)
+    acme.order_action(order_id, "refund", mug, key=key)
     lose_refunds(acme, order_id)
-    acme.hear_all(stripe)
+    acme.post_events(stripe)
 
-    assert acme.ask(order_id, "refund", mug | {"expected_amount_refunded": 900}).status == 409
-    assert acme.ask(order_id, "assign", mug).status == 200
-    order = acme.ask(order_id, "refund", mug, key=key).json()["order"]
+    assert (
+        acme.order_action(order_id, "refund", mug | {"expected_amount_refunded": 900}).status == 409
+    )
+    assert acme.order_action(order_id, "assign", mug).status == 200
+    order = acme.order_action(order_id, "refund", mug, key=key).json()["order"]
 
     assert (order["amount_refunded"], counts(order, "refunded")) == (900, [0, 1])
     assert "amount_unassigned" not in order
@@ -258,9 +269,9 @@ def test_an_item_refund_that_a_restore_lost_counts_once(acme, stripe):
 
 def test_taking_off_a_free_sample_completes_the_order(acme):
     order_id = buy(acme, SAMPLE=1)
-    acme.ask(order_id, "ship", {"line_items": units(2, 2)})
+    acme.order_action(order_id, "ship", {"line_items": units(2, 2)})
 
-    first, second = (acme.ask(order_id, "refund", SAMPLE) for _ in range(2))
+    first, second = (acme.order_action(order_id, "refund", SAMPLE) for _ in range(2))
 
     assert (first.json()["status"], first.json()["amount_refunded"]) == ("shipped", 0)
     assert second.status == 409

@@ -12,7 +12,7 @@ from orders.reports.exports import operation_rows
 from orders.reports.sales_tax import tax_shares
 from tests.orders.api.payments import payment_of, stripe_client
 from tests.orders.models.rows import an_operation
-from tests.orders.ui.test_exports import lines, taken
+from tests.orders.ui.test_exports import csv_rows, download_export
 from tests.people import staff_of
 from tests.shop import open_shop
 
@@ -42,10 +42,10 @@ def test_tax_follows_the_money_that_is_kept(total, tax, amounts, shares):
 def test_tax_of_a_sale_refunded_in_halves_sums_to_zero(acme, stripe, currency, half):
     item = {"sku": "A", "name": "A", "quantity": 1, "unit_amount": 2000}
     order_id = acme.bought(line_items=[item], shipping_amount=0, tax_amount=400, currency=currency)
-    acme.ask(order_id, "refund", {"amount": 1200})
-    acme.refund_at_the_desk(stripe, order_id, 1200)
+    acme.order_action(order_id, "refund", {"amount": 1200})
+    acme.refund_in_dashboard(stripe, order_id, 1200)
 
-    rows = lines(taken("viewer", acme, file="money-movements", **ALL_TIME))
+    rows = csv_rows(download_export("viewer", acme, file="money-movements", **ALL_TIME))
 
     assert [row["sales_tax"] for row in rows[1:]] == [f"-{half}"] * 2
     assert sum(Decimal(row["sales_tax"]) for row in rows) == 0
@@ -53,16 +53,18 @@ def test_tax_of_a_sale_refunded_in_halves_sums_to_zero(acme, stripe, currency, h
 
 def test_operations_include_bounced_refunds_and_those_made_at_the_provider(acme, stripe):
     paid, captured, expired, ours = acme.bought(), *(acme.bought(capture="manual") for _ in "123")
-    acme.ask(ours, "capture")
-    stripe.end_refund(acme.ask(paid, "refund", {"amount": 700}).json()["reference"], "failed")
+    acme.order_action(ours, "capture")
+    stripe.end_refund(
+        acme.order_action(paid, "refund", {"amount": 700}).json()["reference"], "failed"
+    )
     stripe.dashboard_refund(payment_of(acme, paid), 500, account=acme.account)
     stripe_client(acme, stripe).v1.payment_intents.capture(payment_of(acme, captured))
     stripe.expire(payment_of(acme, expired))
-    acme.hear_all(stripe)
+    acme.post_events(stripe)
 
-    rows = lines(taken("viewer", acme, file="operations", **ALL_TIME))
+    rows = csv_rows(download_export("viewer", acme, file="operations", **ALL_TIME))
     address = f"/admin/export/operations/?merchant={acme.id}&type=refund"
-    listed = lines(staff_of("finance").client.post(address))
+    listed = csv_rows(staff_of("finance").client.post(address))
 
     assert sorted(
         (row["type"], row["source"], row["status"], row["order_id"], bool(row["reversed_at"]))
@@ -96,7 +98,7 @@ def test_orders_have_address_items_and_a_spreadsheet_date(stripe):
     ]
     shop.bought(line_items=items, shipping_address=address)
 
-    [row] = lines(taken("viewer", shop, **ALL_TIME))
+    [row] = csv_rows(download_export("viewer", shop, **ALL_TIME))
 
     created_at = datetime.fromisoformat(row["created_at"])
     assert list(row.values())[26:40] == [

@@ -39,9 +39,9 @@ def order_id(acme: Shop, stripe: SandboxControl) -> str:
     key = new_key()
     bought, _ = (acme.complete(checkout, key).json() for _ in range(2))
     order: str = bought["order_id"]
-    acme.ask(order, "ship", {"carrier": "UPS", "tracking_number": "1Z999"})
+    acme.order_action(order, "ship", {"carrier": "UPS", "tracking_number": "1Z999"})
     stripe.dispute(bought["payment"]["reference"], account=acme.account)
-    acme.hear_all(stripe, "charge.dispute.created")
+    acme.post_events(stripe, "charge.dispute.created")
     return order
 
 

@@ -21,7 +21,7 @@ from orders.reports.rollups import roll_up
 from tests.orders.models.balances import a_balance_transaction
 from tests.orders.models.rows import a_checkout, an_order
 from tests.orders.reports.test_period_totals import JULY, JUNE, june, refund
-from tests.orders.ui.test_exports import lines, taken
+from tests.orders.ui.test_exports import csv_rows, download_export
 from tests.payouts import new_payee
 from tests.people import member_of, staff_of
 from tests.vat_shop import buy_items, stock_shelves, units
@@ -68,7 +68,7 @@ def page_text(shop, query="?month=2025-06"):
 def downloaded(shop, **form):
     address = f"/orders/month-end?month={timezone.now():%Y-%m}"
     delimiter = ";" if form else ","
-    return lines(member_of(shop, "viewer").client.post(address, form), delimiter=delimiter)
+    return csv_rows(member_of(shop, "viewer").client.post(address, form), delimiter=delimiter)
 
 
 def test_opens_on_last_month_in_the_merchants_time_zone(acme, merchant):
@@ -137,7 +137,7 @@ def test_marks_estimated_fees_in_every_report(acme, merchant, settings):
     days = {"since": "2025-06-01", "until": "2025-06-30"}
 
     text = page_text(acme)
-    *_, note = lines(taken("viewer", acme, file="money-movements", **days))
+    *_, note = csv_rows(download_export("viewer", acme, file="money-movements", **days))
 
     assert "Fees 1.31 USD incomplete" in text
     assert text.count("Interchange is estimated.") == 1
@@ -186,14 +186,16 @@ def test_a_refund_returns_the_tax_of_its_own_items(acme, stripe):
     Product.objects.filter(merchant=acme.id, sku="TEE").update(taxable=False)
     order_id = buy_items(acme)
     for quantities in ((0, 1), (1, 0)):
-        assert acme.ask(order_id, "refund", {"line_items": units(*quantities)}).status == 200
-    acme.refund_at_the_desk(stripe, order_id, 1000)
-    acme.hear_all(stripe)
+        assert (
+            acme.order_action(order_id, "refund", {"line_items": units(*quantities)}).status == 200
+        )
+    acme.refund_in_dashboard(stripe, order_id, 1000)
+    acme.post_events(stripe)
     order = Order.objects.get(id=order_id)
     taxes = [Decimal(item_refund.tax) / 100 for item_refund in read_account(order).refunds]
 
     stripe_row, total, *_ = downloaded(acme)
-    movements = lines(taken("viewer", acme, file="money-movements", **ALL_TIME))
+    movements = csv_rows(download_export("viewer", acme, file="money-movements", **ALL_TIME))
 
     assert taxes[0] == 0 < taxes[1]
     assert Decimal(total["tax_refunded"]) == Decimal(stripe_row["tax_refunded"]) == sum(taxes)
@@ -211,7 +213,7 @@ def test_a_converted_sale_keeps_its_tax_and_an_unknown_fee_stays_empty(acme, mer
     )
     read(merchant, until=timezone.now())
 
-    rows = lines(taken("viewer", acme, file="money-movements", **ALL_TIME))
+    rows = csv_rows(download_export("viewer", acme, file="money-movements", **ALL_TIME))
 
     columns = ("fee", "sales_tax", "sale_currency", "sale_currency_tax")
     assert [[row[name] for name in columns] for row in rows] == [
@@ -231,7 +233,7 @@ def test_supplier_payouts_name_their_payee_and_invoice_apart_from_bank_payouts(a
     assert (supplier["type"], supplier["amount"]) == ("supplier_payout", "25,00")
     named = [supplier]
     for file in ("operations", "money-movements"):
-        rows = lines(taken("viewer", acme, file=file, **ALL_TIME))
+        rows = csv_rows(download_export("viewer", acme, file=file, **ALL_TIME))
         named += [row for row in rows if row["payout_type"] == "Supplier payout"]
     payees = [(row["payee"], row["invoice_reference"]) for row in named]
     assert payees == [("Northwind Printing", "INV-7")] * 3
@@ -242,5 +244,5 @@ def test_files_that_refer_to_an_order_have_its_number(acme):
     order = acme.order(acme.bought())
 
     for file in ("operations", "money-movements", "audit-log"):
-        rows = lines(taken("viewer", acme, file=file, **ALL_TIME))
+        rows = csv_rows(download_export("viewer", acme, file=file, **ALL_TIME))
         assert {row["order_number"] for row in rows if row["order_id"]} == {order["number"]}

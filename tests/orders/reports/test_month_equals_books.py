@@ -13,7 +13,7 @@ from django.utils import timezone
 from orders.handlers.registry import label_of
 from orders.handlers.shop_pay import charges
 from orders.models import Merchant
-from tests.orders.ui.test_exports import lines
+from tests.orders.ui.test_exports import csv_rows
 from tests.patience import PATIENCE
 from tests.people import member_of
 from tests.shop import open_shop
@@ -37,7 +37,7 @@ def trade(shop, stripe, handler):
     control = shop.provider(handler)
     refunded, disputed = (shop.buy(handler=handler, tax_amount=700) for _ in range(2))
     shop.catch_up(handler)
-    assert shop.ask(refunded, "refund", {"amount": 1200}).status in (200, 202)
+    assert shop.order_action(refunded, "refund", {"amount": 1200}).status in (200, 202)
     control.dispute(shop.order(disputed)["payment"]["reference"])
     shop.catch_up(handler)
     if handler == "stripe":
@@ -75,7 +75,7 @@ def test_the_report_equals_each_providers_books(stripe, monkeypatch):
 
     # The providers' dates are a week before Sarvex's, which can be in the month before.
     months, viewer = {f"{at:%Y-%m}" for at in (now - LATEST_REPORT, now)}, member_of(shop, "viewer")
-    files = [lines(viewer.client.post(f"/orders/month-end?month={month}")) for month in months]
+    files = [csv_rows(viewer.client.post(f"/orders/month-end?month={month}")) for month in months]
 
     def reported(provider, column):
         rows = [row for file in files for row in file if row["provider"] == provider]

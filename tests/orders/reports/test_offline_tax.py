@@ -21,7 +21,7 @@ def shop(acme, stripe):
 
 
 def pay_another_way(shop, stripe, order, refund):
-    stripe.end_refund(shop.ask(order.id, "refund", refund).json()["reference"], "failed")
+    stripe.end_refund(shop.order_action(order.id, "refund", refund).json()["reference"], "failed")
     shop.deliver_events()
     member_of(shop, "manager").do(f"/orders/{order.id}/paid-another-way", note="Bank transfer")
 
@@ -50,7 +50,7 @@ def test_no_tax_is_left_once_all_the_money_is_back(shop, stripe, refunds):
     for refund in refunds:
         pay_another_way(shop, stripe, order, refund)
 
-    shop.ask(order.id, "refund")
+    shop.order_action(order.id, "refund")
 
     assert figures(shop, "tax_to_report") == {name: ["0.00"] for name in ("total", "19", "7")}
 

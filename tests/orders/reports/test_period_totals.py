@@ -23,10 +23,10 @@ from tests.orders.models.balances import a_balance_transaction
 from tests.orders.models.rows import (
     a_checkout,
     a_merchant,
+    advance_to,
     an_external_movement,
     an_operation,
     an_order,
-    brought_to,
 )
 from tests.orders.reconciliation.test_balances import exported
 from tests.orders.ui.test_other_providers import without_balance_report
@@ -52,7 +52,7 @@ def refund(order, amount, at, status="succeeded"):
     operation = an_operation(
         type="refund", checkout=order.checkout, order=order, amount=amount, created_at=at
     )
-    brought_to(operation, status)
+    advance_to(operation, status)
     Operation.objects.filter(id=operation.id).update(submitted_at=at)
     return Operation.objects.filter(id=operation.id)
 
@@ -103,9 +103,9 @@ def test_the_migration_dates_earlier_captures(acme, stripe):
         acme.bought(capture="manual"),
         acme.bought(),
     )
-    acme.ask(ours, "capture")
+    acme.order_action(ours, "capture")
     stripe_client(acme, stripe).v1.payment_intents.capture(payment_of(acme, theirs))
-    acme.hear_all(stripe)
+    acme.post_events(stripe)
     orders = Order.objects.filter(merchant=acme.id)
     orders.update(captured_at=None)
 
@@ -130,9 +130,9 @@ class TestAWonDispute:
 
     def test_is_dated_alike_by_the_event_and_the_migration(self, acme, stripe):
         dispute = stripe.dispute(payment_of(acme, acme.bought()), account=acme.account)
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
         stripe.move_dispute(dispute["id"], "won")
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
         rows = ExternalMovement.objects.filter(merchant=acme.id)
         won = rows.get()
         assert (won.status, won.withdrawn_at) == ("won", won.created_at)
@@ -233,11 +233,11 @@ class TestRollups:
 class TestTheReconciliation:
     def test_agrees_with_the_export_and_names_pending_sums(self, acme, stripe):
         bounced, outside, disputed, won, inquiry = (acme.bought() for _ in range(5))
-        acme.ask(acme.bought(capture="manual"), "capture", {"amount": 2000})
-        pending = acme.ask(acme.bought("pm_card_pendingRefund"), "refund", {"amount": 300})
+        acme.order_action(acme.bought(capture="manual"), "capture", {"amount": 2000})
+        pending = acme.order_action(acme.bought("pm_card_pendingRefund"), "refund", {"amount": 300})
         stripe.end_refund(pending.json()["reference"], "pending")  # stops the simulator's timer
         acme.bought(capture="manual")
-        stripe.end_refund(acme.ask(bounced, "refund").json()["reference"], "failed")
+        stripe.end_refund(acme.order_action(bounced, "refund").json()["reference"], "failed")
         stripe.dashboard_refund(payment_of(acme, outside), 500, account=acme.account)
         disputes = [
             stripe.dispute(payment_of(acme, order_id), reason=reason, account=acme.account)["id"]
@@ -247,10 +247,10 @@ class TestTheReconciliation:
                 (inquiry, "inquiry"),
             ]
         ]
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
         stripe.move_dispute(disputes[1], "won")
         stripe.move_dispute(disputes[2], "warning_closed")
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
         [payout] = stripe.pay_out(acme.account)
         totals, before = reconciled(Merchant.objects.get(id=acme.id), **around_now())
         assert totals["usd"].fees is None
@@ -268,12 +268,12 @@ class TestTheReconciliation:
 
     def test_movement_reported_before_its_event_is_not_a_discrepancy(self, acme, stripe):
         bounced, disputed = acme.bought(), acme.bought()
-        refund_id = acme.ask(bounced, "refund", {"amount": 1000}).json()["reference"]
+        refund_id = acme.order_action(bounced, "refund", {"amount": 1000}).json()["reference"]
         stripe.end_refund(refund_id, "failed")
         stripe.dispute(payment_of(acme, disputed), account=acme.account)
         merchant = sync(acme)
-        acme.hear_all(stripe)
-        assert acme.ask(bounced, "refund", {"amount": 1000}).status == 200
+        acme.post_events(stripe)
+        assert acme.order_action(bounced, "refund", {"amount": 1000}).status == 200
         acme.bought()
 
         _, found = reconciled(merchant, **around_now())

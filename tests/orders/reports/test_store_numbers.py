@@ -47,7 +47,7 @@ def test_the_number_finds_its_order(acme, order):
 
 @pytest.mark.parametrize("file", ["orders", "money-movements"])
 def test_exports_have_the_number(acme, order, file):
-    [row] = test_exports.lines(test_exports.taken("finance", acme, file=file))
+    [row] = test_exports.csv_rows(test_exports.download_export("finance", acme, file=file))
 
     assert row["merchant_order_id"] == order.merchant_order_id
 

@@ -19,7 +19,7 @@ from tests.german_shop import add_rate, buy, open_roastery
 from tests.orders.printing.reading import buyer_path, text_of
 from tests.orders.reconciliation.test_stores import connect
 from tests.orders.reports.test_month_end import ALL_TIME, downloaded, page_text
-from tests.orders.ui.test_exports import lines, taken
+from tests.orders.ui.test_exports import csv_rows, download_export
 from tests.vat_shop import units
 
 pytestmark = pytest.mark.slow
@@ -53,7 +53,7 @@ def receipts(order):
 
 
 def test_splits_a_month_by_country_and_rate(shop):
-    assert shop.ask(buy(shop).id, "refund", {"line_items": units(0, 1)}).status == 200
+    assert shop.order_action(buy(shop).id, "refund", {"line_items": units(0, 1)}).status == 200
     buy(shop, discount_codes=["TEN"])
     buy(shop, "AT")
     add_rate(shop, "AT", "20")
@@ -79,7 +79,7 @@ def test_a_woocommerce_order_has_its_stores_rates(acme, stripe, woo):
     woo.add_shipping("Post", "5.00")
     connect(acme, woo)
 
-    assert acme.ask(buy(acme).id, "refund", {"line_items": units(1)}).status == 200
+    assert acme.order_action(buy(acme).id, "refund", {"line_items": units(1)}).status == 200
 
     assert filed(acme) == [("DE", "19", "23.00", "4.37"), ("DE", "7", "15.00", "1.05")]
 
@@ -87,7 +87,9 @@ def test_a_woocommerce_order_has_its_stores_rates(acme, stripe, woo):
 def test_refunds_of_everything_leave_nothing_at_any_rate(shop):
     order = buy(shop, discount_codes=["TEN"])
     for body in ({"amount": 333}, {"shipping_amount": 101}, {"amount": 4355}):
-        assert shop.ask(order.id, "refund", body | {"despite_unassigned": True}).status == 200
+        assert (
+            shop.order_action(order.id, "refund", body | {"despite_unassigned": True}).status == 200
+        )
         filed(shop)
 
     assert filed(shop) == [("DE", "19", "0.00", "0.00"), ("DE", "7", "0.00", "0.00")]
@@ -96,16 +98,16 @@ def test_refunds_of_everything_leave_nothing_at_any_rate(shop):
 @pytest.mark.parametrize("is_won", [pytest.param(False, marks=pytest.mark.fast), True])
 def test_a_dispute_has_the_same_tax_as_in_money_movements(shop, stripe, is_won):
     order = buy(shop)
-    assert shop.ask(order.id, "refund", {"line_items": units(0, 2)}).status == 200
+    assert shop.order_action(order.id, "refund", {"line_items": units(0, 2)}).status == 200
     dispute = stripe.dispute(order.payment_reference, account=shop.account)
-    shop.hear_all(stripe)
+    shop.post_events(stripe)
     if is_won:
         stripe.move_dispute(dispute["id"], "won")
-        shop.hear_all(stripe)
+        shop.post_events(stripe)
 
     rates = filed(shop)
 
-    movements = lines(taken("viewer", shop, file="money-movements", **ALL_TIME))
+    movements = csv_rows(download_export("viewer", shop, file="money-movements", **ALL_TIME))
     tax = sum(Decimal(row["sale_currency_tax"] or 0) for row in movements)
     assert sum(Decimal(row[-1]) for row in rates) == tax
     kept = [("1.51", "0.29"), ("30.84", "2.16")] if is_won else [("0.00", "0.00")] * 2
@@ -113,7 +115,7 @@ def test_a_dispute_has_the_same_tax_as_in_money_movements(shop, stripe, is_won):
 
 
 def test_rollups_keep_the_rates_and_those_of_an_earlier_release_get_them(shop, monkeypatch):
-    shop.ask(buy(shop).id, "refund", {"amount": 500})
+    shop.order_action(buy(shop).id, "refund", {"amount": 500})
     merchant, later = Merchant.objects.get(id=shop.id), timezone.now() + timedelta(days=20)
     expected = filed(shop)
     roll_up(merchant, now=later)
@@ -130,7 +132,7 @@ def test_rollups_keep_the_rates_and_those_of_an_earlier_release_get_them(shop, m
 def test_more_orders_cost_no_more_queries(shop):
     merchant, counts = Merchant.objects.get(id=shop.id), []
     for _ in range(3):
-        shop.ask(buy(shop).id, "refund", {"amount": 500})
+        shop.order_action(buy(shop).id, "refund", {"amount": 500})
         with CaptureQueriesContext(connection) as queries:
             month_report(merchant, timezone.now().date(), now=timezone.now())
         counts.append(len(queries))
@@ -143,7 +145,7 @@ class TestPartialCapture:
     def test_by_amount_has_its_share_of_each_rate(self, shop):
         order = buy(shop, capture="manual")
 
-        assert shop.ask(order.id, "capture", {"amount": 2640}).status == 200
+        assert shop.order_action(order.id, "capture", {"amount": 2640}).status == 200
 
         printed, *others = receipts(order)
         for text in (printed, *others):
@@ -159,13 +161,13 @@ class TestPartialCapture:
         order = buy(shop, capture="manual", discount_codes=["TEN"])
 
         if is_assigned_later:
-            assert shop.ask(order.id, "capture", {"amount": 2700}).status == 200
+            assert shop.order_action(order.id, "capture", {"amount": 2700}).status == 200
             roll_up(order.merchant, now=timezone.now() + timedelta(days=3))
             rest = {"line_items": units(0, 2), "shipping_amount": 480}
-            assert shop.ask(order.id, "assign", rest).status == 200
+            assert shop.order_action(order.id, "assign", rest).status == 200
         else:
             beans = {"line_items": units(2), "shipping_amount": 0}
-            assert shop.ask(order.id, "capture", beans).status == 200
+            assert shop.order_action(order.id, "capture", beans).status == 200
 
         for text in receipts(order):
             assert "30.00 EUR Discount (TEN) -3.00 EUR" in text.replace("−", "-")
@@ -178,7 +180,7 @@ class TestPartialCapture:
         amounts = {"tax_amount": 551, "discount_amount": 100, "shipping_amount": 0}
         order_id = shop.bought(currency="eur", capture="manual", line_items=mugs, **amounts)
 
-        assert shop.ask(order_id, "capture", {"line_items": units(2)}).status == 200
+        assert shop.order_action(order_id, "capture", {"line_items": units(2)}).status == 200
 
         order = Order.objects.get(id=order_id)
         prices = receipt(order).context["prices"]

@@ -9,7 +9,7 @@ from zoneinfo import ZoneInfo
 import pytest
 
 from orders.reports.totals import DayTotal, daily_totals, start_of_day
-from tests.orders.models.rows import a_checkout, an_order, brought_to
+from tests.orders.models.rows import a_checkout, advance_to, an_order
 from tests.shop import Shop
 
 pytestmark = pytest.mark.slow
@@ -91,7 +91,7 @@ class TestADay:
         day = "2026-06-01 12:00"
         create_order(acme, day, amount_refunded=500, payment_status="partially_refunded")
         cancelled = create_order(acme, day, amount_captured=0, payment_status="voided")
-        brought_to(cancelled, "cancelled")
+        advance_to(cancelled, "cancelled")
         create_order(rival, day)
 
         [total] = totals(acme, days=1, now=datetime(2026, 6, 1, 20, tzinfo=UTC))

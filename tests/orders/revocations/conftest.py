@@ -4,7 +4,7 @@ from orders.api import authentication
 from orders.api.protocols import caches
 from tests.budgets import Assistant, stocked
 from tests.cleaning import Snapshot
-from tests.databases import forget_database, take_over
+from tests.databases import forget_database, switch_timeline
 from tests.restores import after_restore, close_all
 
 
@@ -15,7 +15,7 @@ class Backup(Snapshot):
 
     def load(self):
         self.restore()
-        take_over()
+        switch_timeline()
         close_all()
 
     def recover(self, *options):

@@ -29,7 +29,7 @@ from sarvex.doctor.examine import _check_restore
 from tests.buyer import ADDRESS, EMAIL
 from tests.cards import new_card
 from tests.mandates import change_mandate, new_mandate, read_mandate, set_limits
-from tests.orders.api.rest.test_webhooks import created
+from tests.orders.api.rest.test_webhooks import register_endpoint
 from tests.orders.buyers.test_pauses import PAID, PAUSED, buy, buyer, merchant
 from tests.orders.buyers.test_succession import grant
 from tests.orders.erasure.scans import erase, everything, places
@@ -65,7 +65,7 @@ class TestWithTheLog:
 
         backup.recover()
 
-        assert acme.ask(order, "refund", {"amount": 100}).status == 401
+        assert acme.order_action(order, "refund", {"amount": 100}).status == 401
 
     def test_an_erased_buyer_stays_erased(self, assistant, acme, log_folder):
         grant(assistant)
@@ -217,7 +217,7 @@ class TestWithTheLog:
         public = generate_private_key(SECP256R1()).public_key()
         pem = public.public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo).decode()
         public_keys.add_public_key(key, text=pem, key_id="one", **by())
-        deleted, disabled = created(acme)["id"], created(acme)["id"]
+        deleted, disabled = register_endpoint(acme)["id"], register_endpoint(acme)["id"]
         for name in ("removed", "disabled"):
             set_platform(name=name, changes={}, **shop)
         backup, endpoints = Backup(), models.WebhookEndpoint

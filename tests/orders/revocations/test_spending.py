@@ -23,7 +23,7 @@ from orders.reconciliation.record_comparison import record_comparison
 from sarvex.doctor.examine import _check_restore
 from tests.budgets import Assistant, sync_consents
 from tests.cards import new_card, run_periodic_sync
-from tests.databases import take_over
+from tests.databases import switch_timeline
 from tests.mandates import change_mandate, new_mandate, purchase, set_limits, spent_and_held
 from tests.modes import go_live
 from tests.orders.buyers.test_budgets import code_of
@@ -67,7 +67,7 @@ def test_a_lost_payment_counts_once_towards_its_own_mandate(stripe, handler):
     shop.buy()
 
     backup.restore()
-    take_over()
+    switch_timeline()
     shop.catch_up()
     if handler in ("stripe", "braintree"):  # the others' lists lag, so only their events tell
         period = {"begin": timezone.now() - HOUR, "end": timezone.now() + HOUR}

@@ -20,7 +20,7 @@ class Receiver:
 
     def __init__(self) -> None:
         self.received: list[tuple[bytes, str]] = []
-        self.answers: list[int] = []  # statuses of the next responses; then 200
+        self.statuses: list[int] = []  # statuses of the next responses; then 200
         self.body = b""
         self.headers: dict[str, str] = {}
         self.before_response: Callable[[], Any] = lambda: None
@@ -31,7 +31,7 @@ class Receiver:
         with self.arrived:
             self.received.append((body, signature))
             self.arrived.notify_all()
-            return self.answers.pop(0) if self.answers else 200
+            return self.statuses.pop(0) if self.statuses else 200
 
     def wait_for(self, count: int) -> None:
         with self.arrived:

@@ -119,7 +119,7 @@ class TestWebhooks:
 
 class TestForgedEvent:
     def test_is_signed_but_not_recorded(self, stripe_account, control, merchant):
-        merchant.answers.append(202)
+        merchant.statuses.append(202)
 
         assert control.forge_event(type="refund.failed", object={"id": "re_1"}) == 202
 

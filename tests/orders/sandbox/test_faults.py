@@ -11,7 +11,7 @@ import requests
 import stripe
 
 from orders.sandbox.client import SandboxControl, SandboxRefused
-from tests.giving_up import giving_up
+from tests.client_timeout import client_timeout
 from tests.orders.sandbox.server import StripeAccount, error_body
 from tests.patience import PATIENCE
 
@@ -115,7 +115,7 @@ class TestFault:
         expected_charges: int,
     ) -> None:
         control.fault("hang", account=stripe_account.key, when=when)
-        with giving_up(control, stripe_account.key), pytest.raises(stripe.APIConnectionError):
+        with client_timeout(control, stripe_account.key), pytest.raises(stripe.APIConnectionError):
             stripe_account.pay(key="k")
         assert charges(control, stripe_account) == expected_charges
 
@@ -123,7 +123,7 @@ class TestFault:
         self, stripe_account: StripeAccount, control: SandboxControl
     ) -> None:
         control.gate("late", account=stripe_account.key)
-        with giving_up(control, stripe_account.key), pytest.raises(stripe.APIConnectionError):
+        with client_timeout(control, stripe_account.key), pytest.raises(stripe.APIConnectionError):
             stripe_account.pay(key="k")
         assert charges(control, stripe_account) == 0
 

@@ -9,7 +9,7 @@ import pytest
 import stripe
 
 from orders.sandbox.client import SandboxControl
-from tests.giving_up import giving_up
+from tests.client_timeout import client_timeout
 from tests.orders.sandbox.receiver import SECRET, Receiver, receiver
 from tests.orders.sandbox.server import StripeAccount, running_sandbox
 
@@ -139,7 +139,7 @@ class TestEvent:
         self, stripe_account: StripeAccount, merchant: Receiver, control: SandboxControl
     ) -> None:
         control.fault("hang", account=stripe_account.key, when="after")
-        with giving_up(control, stripe_account.key), pytest.raises(stripe.APIConnectionError):
+        with client_timeout(control, stripe_account.key), pytest.raises(stripe.APIConnectionError):
             stripe_account.pay()
         merchant.wait_for(3)
 
@@ -148,7 +148,7 @@ class TestDelivery:
     def test_is_retried_after_a_failure(
         self, stripe_account: StripeAccount, merchant: Receiver, control: SandboxControl
     ) -> None:
-        merchant.answers = [500]
+        merchant.statuses = [500]
         stripe_account.pay()
         merchant.wait_for(4)
 

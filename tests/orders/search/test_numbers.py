@@ -82,7 +82,7 @@ def test_bulk_shipping_takes_only_the_number_that_an_order_shows(acme):
 def test_every_parcel_is_found_before_and_after_indexing(acme):
     order = Order.objects.get(id=buy_items(acme))
     for number in ("AB111111111GB", "CD222222222GB"):
-        acme.ask(order.id, "ship", {"line_items": units(1), "tracking_number": number})
+        acme.order_action(order.id, "ship", {"line_items": units(1), "tracking_number": number})
     Order.objects.filter(id=order.id).update(search=None)
 
     assert found("AB111111111GB", acme) == [order.checkout_id]

@@ -110,7 +110,7 @@ class TestAPurchase:
 
         order_id = acme.complete(checkout, new_key()).json()["order_id"]
         shipping = {"carrier": "PostNord", "tracking_number": "1Z999AA10123456784"}
-        assert acme.ask(order_id, "ship", shipping, key=new_key()).status == 200
+        assert acme.order_action(order_id, "ship", shipping, key=new_key()).status == 200
 
         texts += ["1Z999AA10123456784", "1Z 999 AA1 01 2345 6784", "6784", "postnord"]
         for text in texts:

@@ -58,7 +58,7 @@ def sync(order_id, state="synced"):
 
 
 def do(shop, order_id, verb, **body):
-    response = shop.ask(order_id, verb, body)
+    response = shop.order_action(order_id, verb, body)
     assert response.status == 200, response.content
 
 
@@ -96,8 +96,8 @@ class TestRefundsInWooCommerce:
         do(shop, order_id, "capture", amount=5001)
         do(shop, order_id, "refund", line_items=ONE, shipping_amount=100, restock=True)
         do(shop, order_id, "refund", amount=333)
-        shop.refund_at_the_desk(stripe, order_id)
-        shop.hear_all(stripe)
+        shop.refund_in_dashboard(stripe, order_id)
+        shop.post_events(stripe)
         sync(order_id)
 
         [order] = woo.orders()

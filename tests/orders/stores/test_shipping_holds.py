@@ -97,7 +97,7 @@ class TestHttpStore:
         order_id = acme.bought("pm_card_pendingRefund", **BEANS_AND_MUGS)
         sync(order_id)
 
-        acme.ask(order_id, "refund", MUGS)
+        acme.order_action(order_id, "refund", MUGS)
         sync_due()
 
         assert [update["pack_at_most"] for update in updates(store)] == [NO_MUGS]
@@ -106,7 +106,7 @@ class TestHttpStore:
         order_id = acme.bought("pm_card_pendingRefund", **BEANS_AND_MUGS)
         sync(order_id)
 
-        acme.ask(order_id, "refund")
+        acme.order_action(order_id, "refund")
         sync_due()
 
         assert [codes(update) for update in updates(store)] == [["refund_pending"]]
@@ -129,7 +129,7 @@ class TestHttpStore:
         assert parcels(acme, order_id) == [units(2)]
         assert acme.order(order_id)["shipments"][0]["tracking_number"] == "1Z"
         assert CHECK not in member_of(acme, "manager").see(f"/orders/{order_id}")
-        acme.ask(order_id, "refund", MUGS)
+        acme.order_action(order_id, "refund", MUGS)
         sync(order_id)
 
     def test_that_shipped_before_receiving_the_hold_has_shipped_everything(
@@ -138,7 +138,7 @@ class TestHttpStore:
         order_id = acme.bought("pm_card_pendingRefund", **BEANS_AND_MUGS)
         sync(order_id)
         store.ship(order_id)
-        refund = acme.ask(order_id, "refund", MUGS).json()["reference"]
+        refund = acme.order_action(order_id, "refund", MUGS).json()["reference"]
         sync(order_id)
 
         stripe.end_refund(refund, "failed")
@@ -152,7 +152,7 @@ class TestHttpStore:
         self, acme, stripe, old_store, body, held
     ):
         order_id = acme.bought("pm_card_pendingRefund", **BEANS_AND_MUGS)
-        stripe.end_refund(acme.ask(order_id, "refund", body).json()["reference"], "failed")
+        stripe.end_refund(acme.order_action(order_id, "refund", body).json()["reference"], "failed")
         acme.deliver_events()
         sync(order_id)
 

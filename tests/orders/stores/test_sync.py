@@ -123,10 +123,10 @@ class TestAnOrder:
     def test_gets_each_refund_once_also_from_the_providers_dashboard(self, acme, woo, stripe):
         order_id = buy(acme)
         for _ in range(2):
-            acme.ask(order_id, "refund", {"amount": 500})
+            acme.order_action(order_id, "refund", {"amount": 500})
             sync(order_id)
-        acme.refund_at_the_desk(stripe, order_id)
-        acme.hear_all(stripe)
+        acme.refund_in_dashboard(stripe, order_id)
+        acme.post_events(stripe)
 
         assert sync(order_id).state == "synced"
         assert summary(woo) == [("refunded", "30.00", ["-20.00", "-5.00", "-5.00"])]
@@ -135,7 +135,7 @@ class TestAnOrder:
     def test_skips_a_refund_that_staff_entered_by_hand(self, acme, woo):
         order_id = buy(acme)
         woo.refund(sync(order_id).stored_id, "5.00")
-        acme.ask(order_id, "refund", {"amount": 500})
+        acme.order_action(order_id, "refund", {"amount": 500})
 
         assert sync(order_id).state == "synced"
         assert summary(woo) == [("processing", "30.00", ["-5.00"])]
@@ -153,7 +153,7 @@ class TestAnOrder:
         sync(order_id)
         assert summary(woo) == [("pending", "30.00", [])]
 
-        acme.ask(order_id, verb, body)
+        acme.order_action(order_id, verb, body)
 
         assert (sync(order_id).state, summary(woo)) == ("synced", [expected])
 
@@ -163,7 +163,7 @@ class TestAnOrder:
         with Threads(1) as pool:
             syncing = pool.submit(sync_due)
             assert stripe.waiting_at(gate, at_least=1) == 1
-            acme.ask(order_id, "refund", {"amount": 500})
+            acme.order_action(order_id, "refund", {"amount": 500})
             stripe.open_gate(gate)
             syncing.result(PATIENCE)
 
@@ -191,7 +191,7 @@ class TestAnUnconfirmedWrite:
     @pytest.fixture
     def order_id(self, acme):
         order_id = buy(acme)
-        acme.ask(order_id, "refund", {"amount": 500})
+        acme.order_action(order_id, "refund", {"amount": 500})
         return order_id
 
     @pytest.mark.parametrize("fault", ["drop_after", "error_after", "empty"])
@@ -318,7 +318,7 @@ class TestAChangeInTheStore:
         read_back(acme)
         assert "has not been captured" in row_of(order_id).detail
 
-        acme.ask(order_id, "capture")
+        acme.order_action(order_id, "capture")
 
         assert (sync(order_id).state, acme.order(order_id)["status"]) == ("synced", "shipped")
 
@@ -332,14 +332,14 @@ class TestAChangeInTheStore:
         assert "has not been refunded" in row_of(cancelled).detail
         assert "5.00 USD as refunded" in row_of(refunded).detail
         assert {order["amount_refunded"] for order in acme.orders()} == {0}
-        acme.ask(cancelled, "refund")
+        acme.order_action(cancelled, "refund")
         assert sync(cancelled).state == "synced"
 
     @pytest.mark.parametrize("removal", ["trash", "delete"])
     def test_that_removes_the_order_is_undone_only_on_request(self, acme, woo, removal):
         order_id = buy(acme)
         getattr(woo, removal)(sync(order_id).stored_id)
-        acme.ask(order_id, "refund", {"amount": 500})
+        acme.order_action(order_id, "refund", {"amount": 500})
         assert (sync(order_id).state, sent(woo, "create")) == ("missing", 1)
 
         for _ in range(2):

@@ -37,7 +37,7 @@ def test_a_shipper_is_told_to_capture_but_not_to_void(acme):
 
 def test_a_shipper_is_told_who_can_assign_an_amount(acme):
     order_id, shipper = acme.bought(), member_of(acme, "shipper")
-    acme.ask(order_id, "refund", {"amount": 2000})
+    acme.order_action(order_id, "refund", {"amount": 2000})
 
     for page in ("", "/ship", "/packing-slip"):
         assert "Ask a manager to assign it" in shipper.see(f"/orders/{order_id}{page}"), page

@@ -29,7 +29,7 @@ def exporter(role: str, shop: Shop) -> tuple[Person, str, dict[str, str]]:
     return member_of(shop, role), "/orders/exports", {}
 
 
-def taken(role: str, shop: Shop, **fields: str) -> HttpResponseBase:
+def download_export(role: str, shop: Shop, **fields: str) -> HttpResponseBase:
     person, path, merchant_fields = exporter(role, shop)
     month = f"{timezone.now():%Y-%m}"
     form = {"file": "orders", "period": month, "numbers": "point", **merchant_fields, **fields}
@@ -37,7 +37,7 @@ def taken(role: str, shop: Shop, **fields: str) -> HttpResponseBase:
     return response
 
 
-def lines(response: Any, *, delimiter: str = ",") -> list[dict[str, str]]:
+def csv_rows(response: Any, *, delimiter: str = ",") -> list[dict[str, str]]:
     """Return the rows of a file."""
     assert response.status_code == 200
     assert response.streaming, response.content.decode()
@@ -52,7 +52,7 @@ class TestExport:
     ) -> None:
         order_id = acme.bought(tax_amount=700, shipping_amount=300)
 
-        [row] = lines(taken(role, acme))
+        [row] = csv_rows(download_export(role, acme))
 
         assert row["order_id"] == order_id
         assert (row["amount_tax"], row["amount_shipping"]) == ("7.00", "3.00")
@@ -62,9 +62,11 @@ class TestExport:
         self, acme: Shop, stripe: SandboxControl, role: str
     ) -> None:
         order_id = acme.bought()
-        assert acme.ask(order_id, "refund", {"amount": 500}).status == 200
+        assert acme.order_action(order_id, "refund", {"amount": 500}).status == 200
 
-        rows = lines(taken(role, acme, file="money-movements", numbers="comma"), delimiter=";")
+        rows = csv_rows(
+            download_export(role, acme, file="money-movements", numbers="comma"), delimiter=";"
+        )
 
         assert [(row["type"], row["gross"], row["order_id"]) for row in rows] == [
             ("charge", "35,00", order_id),
@@ -75,10 +77,12 @@ class TestExport:
         order_id = acme.bought()
 
         for file in ["operations", "audit-log"]:
-            assert order_id in {row["order_id"] for row in lines(taken(role, acme, file=file))}
+            assert order_id in {
+                row["order_id"] for row in csv_rows(download_export(role, acme, file=file))
+            }
 
     def test_is_audited(self, acme: Shop, stripe: SandboxControl, role: str) -> None:
-        taken(role, acme, file="money-movements")
+        download_export(role, acme, file="money-movements")
 
         [entry] = acme.mutations(mutation_type="export_list")
         assert role in entry["actor"]
@@ -86,7 +90,7 @@ class TestExport:
     def test_excludes_other_merchants(self, acme: Shop, rival: Shop, role: str) -> None:
         an_order(checkout=a_checkout(merchant=Merchant.objects.get(id=rival.id)))
 
-        assert lines(taken(role, acme)) == []
+        assert csv_rows(download_export(role, acme)) == []
 
     def test_dates_use_the_merchants_time_zone(self, stripe: SandboxControl, role: str) -> None:
         shop = open_shop("nordljus", time_zone="Europe/Stockholm")
@@ -96,7 +100,7 @@ class TestExport:
             an_order(checkout=a_checkout(merchant=merchant), created_at=created_at)
         days = {"since": "2026-06-02", "until": "2026-06-02"}
 
-        rows = lines(taken(role, shop, **days))
+        rows = csv_rows(download_export(role, shop, **days))
 
         assert sorted(row["created_at"] for row in rows) == [
             "2026-06-02T00:30:00+02:00",
@@ -110,7 +114,7 @@ class TestExport:
             ({"until": "2026-06-02"}, "Enter both dates."),
             ({"since": "0001-01-01", "until": "9999-12-31"}, "2999"),
         ]:
-            response: Any = taken(role, acme, **days)
+            response: Any = download_export(role, acme, **days)
 
             assert response.status_code == 400
             assert error in response.content.decode()
@@ -122,7 +126,7 @@ class TestStaff:
     ) -> None:
         order_ids = {acme.bought(), rival.bought()}
 
-        rows = lines(taken("finance", acme, merchant=""))
+        rows = csv_rows(download_export("finance", acme, merchant=""))
 
         assert order_ids <= {row["order_id"] for row in rows}
 
@@ -136,7 +140,7 @@ class TestMoneyMovements:
     ) -> None:
         stripe.fault("error_before", account=acme.account, path="/v1/balance_transactions")
 
-        response: Any = taken("viewer", acme, file="money-movements")
+        response: Any = download_export("viewer", acme, file="money-movements")
 
         assert "Not complete" in b"".join(response).decode()
         person, path, _ = exporter("viewer", acme)

@@ -19,7 +19,7 @@ from orders.search.search import search
 from sarvex.metrics.installation import _reconciliations
 from tests.orders.admin.test_provider_credentials import form_path, provider_admin
 from tests.orders.merchants.test_set_provider import row, run, shop_without_provider
-from tests.orders.ui.test_exports import lines, taken
+from tests.orders.ui.test_exports import csv_rows, download_export
 from tests.people import member_of, staff_of
 from tests.restores import after_restore, lose_purchase
 from tests.shop import new_key, open_shop
@@ -70,7 +70,7 @@ def test_credentials_are_checked_stored_and_never_shown(handler):
 def test_pages_and_search_name_the_provider(shop):
     order_id, label = shop.buy(), label_of(shop.handler)
     shop.catch_up()
-    shop.ask(order_id, "refund", {"amount": 1000})
+    shop.order_action(order_id, "refund", {"amount": 1000})
     shop.catch_up()
     member, staff = member_of(shop, "manager"), staff_of("finance")
     refund, charge = shop.operations()
@@ -88,7 +88,7 @@ def test_pages_and_search_name_the_provider(shop):
         result = search(reference, merchants=[shop.id])
         assert [checkout.id for checkout in result.purchases] == [charge["checkout_session_id"]]
         assert result.is_exact
-    assert lines(taken("viewer", shop))[0]["payment_handler"] == shop.handler
+    assert csv_rows(download_export("viewer", shop))[0]["payment_handler"] == shop.handler
 
 
 def without_balance_report(monkeypatch, handler):
@@ -102,7 +102,7 @@ def test_money_movements_name_a_provider_that_reports_none(monkeypatch):
     note = f"cannot read money movements from {label_of(shop.handler)}"
     shop.buy()
 
-    [line] = lines(taken("viewer", shop, file="money-movements"))
+    [line] = csv_rows(download_export("viewer", shop, file="money-movements"))
 
     assert note in line["date"]
     page = member_of(shop, "viewer").see("/orders/exports")
@@ -116,7 +116,7 @@ def test_money_movements_of_one_provider_do_not_wait_for_another(monkeypatch):
     shop.buy()
     shop.buy(handler="paypal")
 
-    charge, note = lines(taken("viewer", shop, file="money-movements"))
+    charge, note = csv_rows(download_export("viewer", shop, file="money-movements"))
 
     assert (charge["provider"], charge["gross"]) == ("Stripe", "35.00")
     assert "from PayPal" in note["date"]
@@ -253,7 +253,7 @@ def test_an_outcome_that_cannot_be_ruled_out_is_queued_for_staff():
     order_id, staff = shop.buy(), staff_of("finance")
     shop.catch_up()
     shop.provider().fault("drop_before", method="POST")
-    operation = shop.ask(order_id, "refund").json()
+    operation = shop.order_action(order_id, "refund").json()
     queue = f"/admin/purchases/?merchant={shop.id}&queue=needs_staff"
     assert order_id not in staff.see(queue)
 

@@ -7,7 +7,7 @@ from django.utils import timezone
 
 from idempotency.models import IdempotencyRecord
 from orders.models import Order
-from tests.orders.ui.test_exports import lines
+from tests.orders.ui.test_exports import csv_rows
 from tests.people import filled_in, member_of, staff_of
 from tests.shop import BASKET
 
@@ -33,7 +33,7 @@ class TestShortOrderExport:
         order_id = acme.bought(buyer={"name": "=1+1"})
         rival.bought()
 
-        [row] = lines(export(acme))
+        [row] = csv_rows(export(acme))
 
         assert ",".join(row) == HEADER
         assert (row["order_id"], row["buyer_name"]) == (order_id, "'=1+1")
@@ -41,18 +41,18 @@ class TestShortOrderExport:
 
     def test_filters_by_stored_status_even_if_disputed(self, acme, stripe, export):
         disputed = acme.bought("pm_card_createDispute")
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
         acme.bought(capture="manual")
 
         for query in ("status=confirmed", "payment=captured&payment_status=captured"):
-            assert [row["order_id"] for row in lines(export(acme, query))] == [disputed]
+            assert [row["order_id"] for row in csv_rows(export(acme, query))] == [disputed]
 
     def test_includes_the_first_day(self, acme, export):
         day = timezone.now().date()
         acme.bought()
 
-        assert len(lines(export(acme, f"since={day}&created_after={day}"))) == 1
-        assert lines(export(acme, "since=2999-01-01&created_after=2999-01-01")) == []
+        assert len(csv_rows(export(acme, f"since={day}&created_after={day}"))) == 1
+        assert csv_rows(export(acme, "since=2999-01-01&created_after=2999-01-01")) == []
 
     def test_sends_no_file_for_an_invalid_filter(self, acme, export):
         assert export(acme, "status=lost").status_code == (302 if export is staff_export else 400)
@@ -109,7 +109,7 @@ class TestEarlierForms:
     )
     def test_ship_assumes_that_no_dispute_was_shown(self, acme, stripe, card, status):
         order_id = acme.bought(card)
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
 
         form = {"intent": INTENT, "despite_dispute": "on"}
         staff_of("support").send(f"/admin/orders/order/{order_id}/ship/", form)

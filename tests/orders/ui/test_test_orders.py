@@ -32,9 +32,9 @@ from tests.orders.reports.test_period_totals import (
     sync,
 )
 from tests.orders.ui.dashboard.test_page import DECLINE, buyers, named, totals
-from tests.orders.ui.purchases.test_ship_many import pasted
+from tests.orders.ui.purchases.test_ship_many import preview_batch
 from tests.orders.ui.states import findings, priced
-from tests.orders.ui.test_exports import lines, taken
+from tests.orders.ui.test_exports import csv_rows, download_export
 from tests.people import member_of, staff_of
 from tests.shop import new_key
 
@@ -84,7 +84,9 @@ def test_a_test_order_is_recognisable_before_the_merchant_is_live(acme):
     link = buyer_url(order.checkout_id, actor=order.actor, base_url="http://testserver")
     assert "This is a test order" in Client().get(link).text
     for file in ("orders", "operations", "money-movements"):
-        assert [row["livemode"] for row in lines(taken("viewer", acme, file=file))] == ["false"]
+        assert [
+            row["livemode"] for row in csv_rows(download_export("viewer", acme, file=file))
+        ] == ["false"]
 
 
 class TestALiveMerchant:
@@ -105,13 +107,13 @@ class TestALiveMerchant:
             "q=tess&queue=to_ship": set(),
         }.items():
             assert buyers(manager.see(f"/orders/?{query}")) == expected, query
-            exported = lines(manager.client.post(f"/orders/export?{query}"))
+            exported = csv_rows(manager.client.post(f"/orders/export?{query}"))
             assert {row["buyer_name"] for row in exported} == expected, query
         assert 'href="?mode=test"' in manager.see("/orders/")
         finance = staff_of("finance")
         for mode, expected in {"": {live, unknown}, "test": {test}}.items():
             file = finance.client.post(f"/admin/export/orders/?merchant={acme.id}&mode={mode}")
-            assert {row["order_id"] for row in lines(file)} == expected
+            assert {row["order_id"] for row in csv_rows(file)} == expected
         assert len(acme.orders()) == 3
         for livemode, order_id in {"true": live, "false": test}.items():
             assert [order["order_id"] for order in acme.orders(livemode=livemode)] == [order_id]
@@ -132,14 +134,14 @@ class TestALiveMerchant:
 
     def test_is_not_led_to_ship_a_test_order(self, acme):
         test, manager = acme.bought(), member_of(acme, "manager")
-        earlier_preview, _ = pasted(manager, f"{test}, TRACK-1")
+        earlier_preview, _ = preview_batch(manager, f"{test}, TRACK-1")
 
         go_live(acme)
 
         page = manager.see(f"/orders/{test}")
         assert "Ship the order" not in page
         assert "To ship" not in page
-        for text in (page, manager.see(f"/orders/{test}/ship"), pasted(manager, test)[1]):
+        for text in (page, manager.see(f"/orders/{test}/ship"), preview_batch(manager, test)[1]):
             assert "Do not ship" in text
         manager.client.post(earlier_preview)
         assert acme.order(test)["status"] == "confirmed"
@@ -147,11 +149,11 @@ class TestALiveMerchant:
     def test_reports_only_real_money(self, acme, stripe):
         refunded, disputed = acme.bought(), acme.bought()
         acme.bought(capture="manual")
-        acme.ask(refunded, "refund", {"amount": 500})
+        acme.order_action(refunded, "refund", {"amount": 500})
         stripe.dashboard_refund(payment_of(acme, refunded), account=acme.account)
         stripe.dispute(payment_of(acme, disputed), account=acme.account)
         acme.bought(**priced(90_000))
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
         stripe.pay_out(acme.account)
 
         go_live(acme)
@@ -163,9 +165,11 @@ class TestALiveMerchant:
         assert list(reconciliations["usd"].differences.values()) == [-3500]  # not in any balance
         assert totals(member_of(acme, "viewer").see("/orders/dashboard"))["gross"] == "35.00 USD"
         for file in ("orders", "operations"):
-            rows = lines(taken("viewer", acme, file=file))
+            rows = csv_rows(download_export("viewer", acme, file=file))
             assert [(row["order_id"], row["livemode"]) for row in rows] == [(live, "true")]
-        assert not any(row["type"] for row in lines(taken("viewer", acme, file="money-movements")))
+        assert not any(
+            row["type"] for row in csv_rows(download_export("viewer", acme, file="money-movements"))
+        )
 
 
 class TestRollups:

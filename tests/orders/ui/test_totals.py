@@ -8,7 +8,7 @@ import pytest
 
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.payments import payment_of
-from tests.orders.ui.test_exports import lines
+from tests.orders.ui.test_exports import csv_rows
 from tests.people import member_of, staff_of
 from tests.shop import Shop
 
@@ -28,9 +28,9 @@ class TestTotals:
     ) -> None:
         acme.bought(capture="manual")
         refunded, disputed = acme.bought(), acme.bought()
-        assert acme.ask(refunded, "refund", {"amount": 500}).status == 200
+        assert acme.order_action(refunded, "refund", {"amount": 500}).status == 200
         stripe.dispute(payment_of(acme, disputed), account=acme.account)
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
 
         page = totals_page(role, acme)
 
@@ -65,7 +65,7 @@ def test_the_export_button_sends_the_days_shown(acme: Shop, stripe: SandboxContr
     page = viewer.see("/orders/totals?since=2020-01-01&until=2999-01-01")
     fields = dict(re.findall(r'type="hidden" name="(\w+)" value="([^"]*)"', page))
 
-    [row] = lines(viewer.client.post("/orders/exports", fields))
+    [row] = csv_rows(viewer.client.post("/orders/exports", fields))
 
     assert row["order_id"] == order_id
     page = viewer.see("/orders/totals?since=2020-01-01&until=2999-01-01")

@@ -36,10 +36,10 @@ class Receiver:
     headers: dict[str, str] = field(default_factory=dict)
     body: bytes = b""
     drips: bool = False  # the body comes byte by byte, and never ends
-    hangs: bool = False  # sends no response until `let_go` is set
+    hangs: bool = False  # sends no response until `released` is set
     rejects: set[str] = field(default_factory=set)  # event IDs that always get a 500
     interim: bytes = b""  # sent before the response
-    let_go: Event = field(default_factory=Event)
+    released: Event = field(default_factory=Event)
     received: list[Received] = field(default_factory=list)
 
 
@@ -70,7 +70,7 @@ def receiver(certificate: Path | None = None, **behaviour: object) -> Iterator[R
         try:
             yield shop
         finally:
-            shop.let_go.set()
+            shop.released.set()
             server.shutdown()
 
 
@@ -79,7 +79,7 @@ def _respond(request: BaseHTTPRequestHandler, shop: Receiver) -> None:
     headers = {name.lower(): value for name, value in request.headers.items()}
     shop.received.append(Received(request.path, headers, body))
     if shop.hangs:
-        shop.let_go.wait(60)
+        shop.released.wait(60)
     with suppress(OSError):  # the sender may have disconnected
         request.wfile.write(shop.interim)
         request.send_response(500 if headers.get("webhook-id") in shop.rejects else shop.status)
@@ -87,7 +87,7 @@ def _respond(request: BaseHTTPRequestHandler, shop: Receiver) -> None:
             request.send_header(name, value)
         request.end_headers()
         request.wfile.write(shop.body)
-        while shop.drips and not shop.let_go.is_set():
+        while shop.drips and not shop.released.is_set():
             request.wfile.write(b".")
             time.sleep(0.02)
 

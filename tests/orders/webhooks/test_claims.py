@@ -23,7 +23,7 @@ from tests.orders.models.rows import a_merchant
 from tests.orders.models.webhooks import an_endpoint
 from tests.orders.webhooks.receivers import receiver
 from tests.orders.webhooks.sending import let_time_pass, send_due
-from tests.orders.webhooks.test_send import only_delivery, tell
+from tests.orders.webhooks.test_send import emit_events, only_delivery
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
@@ -41,7 +41,7 @@ class TestAMerchantWithManyEndpoints:
         for merchant, count in ((large, 16), (small, 1)):
             for _ in range(count):
                 an_endpoint(merchant=merchant)
-            tell(merchant, 10)
+            emit_events(merchant, 10)
         publish_events()
 
         claimed: Counter[str] = Counter()
@@ -55,7 +55,7 @@ class TestADelivery:
     def test_is_not_abandoned_because_its_senders_died(self) -> None:
         with receiver(status=500) as shop:
             endpoint = an_endpoint(url=shop.url)
-            tell(endpoint.merchant)
+            emit_events(endpoint.merchant)
             publish_events()
             for _ in range(len(AFTER_TRIES) + 1):
                 assert len(claim_due(failing=False, at_most=1)) == 1
@@ -71,7 +71,7 @@ class TestADelivery:
         with receiver() as shop:
             broken, healthy = an_endpoint(url=shop.url), an_endpoint(url=shop.url)
             for endpoint in (broken, healthy):
-                tell(endpoint.merchant)
+                emit_events(endpoint.merchant)
             publish_events()
             refused = only_delivery(broken).id
             sql(f"{change} ADD CONSTRAINT broken CHECK (delivery_id <> '{refused}')")
@@ -87,7 +87,7 @@ class TestAnEndpoint:
     def test_that_was_enabled_is_not_disabled_by_an_earlier_response(self) -> None:
         with receiver(status=410) as shop:
             endpoint = an_endpoint(url=shop.url)
-            tell(endpoint.merchant, 2)
+            emit_events(endpoint.merchant, 2)
             publish_events()
             early, late = claim_due(failing=False, at_most=2)
             send(early)
@@ -107,16 +107,16 @@ class TestAnEndpoint:
     def test_that_refuses_one_event_gets_the_next_at_once(self) -> None:
         with receiver(status=422) as shop:
             endpoint = an_endpoint(url=shop.url)
-            tell(endpoint.merchant)
+            emit_events(endpoint.merchant)
             assert send_due() == 1
             shop.status = 200
-            tell(endpoint.merchant, 20)
+            emit_events(endpoint.merchant, 20)
 
             assert send_due() == 20
 
     def test_with_many_rejected_events_does_not_delay_others(self) -> None:
         endpoint = an_endpoint()
-        tell(endpoint.merchant, 2001)
+        emit_events(endpoint.merchant, 2001)
         while publish_events():
             pass
         deliveries = WebhookDelivery.objects.filter(endpoint=endpoint)
@@ -135,7 +135,7 @@ class TestAnEndpoint:
     def test_is_enabled_and_deleted_however_much_it_has_missed(self) -> None:
         """Unattempted deliveries are not updated: a million rows would time out the request."""
         endpoint = an_endpoint(disabled_at=timezone.now(), disabled_reason="gone")
-        tell(endpoint.merchant, 3)
+        emit_events(endpoint.merchant, 3)
         publish_events()
         missed = WebhookDelivery.objects.filter(endpoint=endpoint)
         before = versions(endpoint.id)

@@ -11,7 +11,7 @@ from orders.models import Merchant
 from orders.models.webhooks import new_webhook_secret
 from orders.webhooks.publish import publish_events
 from sarvex.dev.servers import CHECKOUT
-from tests.orders.webhooks.test_send import tell
+from tests.orders.webhooks.test_send import emit_events
 from tests.shop import Shop
 
 pytestmark = pytest.mark.slow
@@ -30,7 +30,7 @@ class TestTheGuide:
     def test_polling_loop_catches_up(
         self, acme: Shop, web: str, stored_events: dict[str, Any]
     ) -> None:
-        tell(Merchant.objects.get(id=acme.id), 250)
+        emit_events(Merchant.objects.get(id=acme.id), 250)
         while publish_events():
             pass
         names: dict[str, Any] = {

@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 from tests.orders.api.intents import charge_at, make_intent
-from tests.orders.api.late_money import deliver, give_up, take_back
+from tests.orders.api.late_money import deliver, fail_as_not_sent, post_cancel
 from tests.orders.api.merchant_events import events_of, status_detail
+from tests.orders.api.order_actions import ready, state
 from tests.orders.api.payments import capture_elsewhere, payment_of
-from tests.orders.api.verbs import ready, state
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.restores import lose_refunds
 
@@ -20,7 +20,7 @@ ASYNC = {"Prefer": "respond-async"}
 def accept(shop, kind, key):
     if kind == "charge":
         return shop.complete(shop.checkout(), key, headers=ASYNC).json()
-    return shop.ask(ready(shop, kind), kind, key=key, headers=ASYNC).json()
+    return shop.order_action(ready(shop, kind), kind, key=key, headers=ASYNC).json()
 
 
 def refund_states(shop):
@@ -51,18 +51,18 @@ class TestAnAcceptedOperation:
 
     def test_reports_its_cancellation_once(self, acme, kind, topic):
         operation = accept(acme, kind, "key")
-        take_back(acme, operation)
-        take_back(acme, operation)
+        post_cancel(acme, operation)
+        post_cancel(acme, operation)
 
         [event] = events_of(acme, topic)
         assert (event["id"], event["status"]) == (operation["id"], "cancelled")
 
     def test_reports_a_failure_after_an_unknown_outcome(self, acme, stripe, kind, topic):
         operation = accept(acme, kind, "key")
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
         stripe.fault("drop_before", account=acme.account, method="POST")
         deliver(acme, "key")
-        give_up(acme, "key")
+        fail_as_not_sent(acme, "key")
 
         events = [event for event in events_of(acme) if event.get("id") == operation["id"]]
         assert [event["status"] for event in events] == ["indeterminate", "failed"]
@@ -76,7 +76,7 @@ class TestOperationEvents:
         assert event["decline_code"] == "stolen_card"
 
     def test_report_a_pending_refund_as_waiting(self, acme):
-        acme.ask(acme.bought("pm_card_pendingRefund"), "refund")
+        acme.order_action(acme.bought("pm_card_pendingRefund"), "refund")
 
         [event] = events_of(acme, "operation.updated")
         assert event["waiting_for"] == "provider"
@@ -87,29 +87,29 @@ class TestOrderEvents:
     @pytest.mark.parametrize(("ending", "refunded"), [("succeeded", 1000), ("failed", 0)])
     def test_follow_a_pending_refund(self, acme, stripe, ending, refunded):
         order_id = acme.bought("pm_card_pendingRefund")
-        refund = acme.ask(order_id, "refund", {"amount": 1000}).json()
+        refund = acme.order_action(order_id, "refund", {"amount": 1000}).json()
         assert refund_states(acme) == [(0, 1000)]
 
         stripe.end_refund(refund["reference"], ending)
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
 
         assert refund_states(acme) == [(0, 1000), (refunded, 0)]
 
     def test_never_show_a_recovered_refund_as_refundable(self, acme, stripe):
         order_id = acme.bought()
-        acme.ask(order_id, "refund", {"amount": 1000}, key="lost")
+        acme.order_action(order_id, "refund", {"amount": 1000}, key="lost")
         lose_refunds(acme, order_id)
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
 
-        assert acme.ask(order_id, "refund", {"amount": 1000}, key="lost").status == 200
+        assert acme.order_action(order_id, "refund", {"amount": 1000}, key="lost").status == 200
         assert refund_states(acme) == [(1000, 0), (0, 1000), (1000, 0)]
 
     def test_merge_the_changes_of_one_transaction(self, acme, stripe):
         order_id = acme.bought(capture="manual")
         capture_elsewhere(acme, stripe, payment_of(acme, order_id), 3500)
         for amount in (500, 700):
-            acme.refund_at_the_desk(stripe, order_id, amount)
-        acme.hear_all(stripe)
+            acme.refund_in_dashboard(stripe, order_id, amount)
+        acme.post_events(stripe)
 
         assert refund_states(acme) == [(1200, 0)]
         assert [event["order"] for event in events_of(acme, "refund")] == [acme.order(order_id)] * 2
@@ -117,11 +117,11 @@ class TestOrderEvents:
 
     def test_do_not_add_a_failed_refund_to_its_replacement(self, acme, stripe):
         order_id = acme.bought()
-        refund = acme.refund_at_the_desk(stripe, order_id, 2000)
-        acme.hear_all(stripe)
+        refund = acme.refund_in_dashboard(stripe, order_id, 2000)
+        acme.post_events(stripe)
         stripe.end_refund(refund["id"], "failed")
-        acme.refund_at_the_desk(stripe, order_id, 2000)
-        acme.hear_all(stripe)
+        acme.refund_in_dashboard(stripe, order_id, 2000)
+        acme.post_events(stripe)
 
         assert state(acme, order_id) == ("confirmed", "partially_refunded")
 
@@ -142,7 +142,7 @@ class TestASecondPayment:
             sarvex_checkout=checkout,
         )
         if found_by == "event":
-            acme.hear_all(stripe)
+            acme.post_events(stripe)
         else:
             reconciled(acme)
         for key in ("declined", "paid"):
@@ -154,10 +154,10 @@ class TestASecondPayment:
     def test_stays_in_order_events_until_it_is_refunded(self, acme, stripe):
         order_id = acme.bought()
         second = make_intent(stripe, acme, acme.operations()[0]["id"])
-        acme.hear_all(stripe)
-        acme.ask(order_id, "ship")
+        acme.post_events(stripe)
+        acme.order_action(order_id, "ship")
         stripe.dashboard_refund(second, account=acme.account)
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
 
         details = [order.get("status_detail") for order in events_of(acme, "order")]
         assert details == [None, "charged_twice", "charged_twice", None]
@@ -170,7 +170,7 @@ class TestASecondPayment:
         events_before = len(stripe.events(acme.account))
         make_intent(stripe, acme, declined["operation"]["id"])
         for event in stripe.events(acme.account)[events_before:]:
-            acme.hear(event)
+            acme.post_event(event)
         assert acme.complete(checkout, "paid").status == 200
         deliver(acme, "declined")
 

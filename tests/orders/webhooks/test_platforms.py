@@ -31,7 +31,7 @@ from orders.webhooks import platform_endpoints, webhook_endpoints
 from orders.webhooks.platform_endpoints import Subscription, subscribe
 from orders.webhooks.publish import publish_events
 from orders.webhooks.signature import signed_headers
-from tests.orders.api.rest.test_webhooks import ask, created
+from tests.orders.api.rest.test_webhooks import register_endpoint, webhook_request
 from tests.orders.webhooks.receivers import receiver
 from tests.orders.webhooks.sending import let_time_pass, send_due
 from tests.people import member_of
@@ -106,7 +106,7 @@ class TestUcp:
         send_due()
         endpoint = WebhookEndpoint.objects.get(merchant=acme.id)
         endpoint.deliveries.update(due_at=Now() + timedelta(hours=1))
-        acme.ask(order_id, "ship", {"carrier": "UPS", "tracking_number": "1Z9"})
+        acme.order_action(order_id, "ship", {"carrier": "UPS", "tracking_number": "1Z9"})
         platform.status = 200
         send_due()
         assert len(platform.received) == 1  # the update waits for the creation
@@ -146,7 +146,7 @@ class TestUcp:
         )  # so no alert is raised
         platform.status = 200
         endpoint = move_to(f"{platform.url}2")
-        ask(acme, f"webhook-endpoints/{endpoint.id}/disable")
+        webhook_request(acme, f"webhook-endpoints/{endpoint.id}/disable")
 
         assert move_to(f"{platform.url}3").disabled_reason == "merchant"
         assert [received.path[-2:] for received in platform.received] == ["=1", "12", "12"]
@@ -184,7 +184,7 @@ class TestUcp:
         assert len(set(at_once(*[partial(subscribe_as, "UCP a")] * 4))) == 1
         with pytest.raises(Invalid, match="at most 1"):
             subscribe_as("UCP b")
-        assert created(acme, url=platform.url)["platform"] is None
+        assert register_endpoint(acme, url=platform.url)["platform"] is None
 
 
 class TestAcp:
@@ -198,7 +198,7 @@ class TestAcp:
         stripe.early_fraud_warning(acme.order(order_id)["payment"]["reference"])
         acme.catch_up()
         send_due()
-        acme.ask(order_id, "refund")
+        acme.order_action(order_id, "refund")
         send_due()
 
         assert events(platform) == [
@@ -217,12 +217,12 @@ class TestAcp:
         order_id = buy(Acp(acme))
         send_due()
         resend = f"webhook-deliveries/{endpoint.deliveries.get().id}/redeliver"
-        ask(acme, resend)
+        webhook_request(acme, resend)
         send_due()
-        acme.ask(order_id, "ship")
+        acme.order_action(order_id, "ship")
         send_due()
 
-        ask(acme, resend)
+        webhook_request(acme, resend)
         send_due()
 
         statuses = [status for *_, status in events(platform)]
@@ -232,21 +232,21 @@ class TestAcp:
 
     def test_catches_up_with_orders_from_before_the_endpoint(self, acme, platform):
         order_id = buy(Acp(acme))
-        acme.ask(order_id, "ship")
+        acme.order_action(order_id, "ship")
         acme.bought()
         with CaptureQueriesContext(connection) as queries:
             publish_events()
         assert not [query for query in queries if "idempotencyrecord" in query["sql"]]
         path = f"webhook-endpoints/{register(acme, platform.url).id}"
 
-        response = ask(acme, f"{path}/redeliver", {"since": "2020-01-01T00:00:00Z"})
+        response = webhook_request(acme, f"{path}/redeliver", {"since": "2020-01-01T00:00:00Z"})
         send_due()
 
         assert response.json()["redelivered"] == 2
         assert events(platform) == [("order_create", order_id, "shipped")]
-        assert [ask(acme, f"{path}/{verb}").status for verb in ("test", "rotate-secret")] == [
-            400
-        ] * 2
+        assert [
+            webhook_request(acme, f"{path}/{verb}").status for verb in ("test", "rotate-secret")
+        ] == [400] * 2
 
     def test_logs_why_an_order_is_not_sent_and_sends_the_others(self, acme, platform, monkeypatch):
         endpoint, acp = register(acme, platform.url), Acp(acme)

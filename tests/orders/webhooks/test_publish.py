@@ -29,7 +29,7 @@ pytestmark = pytest.mark.slow
 PAIRS, SEQUENCERS, ROUNDS = 3, 4, 15
 
 
-def about_an_order(merchant: Merchant, order_id: str, sequence: int) -> OutboxEvent:
+def an_order_event(merchant: Merchant, order_id: str, sequence: int) -> OutboxEvent:
     """Return an event about an order, as its settlement writes it."""
     return an_event(
         topic="sync.order.updated",
@@ -54,7 +54,7 @@ def write_rounds(merchant: Merchant, turn: Barrier, *, is_overtaken: bool) -> No
         for sequence in (1, 2):
             if not is_overtaken:
                 turn.wait(PATIENCE)  # the other writer has not committed yet
-            event = about_an_order(merchant, order_id, sequence)
+            event = an_order_event(merchant, order_id, sequence)
             with transaction.atomic():
                 write([event])
                 if is_overtaken:
@@ -116,7 +116,7 @@ class TestWorkerOfThePreviousVersion:
     def test_does_not_consume_merchant_events(self) -> None:
         merchant = a_merchant()
         with transaction.atomic():
-            write([about_an_order(merchant, a_name("order"), 1)])
+            write([an_order_event(merchant, a_name("order"), 1)])
         events = OutboxEvent.objects.filter(merchant=merchant.id, delivered_at=None)
 
         assert events.update(delivered_at=Now(), lease_until=None) == 0
@@ -131,14 +131,14 @@ class TestAnEvent:
 
         def slow() -> None:
             with transaction.atomic():
-                write([about_an_order(merchant, "slow", 1)])
+                write([an_order_event(merchant, "slow", 1)])
                 is_written.set()
                 assert may_commit.wait(PATIENCE)
 
         def quick() -> None:
             assert is_written.wait(PATIENCE)
             with transaction.atomic():
-                write([about_an_order(merchant, "quick", 1)])
+                write([an_order_event(merchant, "quick", 1)])
             assert [event["order_id"] for event in published(merchant)] == ["quick"]
             may_commit.set()
 
@@ -152,7 +152,7 @@ class TestAnEvent:
 
     def test_of_a_purchase_matches_the_api(self, acme: Shop) -> None:
         order_id = acme.bought()
-        acme.ask(order_id, "ship")
+        acme.order_action(order_id, "ship")
 
         events = published(Merchant.objects.get(id=acme.id))
 
@@ -179,7 +179,7 @@ class TestAnEvent:
         an_endpoint(merchant=merchant, event_types=["sync.order.created"])
         an_endpoint()
         with transaction.atomic():
-            write([about_an_order(merchant, a_name("order"), 1)])
+            write([an_order_event(merchant, a_name("order"), 1)])
 
         published(merchant)
 

@@ -10,7 +10,7 @@ from django.core.management import CommandError, call_command
 from django.utils import timezone
 
 from idempotency.models import OutboxEvent
-from tests.idempotency.rows import a_written_event
+from tests.idempotency.rows import a_saved_event
 from tests.orders.models.webhooks import a_delivery
 from tests.shop import Shop, new_key
 
@@ -28,7 +28,7 @@ def run_command(*arguments: str) -> str:
 
 
 def dead_lettered(shop: Shop, topic: str = "tests.nobody") -> OutboxEvent:
-    return a_written_event(
+    return a_saved_event(
         merchant=shop.id,
         topic=topic,
         parked_at=timezone.now(),

@@ -13,10 +13,10 @@ from orders.models import Merchant, WebhookDelivery
 from orders.webhooks import send_webhook
 from orders.webhooks.publish import publish_events
 from tests.orders.api.problems import problem
-from tests.orders.api.rest.test_webhooks import ask, created, listed
+from tests.orders.api.rest.test_webhooks import first_page, register_endpoint, webhook_request
 from tests.orders.webhooks.receivers import Receiver, receiver
 from tests.orders.webhooks.sending import send_due
-from tests.orders.webhooks.test_send import tell
+from tests.orders.webhooks.test_send import emit_events
 from tests.shop import Shop
 from tests.threads import at_once
 
@@ -25,7 +25,7 @@ pytestmark = pytest.mark.slow
 
 def create_events(shop: Shop, count: int) -> None:
     """Create and number `count` order events."""
-    tell(Merchant.objects.get(id=shop.id), count)
+    emit_events(Merchant.objects.get(id=shop.id), count)
     while publish_events():
         pass
 
@@ -47,14 +47,14 @@ class TestRedeliverySinceATime:
         create_events(acme, 3)
         create_events(rival, 1)
         with receiver() as shop:
-            endpoint = created(acme, url=shop.url)  # the events predate the endpoint
+            endpoint = register_endpoint(acme, url=shop.url)  # the events predate the endpoint
             create_events(acme, 2)
             send_due()
             assert sequences(shop) == [6, 7]
             shop.received.clear()
             path = f"webhook-endpoints/{endpoint['id']}/redeliver"
 
-            response = ask(acme, path, {"since": since})
+            response = webhook_request(acme, path, {"since": since})
             send_due()
 
         assert response.status == 202
@@ -67,10 +67,10 @@ class TestRedeliverySinceATime:
     def test_concurrent_requests_create_no_duplicate_delivery(self, acme: Shop) -> None:
         since = time_text(timezone.now())
         create_events(acme, 9)
-        endpoint = created(acme)
+        endpoint = register_endpoint(acme)
         path = f"webhook-endpoints/{endpoint['id']}/redeliver"
 
-        responses = at_once(*[partial(ask, acme, path, {"since": since})] * 4)
+        responses = at_once(*[partial(webhook_request, acme, path, {"since": since})] * 4)
 
         assert [response.status for response in responses] == [202] * 4
         assert WebhookDelivery.objects.filter(endpoint=endpoint["id"]).count() == 9
@@ -78,17 +78,19 @@ class TestRedeliverySinceATime:
     def test_skips_unsubscribed_event_types(self, acme: Shop) -> None:
         since = time_text(timezone.now())
         create_events(acme, 2)
-        endpoint = created(acme, events=["sync.order.created"])
+        endpoint = register_endpoint(acme, events=["sync.order.created"])
 
-        response = ask(acme, f"webhook-endpoints/{endpoint['id']}/redeliver", {"since": since})
+        response = webhook_request(
+            acme, f"webhook-endpoints/{endpoint['id']}/redeliver", {"since": since}
+        )
 
         assert response.json()["redelivered"] == 0
 
     @pytest.mark.parametrize("since", ["yesterday", "2026-12-18T09:00:00", ""])
     def test_needs_a_time_with_its_offset(self, acme: Shop, since: str) -> None:
-        path = f"webhook-endpoints/{created(acme)['id']}/redeliver"
+        path = f"webhook-endpoints/{register_endpoint(acme)['id']}/redeliver"
 
-        refused = problem(ask(acme, path, {"since": since}), "invalid_request")
+        refused = problem(webhook_request(acme, path, {"since": since}), "invalid_request")
 
         assert list(refused["errors"]) == ["since"]
 
@@ -96,13 +98,13 @@ class TestRedeliverySinceATime:
 class TestADisabledEndpoint:
     def test_gets_its_missed_events_when_enabled(self, acme: Shop) -> None:
         with receiver() as shop:
-            path = f"webhook-endpoints/{created(acme, url=shop.url)['id']}"
-            disabled = ask(acme, f"{path}/disable")
-            again = ask(acme, f"{path}/disable")
+            path = f"webhook-endpoints/{register_endpoint(acme, url=shop.url)['id']}"
+            disabled = webhook_request(acme, f"{path}/disable")
+            again = webhook_request(acme, f"{path}/disable")
             create_events(acme, 3)
             send_due()
             assert shop.received == []
-            ask(acme, f"{path}/enable")
+            webhook_request(acme, f"{path}/enable")
             send_due()
 
         assert (disabled.json()["status"], disabled.json()["disabled_reason"]) == (
@@ -117,11 +119,11 @@ class TestADisabledEndpoint:
 class TestDeliveryLog:
     def test_has_the_headers_that_were_sent(self, acme: Shop) -> None:
         with receiver() as shop:
-            created(acme, url=shop.url)
+            register_endpoint(acme, url=shop.url)
             create_events(acme, 1)
             send_due()
 
-        [delivery] = listed(acme, "webhook-deliveries")
+        [delivery] = first_page(acme, "webhook-deliveries")
         [attempt], [received] = delivery["attempts"], shop.received
         assert attempt["request_headers"]["webhook-signature"]
         assert attempt["request_headers"].items() <= received.headers.items()

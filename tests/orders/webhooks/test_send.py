@@ -32,7 +32,7 @@ from tests.orders.webhooks.sending import (
     sending,
     wait_for,
 )
-from tests.orders.webhooks.test_publish import about_an_order
+from tests.orders.webhooks.test_publish import an_order_event
 from tests.patience import PATIENCE
 from tests.shop import Shop
 
@@ -45,9 +45,9 @@ def no_earlier_deliveries(alone):
     WebhookEndpoint.objects.update(disabled_at=timezone.now(), disabled_reason="staff")
 
 
-def tell(merchant: Merchant, count: int = 1) -> None:
+def emit_events(merchant: Merchant, count: int = 1) -> None:
     """Create `count` order events."""
-    events = [about_an_order(merchant, a_name("order"), 1) for _ in range(count)]
+    events = [an_order_event(merchant, a_name("order"), 1) for _ in range(count)]
     OutboxEvent.objects.bulk_create(events)
 
 
@@ -63,7 +63,7 @@ class TestAnEndpoint:
             endpoint = an_endpoint(merchant=merchant, url=shop.url)
             [secret] = endpoint.secrets_at(timezone.now())
             for _ in range(3):
-                acme.ask(acme.bought(), "ship")
+                acme.order_action(acme.bought(), "ship")
             send_due()
 
         bodies = MerchantEvent.objects.filter(merchant=merchant).values_list("event_id", "body")
@@ -84,7 +84,7 @@ class TestAnEndpoint:
             rotated, new = rotate_secret(
                 merchant_id=merchant.id, endpoint_id=endpoint.id, actor="merchant:tests", now=now
             )
-            tell(merchant)
+            emit_events(merchant)
             send_due()
 
         [received] = shop.received
@@ -107,7 +107,7 @@ class TestAnEndpoint:
                     now=now,
                 )
                 secrets.append(secret)
-            tell(merchant)
+            emit_events(merchant)
             send_due()
 
         [received] = shop.received
@@ -117,7 +117,7 @@ class TestAnEndpoint:
     def test_gets_an_event_again_if_its_sender_died(self) -> None:
         with receiver() as shop:
             endpoint = an_endpoint(url=shop.url)
-            tell(endpoint.merchant)
+            emit_events(endpoint.merchant)
             publish_events()
             [claimed] = claim_due(failing=False, at_most=10)
             assert send_due() == 0
@@ -147,7 +147,7 @@ class TestAnEndpointThatFails:
     def test_is_tried_ten_times_in_three_days_and_then_disabled(self, schedule) -> None:
         with receiver(status=500, body=b"sorry") as shop:
             endpoint = an_endpoint(url=shop.url)
-            tell(endpoint.merchant)
+            emit_events(endpoint.merchant)
             assert send_due() == 1
             for pause in schedule:
                 let_time_pass(endpoint, pause.total_seconds() * 0.9)
@@ -167,7 +167,7 @@ class TestAnEndpointThatFails:
             entries = MutationAttempt.objects.filter(merchant_id=endpoint.merchant_id)
             assert entries.filter(mutation_type="disable_webhook_endpoint").count() == 1
 
-            tell(endpoint.merchant, 2)
+            emit_events(endpoint.merchant, 2)
             let_time_pass(endpoint, 10_000)
             assert send_due() == 0
             shop.status = 200
@@ -185,9 +185,9 @@ class TestAnEndpointThatFails:
     def test_is_backed_off_and_catches_up_after_recovering(self) -> None:
         with receiver(status=503) as shop:
             endpoint = an_endpoint(url=shop.url)
-            tell(endpoint.merchant)
+            emit_events(endpoint.merchant)
             assert send_due() == 1
-            tell(endpoint.merchant, 20)
+            emit_events(endpoint.merchant, 20)
 
             assert send_due() == 1  # it may have refused only the first one
             assert send_due() == 0
@@ -203,13 +203,13 @@ class TestAnEndpointThatFails:
     def test_with_one_event_only_is_not_disabled(self, schedule) -> None:
         with receiver(status=500) as shop:
             endpoint = an_endpoint(url=shop.url)
-            tell(endpoint.merchant)
+            emit_events(endpoint.merchant)
             send_due()
             shop.status, shop.rejects = 200, {shop.received[0].headers["webhook-id"]}
             for pause in [*schedule, schedule[-1]]:
                 send_due()
                 let_time_pass(endpoint, pause.total_seconds() * 0.5)
-                tell(endpoint.merchant)
+                emit_events(endpoint.merchant)
                 send_due()
                 let_time_pass(endpoint, pause.total_seconds() * 1.1)
 
@@ -220,13 +220,13 @@ class TestAnEndpointThatFails:
     def test_gets_a_missed_event_after_its_first_success(self, schedule):
         with receiver(status=503) as shop:
             endpoint = an_endpoint(url=shop.url)
-            tell(endpoint.merchant)
+            emit_events(endpoint.merchant)
             send_due()
             let_time_pass(endpoint, schedule[0].total_seconds() * 1.1)
             assert send_due() == 1  # the next retry is five minutes away
             shop.status = 200
             let_time_pass(endpoint, 60)
-            tell(endpoint.merchant)
+            emit_events(endpoint.merchant)
 
             assert send_due() == 2
 
@@ -235,16 +235,16 @@ class TestAnEndpointThatFails:
     def test_with_one_event_only_does_not_get_it_after_every_success(self, schedule):
         with receiver(status=500) as shop:
             endpoint = an_endpoint(url=shop.url)
-            tell(endpoint.merchant)
+            emit_events(endpoint.merchant)
             send_due()
             rejected = only_delivery(endpoint)
             shop.status, shop.rejects = 200, {rejected.event.event_id}
-            tell(endpoint.merchant)
+            emit_events(endpoint.merchant)
             send_due()
             let_time_pass(endpoint, schedule[0].total_seconds() * 1.1)
             send_due()
             for _ in range(12):
-                tell(endpoint.merchant)
+                emit_events(endpoint.merchant)
                 send_due()
 
         rejected.refresh_from_db()
@@ -255,10 +255,10 @@ class TestAnEndpointThatFails:
     def test_gets_nothing_until_its_retry_after(self, status):
         with receiver(status=status, headers={"Retry-After": "7200"}) as shop:
             endpoint = an_endpoint(url=shop.url)
-            tell(endpoint.merchant)
+            emit_events(endpoint.merchant)
             assert send_due() == 1
             shop.status = 200
-            tell(endpoint.merchant)
+            emit_events(endpoint.merchant)
             let_time_pass(endpoint, 3600)
             assert send_due() == 0
             let_time_pass(endpoint, 3601)
@@ -267,7 +267,7 @@ class TestAnEndpointThatFails:
     def test_is_disabled_immediately_if_it_responds_with_gone(self) -> None:
         with receiver(status=410) as shop:
             endpoint = an_endpoint(url=shop.url)
-            tell(endpoint.merchant)
+            emit_events(endpoint.merchant)
             send_due()
             let_time_pass(endpoint, 10_000)
             assert send_due() == 0
@@ -282,16 +282,16 @@ class TestDeadEndpoints:
         """One endpoint hangs with a large backlog, while fifty others receive their events."""
         with receiver(hangs=True) as dead, receiver() as live:
             slow = an_endpoint(url=dead.url)
-            tell(slow.merchant, 100)
+            emit_events(slow.merchant, 100)
             others = [an_endpoint(url=live.url) for _ in range(50)]
             for endpoint in others:
-                tell(endpoint.merchant, 4)
+                emit_events(endpoint.merchant, 4)
             began = time.monotonic()
             with sending():
                 wait_for(live, 200)
                 took = time.monotonic() - began
                 held = len(dead.received)
-                dead.let_go.set()
+                dead.released.set()
 
         structlog.get_logger().info("delivered", beside_a_dead_one=200, seconds=round(took, 2))
         assert len(live.received) == 200
@@ -305,11 +305,11 @@ class TestSlowEndpoints:
         monkeypatch.setattr("orders.webhooks.post.TIMEOUT", PATIENCE)
         with receiver(hangs=True) as slow, receiver() as live, sending():
             for _ in range(10):
-                tell(an_endpoint(url=slow.url).merchant, 8)
+                emit_events(an_endpoint(url=slow.url).merchant, 8)
             wait_for(slow, 80)
-            tell(an_endpoint(url=live.url).merchant)
+            emit_events(an_endpoint(url=live.url).merchant)
             wait_for(live, 1)
-            slow.let_go.set()
+            slow.released.set()
 
 
 @pytest.mark.parametrize("events", [1, 3 * SHARE + 1])
@@ -322,7 +322,7 @@ def test_the_sender_waits_for_more_events_only_once_its_backlog_is_sent(events):
             self.set()
 
     with receiver() as shop:
-        tell(an_endpoint(url=shop.url).merchant, events)
+        emit_events(an_endpoint(url=shop.url).merchant, events)
         Sender().run(StopAtFirstWait())
 
     [(seconds, received)] = waits
@@ -339,7 +339,7 @@ def test_events_without_an_endpoint_keep_the_sender_busy_only_as_a_backlog(event
             waits.append(timeout)
             self.set()
 
-    tell(a_merchant(), events)
+    emit_events(a_merchant(), events)
     Sender().run(StopAtFirstWait())
     publish_events()
 
@@ -350,7 +350,7 @@ class TestSenderShutdown:
     def test_leaves_a_slow_delivery_to_other_senders(self) -> None:
         with receiver(hangs=True) as slow:
             endpoint = an_endpoint(url=slow.url)
-            tell(endpoint.merchant)
+            emit_events(endpoint.merchant)
             sender = sender_process()
             wait_for(slow, 1)
             sender.terminate()
@@ -367,8 +367,8 @@ class TestAMerchantWhoseEventsCannotBeNumbered:
         with receiver() as shop:
             endpoint = an_endpoint(url=shop.url)
             sql(f"{change} ADD CONSTRAINT broken CHECK (merchant_id <> '{broken.id}')")
-            tell(broken)
-            tell(endpoint.merchant)
+            emit_events(broken)
+            emit_events(endpoint.merchant)
             send_due()
             sql(f"{change} DROP CONSTRAINT broken")
 

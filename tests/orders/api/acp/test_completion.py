@@ -8,7 +8,7 @@ from django.conf import settings
 from idempotency.redis_client import redis_client
 from orders.api.protocols import caches
 from orders.models import AgentSettings, ApiKey, Operation, Product
-from tests.idempotency.rows import let_answers_age
+from tests.idempotency.rows import backdate_responses
 from tests.mandates import new_mandate, spent_and_held
 from tests.orders.api.acp.shops import add_code, charges, error, state, totals
 from tests.protocols.acp import Acp
@@ -36,7 +36,7 @@ class TestReplay:
             lambda: acp.complete(session_id, key="k", buyer=buyer),
         ]
         declined, updated, paid = responses = [request() for request in requests]
-        acme.ask(paid.json()["order"]["id"], "ship")
+        acme.order_action(paid.json()["order"]["id"], "ship")
         AgentSettings.objects.create(merchant_id=acme.id, links={"terms": "https://acme.example"})
         caches.forget()
 
@@ -51,8 +51,8 @@ class TestReplay:
     def test_after_the_window_shows_the_current_session(self, acp, acme):
         session_id = acp.create(key="k").json()["id"]
         order_id = acp.complete(session_id, key="k").json()["order"]["id"]
-        acme.ask(order_id, "ship")
-        let_answers_age(settings.SARVEX_REPLAY_WINDOW, merchant=acme.id)
+        acme.order_action(order_id, "ship")
+        backdate_responses(settings.SARVEX_REPLAY_WINDOW, merchant=acme.id)
         redis_client().flushdb()  # the cached copies would have expired too
 
         created, paid = acp.create(key="k"), acp.complete(session_id, key="k")

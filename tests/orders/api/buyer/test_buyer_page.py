@@ -80,8 +80,8 @@ class TestPage:
         assert "declined" not in visit(checkout, "agent:bob").text
 
         order_id = ada.complete(checkout).json()["order"]["id"]
-        acme.ask(order_id, "ship", {"carrier": "DHL", "tracking_number": "JD0146"})
-        acme.ask(order_id, "refund", {"amount": 500})
+        acme.order_action(order_id, "ship", {"carrier": "DHL", "tracking_number": "JD0146"})
+        acme.order_action(order_id, "refund", {"amount": 500})
         page, others = visit(checkout).text, visit(checkout, "agent:bob").text
         for text in (order_id, "Order shipped", "JD0146", "-5.00 USD", "4242"):
             assert (text in page, text in others) == (True, False)

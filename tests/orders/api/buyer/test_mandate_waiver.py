@@ -88,7 +88,7 @@ def test_within_the_mandate_the_first_attempt_pays(acme, behaviour, spent):
     assert pay_at_stripe(new_tab(acme), behaviour)["error"] == ""
 
     assert books(acme) == PAID
-    acme.ask(acme.orders()[0]["order_id"], "refund", {"amount": 1})
+    acme.order_action(acme.orders()[0]["order_id"], "refund", {"amount": 1})
     assert spent_and_held(acme, mandate) == (spent, 0)
 
 

@@ -18,7 +18,7 @@ def test_an_ended_purchase_is_not_called_complete(acme, capture, action, state, 
     model, checkout_id = Mcp(acme), acme.checkout(capture=capture)
     paid = model.complete(checkout_id, "k")
     assert model.call("get_checkout", checkout_id=checkout_id)["next_step"] == paid["next_step"]
-    assert acme.ask(paid["order_id"], action).status == 200
+    assert acme.order_action(paid["order_id"], action).status == 200
 
     results = [
         model.call("get_request_status", idempotency_key="k"),
@@ -41,7 +41,7 @@ def test_an_ended_purchase_is_not_called_complete(acme, capture, action, state, 
 def test_a_lapsed_order_does_not_hide_that_its_checkout_was_paid_again(acme, stripe):
     model, checkout_id = Mcp(acme), acme.checkout(capture="manual")
     stripe.expire(model.complete(checkout_id, "first")["order"]["payment"]["reference"])
-    acme.hear_all(stripe)
+    acme.post_events(stripe)
     second = model.complete(checkout_id, "second")
 
     assert "Call get_checkout" in model.complete(checkout_id, "first")["next_step"]

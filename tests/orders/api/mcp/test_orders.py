@@ -28,9 +28,12 @@ def test_lists_its_own_orders_newest_first_with_their_true_status(model, rival):
     shop = model.shop
     refunded, shipped = buy(model, 1), buy(model, 2)
     buy(Model(shop, token=shop.another_key("agent", "other")), 3)
-    assert shop.ask(refunded, "refund").status == 200
-    shop.ask(shipped, "confirm")
-    assert shop.ask(shipped, "ship", {"carrier": "UPS", "tracking_number": "1Z9"}).status == 200
+    assert shop.order_action(refunded, "refund").status == 200
+    shop.order_action(shipped, "confirm")
+    assert (
+        shop.order_action(shipped, "ship", {"carrier": "UPS", "tracking_number": "1Z9"}).status
+        == 200
+    )
 
     first = model.call("list_orders", limit=1)
     second = model.call("list_orders", limit=1, cursor=first["next_cursor"])

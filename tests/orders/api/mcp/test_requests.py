@@ -19,15 +19,15 @@ def test_a_return_is_requested_once_and_its_refund_is_reported(acme):
     ]
     assert "request_return" in model.call("request_cancellation", order_id=order_id)["next_step"]
 
-    def ask(key):
+    def request_return(key):
         arguments = {"order_id": order_id, "line_items": units(1), "idempotency_key": key}
         return model.call("request_return", **arguments)["request"]
 
-    request = ask("first")
-    assert ask("second")["id"] == request["id"]
+    request = request_return("first")
+    assert request_return("second")["id"] == request["id"]
     decide(acme, request, "accept")
 
-    for again in (ask("first"), ask("third")):
+    for again in (request_return("first"), request_return("third")):
         assert (again["id"], again["status"]) == (request["id"], "accepted")
     [listed] = model.call("list_orders")["data"]
     for result in (listed, model.call("get_order", order_id=order_id)):

@@ -6,7 +6,7 @@ import pytest
 
 from orders.core.buyer_links import read_link
 from tests.buyer import Tab, add_public_keys
-from tests.idempotency.rows import let_answers_age
+from tests.idempotency.rows import backdate_responses
 from tests.mandates import change_mandate, new_mandate
 from tests.protocols.entry_points import ENTRY_POINTS, Mcp, Rest, session_result
 from tests.protocols.mcp import result_of
@@ -92,7 +92,7 @@ def test_a_replay_keeps_its_link_until_the_window_ends(acme, settings):
     settings.SARVEX_URL = "https://pay.example"
     assert create().content == first.content
 
-    let_answers_age(settings.SARVEX_REPLAY_WINDOW, merchant=acme.id)
+    backdate_responses(settings.SARVEX_REPLAY_WINDOW, merchant=acme.id)
 
     assert create().json()["buyer_url"].startswith("https://pay.example/buyer/")
 

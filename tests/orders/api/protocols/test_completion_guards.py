@@ -10,7 +10,7 @@ from orders.api.protocols import caches, completion
 from orders.api.ucp.operations import KEY_WINDOW
 from orders.checkouts.offers import PriceChanged
 from orders.models import AgentSettings, Operation, Product
-from tests.idempotency.rows import let_answers_age
+from tests.idempotency.rows import backdate_responses
 from tests.protocols.acp import Acp
 from tests.protocols.buyers import BUYERS, DECLINED, PAID
 from tests.protocols.mcp import Mcp
@@ -126,7 +126,7 @@ def test_a_ucp_retry_finds_its_payment_after_its_handler_is_withdrawn(shop):
 def test_an_expired_ucp_key_does_not_lend_its_token_to_another_checkout(shop):
     ucp = Ucp.of(shop)
     ucp.complete(ucp.open(), key="k")
-    let_answers_age(KEY_WINDOW, merchant=shop.id)
+    backdate_responses(KEY_WINDOW, merchant=shop.id)
 
     response = ucp.complete(ucp.open(), "other", key="k", handler="mistyped")
 

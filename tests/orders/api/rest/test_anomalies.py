@@ -13,7 +13,7 @@ from django.utils import timezone
 from orders.models import CheckoutSession, ExternalMovement, Operation, Order
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.problems import problem
-from tests.orders.models.rows import a_checkout, an_operation, an_order, brought_to
+from tests.orders.models.rows import a_checkout, advance_to, an_operation, an_order
 from tests.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
@@ -22,7 +22,7 @@ HOUR = timedelta(hours=1)
 BUYER = {"email": "Zoe@example.com", "name": "Zoë"}
 
 
-def listed(shop: Shop, query: str = "") -> list[dict[str, Any]]:
+def list_anomalies(shop: Shop, query: str = "") -> list[dict[str, Any]]:
     response = shop.get(f"{{m}}/anomalies?{query}")
     assert response.status == 200, response.content
     anomalies: list[dict[str, Any]] = response.json()["data"]
@@ -48,7 +48,7 @@ class TestDetection:
         acme.complete(acme.checkout(), new_key())
         acme.complete(acme.checkout(), new_key())
 
-        assert listed(acme) == []
+        assert list_anomalies(acme) == []
 
     def test_reports_the_same_purchase_under_another_key(
         self, acme: Shop, rival: Shop, stripe: SandboxControl
@@ -56,7 +56,7 @@ class TestDetection:
         first, second = bought(acme), bought(acme, buyer={"email": "ZOE@EXAMPLE.COM"})
         bought(rival)
 
-        [anomaly] = listed(acme)
+        [anomaly] = list_anomalies(acme)
 
         assert anomaly["kind"] == "likely_duplicate"
         assert anomaly["merchant_id"] == acme.id
@@ -68,7 +68,7 @@ class TestDetection:
         ]
         assert anomaly["at"] == second["created_at"]
         assert "35.00 USD" in anomaly["detail"]
-        assert listed(rival) == []
+        assert list_anomalies(rival) == []
 
     @pytest.mark.parametrize("differs", ["a day", "currency", "goods", "amount"])
     def test_ignores_purchases_that_differ_in_one_attribute(self, acme: Shop, differs: str) -> None:
@@ -87,16 +87,16 @@ class TestDetection:
 
         an_order(checkout=a_checkout(**merchant), **{**fields, **other[differs]})
 
-        assert listed(acme) == []
+        assert list_anomalies(acme) == []
 
     def test_clears_a_duplicate_after_its_refund(self, acme: Shop, stripe: SandboxControl) -> None:
         first, second = bought(acme), bought(acme)
-        assert len(listed(acme)) == 1
+        assert len(list_anomalies(acme)) == 1
 
         path = f"/merchants/{acme.id}/orders/{second['order_id']}/refund"
         assert acme.call("POST", path, {}, role="merchant", key=new_key()).status == 200
 
-        assert listed(acme) == []
+        assert list_anomalies(acme) == []
         assert Order.objects.get(id=first["order_id"]).status == "confirmed"
 
     def test_reports_two_orders_under_one_key_within_a_day(self, acme: Shop) -> None:
@@ -113,7 +113,7 @@ class TestDetection:
             )
         ]
 
-        [anomaly] = listed(acme)
+        [anomaly] = list_anomalies(acme)
 
         assert anomaly["kind"] == "two_orders_for_one_key"
         assert anomaly["order_ids"] == [rows[1].id, rows[2].id]
@@ -124,14 +124,14 @@ class TestDetection:
     ) -> None:
         late_charge = a_failed_charge(acme, contradicted_by="pi_stray")
 
-        [anomaly] = listed(acme)
+        [anomaly] = list_anomalies(acme)
         assert anomaly["kind"] == "charge_without_order"
         assert (anomaly["operation_ids"], anomaly["order_ids"]) == ([late_charge.id], [])
         assert "pi_stray" in anomaly["detail"]
 
         paid = acme.complete(late_charge.checkout_id, new_key())
         assert paid.status == 200, paid.content
-        [anomaly] = listed(acme)
+        [anomaly] = list_anomalies(acme)
         assert anomaly["kind"] == "two_charges_for_one_checkout"
         assert anomaly["checkout_session_ids"] == [late_charge.checkout_id]
 
@@ -143,13 +143,13 @@ class TestDetection:
         reference = order["payment"]["reference"]
         Operation.objects.filter(id=late_charge.id).update(contradicted_by=reference)
 
-        assert listed(acme) == []
+        assert list_anomalies(acme) == []
 
     def test_reports_a_successful_charge_without_an_order(self, acme: Shop) -> None:
         checkout = a_checkout(merchant_id=acme.id)
-        charge = brought_to(an_operation(checkout=checkout, reference="pi_1"), "succeeded")
+        charge = advance_to(an_operation(checkout=checkout, reference="pi_1"), "succeeded")
 
-        [anomaly] = listed(acme)
+        [anomaly] = list_anomalies(acme)
 
         assert (anomaly["kind"], anomaly["operation_ids"]) == ("charge_without_order", [charge.id])
 
@@ -169,7 +169,7 @@ class TestDetection:
         ExternalMovement.objects.create(**fields, reference="re_alone")
         ExternalMovement.objects.create(**fields, reference="re_twice", overlaps=True)
 
-        [anomaly] = listed(acme)
+        [anomaly] = list_anomalies(acme)
 
         assert (anomaly["kind"], anomaly["order_ids"]) == ("overlapping_refund", [order.id])
         assert "re_twice" in anomaly["detail"]
@@ -179,12 +179,12 @@ class TestDetection:
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout = a_checkout(merchant_id=acme.id)
-        operation = brought_to(an_operation(checkout=checkout), "indeterminate")
-        assert listed(acme) == []
+        operation = advance_to(an_operation(checkout=checkout), "indeterminate")
+        assert list_anomalies(acme) == []
 
         acme.let_time_pass(3601)
 
-        [anomaly] = listed(acme)
+        [anomaly] = list_anomalies(acme)
         assert (anomaly["kind"], anomaly["operation_ids"]) == (
             "indeterminate_for_long",
             [operation.id],
@@ -195,7 +195,7 @@ def a_failed_charge(shop: Shop, **fields: Any) -> Operation:
     """Create a failed charge on an open checkout."""
     checkout_id = shop.checkout()
     checkout = CheckoutSession.objects.get(id=checkout_id)
-    operation = brought_to(an_operation(checkout=checkout, merchant=checkout.merchant), "failed")
+    operation = advance_to(an_operation(checkout=checkout, merchant=checkout.merchant), "failed")
     Operation.objects.filter(id=operation.id).update(**fields)
     operation.refresh_from_db()
     return operation
@@ -208,7 +208,7 @@ class TestPagination:
         at = timezone.now() - 2 * HOUR
         for _ in range(3):
             for kind in ("indeterminate", "failed"):
-                operation = brought_to(an_operation(checkout=a_checkout(merchant_id=acme.id)), kind)
+                operation = advance_to(an_operation(checkout=a_checkout(merchant_id=acme.id)), kind)
                 Operation.objects.filter(id=operation.id).update(submitted_at=at)
                 if kind == "failed":
                     Operation.objects.filter(id=operation.id).update(
@@ -216,7 +216,7 @@ class TestPagination:
                     )
         for _ in range(4):
             bought(acme)
-        everything = listed(acme, "limit=100")
+        everything = list_anomalies(acme, "limit=100")
         paged, cursor = [], ""
 
         while True:
@@ -237,11 +237,11 @@ class TestPagination:
         bought(acme)
         a_failed_charge(acme, contradicted_by="pi_x")
 
-        assert len(listed(acme)) == 2
-        assert [anomaly["kind"] for anomaly in listed(acme, "kind=likely_duplicate")] == [
+        assert len(list_anomalies(acme)) == 2
+        assert [anomaly["kind"] for anomaly in list_anomalies(acme, "kind=likely_duplicate")] == [
             "likely_duplicate"
         ]
-        assert listed(acme, "kind=overlapping_refund") == []
+        assert list_anomalies(acme, "kind=overlapping_refund") == []
         assert problem(acme.get("{m}/anomalies?kind=bad"), "invalid_request")["errors"].keys() == {
             "kind"
         }
@@ -259,9 +259,9 @@ class TestPagination:
             ["anomaly", 7, "likely_duplicate:" + "0" * 24],
         ],
     )
-    def test_rejects_an_invalid_cursor(self, quiet: Shop, values: list[object]) -> None:
+    def test_rejects_an_invalid_cursor(self, shared_shop: Shop, values: list[object]) -> None:
         cursor = urlsafe_b64encode(orjson.dumps(values)).decode().rstrip("=")
 
-        response = quiet.get(f"{{m}}/anomalies?cursor={cursor}")
+        response = shared_shop.get(f"{{m}}/anomalies?cursor={cursor}")
 
         assert problem(response, "invalid_request")["errors"].keys() == {"cursor"}

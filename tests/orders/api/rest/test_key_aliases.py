@@ -7,7 +7,7 @@ from datetime import timedelta
 import pytest
 
 from orders.purchases.request_status import what_happened
-from tests.idempotency.rows import let_answers_age
+from tests.idempotency.rows import backdate_responses
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.restores import lose_purchase, purchase_of
 from tests.shop import new_key, open_shop
@@ -82,7 +82,7 @@ class TestTheCheckoutAlias:
         decline = {"status": 402, "type": "card_error", "code": "card_declined"}
         stripe.fault("error_before", account=shop.account, method="POST", **decline)
         assert shop.complete(checkout, alias).status == 402
-        let_answers_age(timedelta(seconds=61), merchant=shop.id)
+        backdate_responses(timedelta(seconds=61), merchant=shop.id)
         paid = shop.complete(checkout, None)
 
         assert paid.status == 200
@@ -125,7 +125,7 @@ class TestTheCheckoutAlias:
     def test_yields_to_a_client_key_of_the_same_text(self, shop):
         checkout = shop.checkout()
         order_id = shop.complete(checkout, None).json()["order_id"]
-        shop.ask(order_id, "ship", key=f"checkout:{checkout}")
+        shop.order_action(order_id, "ship", key=f"checkout:{checkout}")
 
         assert look_up(shop, checkout, role="merchant").json()["route"] == "ship_order"
         assert look_up(shop, checkout, role="agent").json()["order_id"] == order_id

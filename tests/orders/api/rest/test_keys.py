@@ -65,18 +65,18 @@ VALID = [
 
 class TestInvalidKey:
     @pytest.mark.parametrize("key", INVALID.values(), ids=INVALID.keys())
-    def test_is_refused(self, quiet: Shop, key: str) -> None:
-        checkout = quiet.checkout()
+    def test_is_refused(self, shared_shop: Shop, key: str) -> None:
+        checkout = shared_shop.checkout()
 
         for response in (
-            complete_raw(quiet, checkout, key, body=PAY),
-            create(quiet, BASKET, key=key),
-            quiet.call("POST", f"/checkout/{checkout}/cancel", key=key),
+            complete_raw(shared_shop, checkout, key, body=PAY),
+            create(shared_shop, BASKET, key=key),
+            shared_shop.call("POST", f"/checkout/{checkout}/cancel", key=key),
         ):
             problem(response, "idempotency_key_invalid")
             assert "Idempotency-Key" not in response.headers
             assert "X-Injected" not in response.headers
-        current = quiet.call("GET", f"/checkout/{checkout}", role="agent")
+        current = shared_shop.call("GET", f"/checkout/{checkout}", role="agent")
         assert current.json()["status"] == "open"
 
     def test_is_refused_where_keys_are_optional_too(self, stripe: SandboxControl) -> None:
@@ -87,8 +87,8 @@ class TestInvalidKey:
 
         assert stripe.requests(account=shop.account) == []
 
-    def test_absent_header_is_reported_as_missing(self, quiet: Shop) -> None:
-        response = quiet.call("POST", f"/checkout/{quiet.checkout()}/complete", PAY)
+    def test_absent_header_is_reported_as_missing(self, shared_shop: Shop) -> None:
+        response = shared_shop.call("POST", f"/checkout/{shared_shop.checkout()}/complete", PAY)
 
         assert "reuse the same value" in problem(response, "idempotency_key_missing")["detail"]
 

@@ -117,14 +117,14 @@ class TestFilters:
             "status=created&status=confirmed",
         ],
     )
-    def test_invalid_value_is_rejected_by_name(self, quiet: Shop, query: str) -> None:
-        response = quiet.get(f"{{m}}/orders?{query}")
+    def test_invalid_value_is_rejected_by_name(self, shared_shop: Shop, query: str) -> None:
+        response = shared_shop.get(f"{{m}}/orders?{query}")
 
         name = query.partition("=")[0]
         assert problem(response, "invalid_request")["errors"].keys() == {name}
 
-    def test_unknown_parameter_is_rejected_by_name(self, quiet: Shop) -> None:
-        checkout = quiet.checkout()
+    def test_unknown_parameter_is_rejected_by_name(self, shared_shop: Shop) -> None:
+        checkout = shared_shop.checkout()
         for path in (
             "{m}/orders?emial=b@example.com",
             "{m}/orders?order_id=1",
@@ -133,12 +133,12 @@ class TestFilters:
             "{m}/mutations?status=1",
             f"/checkout/{checkout}?expand=order",
         ):
-            response = quiet.get(path)
+            response = shared_shop.get(path)
             name = path.partition("?")[2].partition("=")[0].replace("%00", "\0")
             error = problem(response, "invalid_request")
             assert error["errors"] == {name: ["Unknown parameter."]}
 
-    def test_any_unknown_id_returns_an_empty_list(self, quiet: Shop) -> None:
+    def test_any_unknown_id_returns_an_empty_list(self, shared_shop: Shop) -> None:
         for value in (
             "99999999999999999999",
             "x" * 10_000,
@@ -148,9 +148,9 @@ class TestFilters:
             "%F0%9F%90%B6",
         ):
             for name in ("idempotency_key", "checkout_session_id", "q", "email"):
-                assert quiet.get(f"{{m}}/orders?{name}={value}").json()["data"] == []
+                assert shared_shop.get(f"{{m}}/orders?{name}={value}").json()["data"] == []
             for path, name in (("operations", "order_id"), ("mutations", "order_id")):
-                assert quiet.get(f"{{m}}/{path}?{name}={value}").json()["data"] == []
+                assert shared_shop.get(f"{{m}}/{path}?{name}={value}").json()["data"] == []
 
     def test_apply_to_audit_entries_and_operations(self, acme: Shop) -> None:
         entries, operations = write_audit_entries(acme, 3), write_operations(acme, 3)

@@ -10,7 +10,7 @@ from datetime import timedelta
 import pytest
 
 from audit.models import MutationAttempt
-from tests.audit.lines import an_audit_entry
+from tests.audit.factories import an_audit_entry
 from tests.orders.api.many_rows import (
     FIXED_TIME,
     write_audit_entries,
@@ -109,14 +109,14 @@ class TestALimit:
     @pytest.mark.parametrize(
         "text", ["0", "101", "-1", "1.5", "", "ten", "1e1", "99999", "%00", "%D9%A1", "+5", "5%20"]
     )
-    def test_is_from_1_to_100(self, quiet: Shop, text: str) -> None:
+    def test_is_from_1_to_100(self, shared_shop: Shop, text: str) -> None:
         for path in ("orders", "operations", "mutations"):
-            response = quiet.get(f"{{m}}/{path}?limit={text}")
+            response = shared_shop.get(f"{{m}}/{path}?limit={text}")
             assert problem(response, "invalid_request")["errors"].keys() == {"limit"}
 
-    def test_may_be_either_bound(self, quiet: Shop) -> None:
+    def test_may_be_either_bound(self, shared_shop: Shop) -> None:
         for text in ("1", "100"):
-            assert quiet.get(f"{{m}}/orders?limit={text}").status == 200
+            assert shared_shop.get(f"{{m}}/orders?limit={text}").status == 200
 
 
 def cursor_of(*values: object) -> str:
@@ -165,9 +165,9 @@ FORGED = [
 
 class TestACursor:
     @pytest.mark.fast
-    def test_is_rejected_if_forged(self, quiet: Shop) -> None:
+    def test_is_rejected_if_forged(self, shared_shop: Shop) -> None:
         for cursor in FORGED:
-            response = quiet.get(f"{{m}}/orders?cursor={cursor}")
+            response = shared_shop.get(f"{{m}}/orders?cursor={cursor}")
             assert problem(response, "invalid_request")["errors"].keys() == {"cursor"}, cursor
 
     def test_of_another_list_is_refused(self, acme: Shop) -> None:
@@ -183,9 +183,9 @@ class TestACursor:
                 response = acme.get(f"{{m}}/{path}?cursor={cursor}")
                 assert response.status == (200 if path == source else 400)
 
-    def test_accepts_extreme_timestamps(self, quiet: Shop) -> None:
+    def test_accepts_extreme_timestamps(self, shared_shop: Shop) -> None:
         for text in ("0001-01-01T00:00:00+00:00", "9999-12-31T23:59:59.999999+00:00"):
-            response = quiet.get(f"{{m}}/orders?cursor={cursor_of('order', text, 'z')}")
+            response = shared_shop.get(f"{{m}}/orders?cursor={cursor_of('order', text, 'z')}")
             assert (response.status, response.json()["data"]) == (200, [])
 
     def test_shows_nothing_of_another_merchant(self, acme: Shop, rival: Shop) -> None:

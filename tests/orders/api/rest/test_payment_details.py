@@ -41,7 +41,7 @@ class TestACharge:
 
 class TestARefund:
     def test_stores_the_bank_reference(self, acme: Shop) -> None:
-        assert acme.ask(acme.bought(), "refund").status == 200
+        assert acme.order_action(acme.bought(), "refund").status == 200
 
         refund = Operation.objects.get(merchant=acme.id, type="refund")
         assert len(refund.trace_reference) == 23
@@ -49,12 +49,12 @@ class TestARefund:
     def test_gets_a_late_bank_reference_from_an_event(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        assert acme.ask(acme.bought(), "refund").status == 200
+        assert acme.order_action(acme.bought(), "refund").status == 200
         refunds = Operation.objects.filter(merchant=acme.id, type="refund")
         refunds.update(trace_reference="")
         stripe.end_refund(refunds.get().reference, "succeeded")
 
-        acme.hear_all(stripe, "refund.updated")
+        acme.post_events(stripe, "refund.updated")
 
         assert len(refunds.get().trace_reference) == 23
 
@@ -63,7 +63,7 @@ class TestARefund:
     ) -> None:
         order_id = acme.bought()
         stripe.dashboard_refund(payment_of(acme, order_id), 500, account=acme.account)
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
 
         assert len(ExternalMovement.objects.get(order_id=order_id).trace_reference) == 23
 
@@ -72,7 +72,7 @@ class TestADispute:
     def test_stores_the_evidence_deadline(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought()
         dispute = stripe.dispute(payment_of(acme, order_id), account=acme.account)
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
         movement = ExternalMovement.objects.get(order_id=order_id)
 
         assert movement.answer_due_at is not None
@@ -81,6 +81,6 @@ class TestADispute:
 
         # Its status here is "open" before and after.
         stripe.move_dispute(dispute["id"], "under_review")
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
         later = ExternalMovement.objects.get(order_id=order_id)
         assert (later.status, later.answer_due_at) == ("open", None)

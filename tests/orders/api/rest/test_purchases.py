@@ -37,7 +37,7 @@ class TestAPurchase:
     def test_shows_a_dispute(self, acme: Shop, stripe: SandboxControl) -> None:
         order = acme.order(acme.bought())
         stripe.dispute(order["payment"]["reference"], account=acme.account)
-        acme.hear_all(stripe, "charge.dispute.created")
+        acme.post_events(stripe, "charge.dispute.created")
 
         purchase = acme.get(f"{{m}}/purchases/{order['order_id']}").json()
 
@@ -59,7 +59,7 @@ class TestAPurchase:
         checkout = acme.checkout(capture="manual")
         first = acme.complete(checkout, new_key()).json()
         stripe.expire(first["payment"]["reference"])
-        acme.hear_all(stripe, "payment_intent.canceled")
+        acme.post_events(stripe, "payment_intent.canceled")
         stripe.fault("drop_after", account=acme.account, path="/v1/payment_intents", method="POST")
         assert acme.complete(checkout, new_key()).status == 202
 

@@ -302,13 +302,13 @@ class TestAnApiKey:
         assert None not in last_uses()
 
     def test_is_refused_everywhere_within_five_seconds_of_its_revocation(
-        self, quiet: Shop, monkeypatch: pytest.MonkeyPatch
+        self, shared_shop: Shop, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         clock = SimpleNamespace(monotonic=lambda: 1000.0)
         monkeypatch.setattr(authentication, "time", clock)
-        token = quiet.another_key("merchant", "leaked")
-        path = f"/merchants/{quiet.id}/orders"
-        assert quiet.call("GET", path, token=token).status == 200
+        token = shared_shop.another_key("merchant", "leaked")
+        path = f"/merchants/{shared_shop.id}/orders"
+        assert shared_shop.call("GET", path, token=token).status == 200
         cached = authentication._remembered.copy()
 
         call_command("revoke_api_key", "_".join(token.split("_")[:3]), verbosity=0)
@@ -316,15 +316,15 @@ class TestAnApiKey:
         authentication._remembered.update(cached)
         clock.monotonic = lambda: 1005.0
 
-        problem(quiet.call("GET", path, token=token), "unauthenticated")
+        problem(shared_shop.call("GET", path, token=token), "unauthenticated")
 
     def test_is_not_cached_longer_by_a_stalled_process(
-        self, quiet: Shop, monkeypatch: pytest.MonkeyPatch
+        self, shared_shop: Shop, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         clock = SimpleNamespace(monotonic=lambda: 1000.0)
         monkeypatch.setattr(authentication, "time", clock)
-        token = quiet.another_key("merchant", "leaked")
-        path = f"/merchants/{quiet.id}/orders"
+        token = shared_shop.another_key("merchant", "leaked")
+        path = f"/merchants/{shared_shop.id}/orders"
 
         def stall(execute: Any, sql: str, *rest: Any) -> Any:
             result = execute(sql, *rest)
@@ -332,16 +332,19 @@ class TestAnApiKey:
             return result
 
         with connection.execute_wrapper(stall):
-            assert quiet.call("GET", path, token=token).status == 200
-        ApiKey.objects.filter(name="leaked", merchant_id=quiet.id).update(revoked_at=Now())
+            assert shared_shop.call("GET", path, token=token).status == 200
+        ApiKey.objects.filter(name="leaked", merchant_id=shared_shop.id).update(revoked_at=Now())
 
-        problem(quiet.call("GET", path, token=token), "unauthenticated")
+        problem(shared_shop.call("GET", path, token=token), "unauthenticated")
 
     @pytest.mark.parametrize("change", ["x", "-", ""])
-    def test_is_rejected_if_truncated_or_changed(self, quiet: Shop, change: str) -> None:
-        token = quiet.keys["merchant"][:-1] + change
+    def test_is_rejected_if_truncated_or_changed(self, shared_shop: Shop, change: str) -> None:
+        token = shared_shop.keys["merchant"][:-1] + change
 
-        problem(quiet.call("GET", f"/merchants/{quiet.id}/orders", token=token), "unauthenticated")
+        problem(
+            shared_shop.call("GET", f"/merchants/{shared_shop.id}/orders", token=token),
+            "unauthenticated",
+        )
 
 
 class TestSafeMethods:

@@ -23,20 +23,22 @@ from tests.shop import Reply, Shop, new_key
 pytestmark = pytest.mark.slow
 
 
-def ask(shop: Shop, path: str, body: Any = None, *, method: str = "POST") -> Reply:
+def webhook_request(shop: Shop, path: str, body: Any = None, *, method: str = "POST") -> Reply:
     """Send a request to one of the merchant's webhook routes."""
     return shop.call(method, f"/merchants/{shop.id}/{path}", body, role="merchant")
 
 
-def created(shop: Shop, **fields: Any) -> dict[str, Any]:
+def register_endpoint(shop: Shop, **fields: Any) -> dict[str, Any]:
     """Create an endpoint and return it with its secret."""
-    response = ask(shop, "webhook-endpoints", {"url": "https://shop.invalid/", **fields})
+    response = webhook_request(
+        shop, "webhook-endpoints", {"url": "https://shop.invalid/", **fields}
+    )
     assert response.status == 201, response.content
     endpoint: dict[str, Any] = response.json()
     return endpoint
 
 
-def listed(shop: Shop, path: str) -> list[dict[str, Any]]:
+def first_page(shop: Shop, path: str) -> list[dict[str, Any]]:
     """Return the first page of a list."""
     rows: list[dict[str, Any]] = shop.get(f"{{m}}/{path}").json()["data"]
     return rows
@@ -44,12 +46,12 @@ def listed(shop: Shop, path: str) -> list[dict[str, Any]]:
 
 class TestAnEndpoint:
     def test_shows_its_secret_once(self, acme: Shop) -> None:
-        endpoint = created(acme, events=["sync.order.updated", "sync.order.created"])
+        endpoint = register_endpoint(acme, events=["sync.order.updated", "sync.order.created"])
 
         secret = endpoint.pop("secret")
         assert secret.startswith("whsec_")
         assert endpoint["events"] == ["sync.order.created", "sync.order.updated"]
-        assert listed(acme, "webhook-endpoints") == [endpoint]
+        assert first_page(acme, "webhook-endpoints") == [endpoint]
 
     @pytest.mark.parametrize(
         ("body", "field"),
@@ -68,24 +70,27 @@ class TestAnEndpoint:
     ) -> None:
         monkeypatch.setattr(settings, "SARVEX_WEBHOOK_ALLOW_PRIVATE", False)
 
-        refused = problem(ask(acme, "webhook-endpoints", body), "invalid_request")
+        refused = problem(webhook_request(acme, "webhook-endpoints", body), "invalid_request")
 
         assert list(refused["errors"]) == [field]
 
     def test_is_limited_to_sixteen_per_merchant(self, acme: Shop) -> None:
         for _ in range(16):
-            created(acme)
+            register_endpoint(acme)
 
-        problem(ask(acme, "webhook-endpoints", {"url": "https://a.example"}), "invalid_request")
+        problem(
+            webhook_request(acme, "webhook-endpoints", {"url": "https://a.example"}),
+            "invalid_request",
+        )
 
     def test_can_be_tested_rotated_and_deleted(self, acme: Shop) -> None:
         with receiver() as shop:
-            endpoint = created(acme, url=shop.url)
+            endpoint = register_endpoint(acme, url=shop.url)
             path = f"webhook-endpoints/{endpoint['id']}"
-            tried = ask(acme, f"{path}/test")
-            rotated = ask(acme, f"{path}/rotate-secret")
+            tried = webhook_request(acme, f"{path}/test")
+            rotated = webhook_request(acme, f"{path}/rotate-secret")
             send_due()
-            deleted = ask(acme, path, method="DELETE")
+            deleted = webhook_request(acme, path, method="DELETE")
             acme.bought()
             send_due()
 
@@ -100,38 +105,38 @@ class TestAnEndpoint:
             "id": endpoint["id"],
             "deleted": True,
         }
-        assert listed(acme, "webhook-endpoints") == []
-        [delivery] = listed(acme, "webhook-deliveries")
+        assert first_page(acme, "webhook-endpoints") == []
+        [delivery] = first_page(acme, "webhook-deliveries")
         assert delivery["status"] == "delivered"
-        problem(ask(acme, f"{path}/test"), "not_found")
+        problem(webhook_request(acme, f"{path}/test"), "not_found")
 
     @pytest.mark.fast
     def test_receives_missed_events_when_enabled_again(self, acme: Shop) -> None:
         with receiver(status=410) as shop:
-            endpoint = created(acme, url=shop.url)
+            endpoint = register_endpoint(acme, url=shop.url)
             acme.bought()
             send_due()
-            [disabled] = listed(acme, "webhook-endpoints")
+            [disabled] = first_page(acme, "webhook-endpoints")
             shop.status = 200
             shop.received.clear()
-            enabled = ask(acme, f"webhook-endpoints/{endpoint['id']}/enable")
+            enabled = webhook_request(acme, f"webhook-endpoints/{endpoint['id']}/enable")
             send_due()
 
         assert (disabled["status"], disabled["disabled_reason"]) == ("disabled", "gone")
         assert (enabled.status, enabled.json()["status"]) == (200, "enabled")
-        assert len(shop.received) == len(listed(acme, "events"))
+        assert len(shop.received) == len(first_page(acme, "events"))
 
 
 class TestADelivery:
     @pytest.mark.fast
     def test_shows_the_response_and_can_be_redelivered(self, acme: Shop) -> None:
         with receiver(status=422, body=b"unknown order") as shop:
-            endpoint = created(acme, url=shop.url, events=["sync.order.created"])
+            endpoint = register_endpoint(acme, url=shop.url, events=["sync.order.created"])
             acme.bought()
             send_due()
-            [failed] = listed(acme, f"webhook-deliveries?webhook_endpoint_id={endpoint['id']}")
+            [failed] = first_page(acme, f"webhook-deliveries?webhook_endpoint_id={endpoint['id']}")
             shop.status = 200
-            again = ask(acme, f"webhook-deliveries/{failed['id']}/redeliver")
+            again = webhook_request(acme, f"webhook-deliveries/{failed['id']}/redeliver")
             send_due()
 
         assert (failed["status"], failed["event_type"]) == ("pending", "sync.order.created")
@@ -139,27 +144,27 @@ class TestADelivery:
         [attempt] = failed["attempts"]
         assert (attempt["response_status"], attempt["response_body"]) == (422, "unknown order")
         assert again.status == 202
-        [delivered] = listed(acme, f"webhook-deliveries?event_id={failed['event_id']}")
+        [delivered] = first_page(acme, f"webhook-deliveries?event_id={failed['event_id']}")
         assert (delivered["status"], len(delivered["attempts"])) == ("delivered", 2)
-        assert listed(acme, "webhook-deliveries?status=pending") == []
+        assert first_page(acme, "webhook-deliveries?status=pending") == []
 
 
 class TestEvents:
     def test_are_listed_in_order_from_a_position(self, acme: Shop, rival: Shop) -> None:
         for shop in (acme, rival):
             for _ in range(3):
-                shop.ask(shop.bought(), "ship")
+                shop.order_action(shop.bought(), "ship")
         while publish_events():
             pass
 
         last, seen = 0, []
-        while events := listed(acme, f"events?after={last}&limit=2"):
+        while events := first_page(acme, f"events?after={last}&limit=2"):
             seen += events
             last = events[-1]["sequence"]
 
         assert [event["sequence"] for event in seen] == list(range(1, last + 1))
         assert {event["data"]["merchant_id"] for event in seen} == {acme.id}
-        assert seen == listed(acme, "events?limit=100")
+        assert seen == first_page(acme, "events?limit=100")
 
     @pytest.mark.parametrize("after", ["-1", "x", "1.0", "9" * 30])
     def test_after_must_be_a_number(self, acme: Shop, after: str) -> None:
@@ -167,10 +172,10 @@ class TestEvents:
 
     def test_match_the_openapi_document(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought()
-        assert acme.ask(order_id, "requests", {"type": "cancel"}).status == 201
-        assert acme.ask(order_id, "refund", {"amount": 500}).status == 200
-        acme.refund_at_the_desk(stripe, order_id, 500)
-        acme.hear_all(stripe)
+        assert acme.order_action(order_id, "requests", {"type": "cancel"}).status == 201
+        assert acme.order_action(order_id, "refund", {"amount": 500}).status == 200
+        acme.refund_in_dashboard(stripe, order_id, 500)
+        acme.post_events(stripe)
         assert acme.complete(acme.checkout(), new_key(), "pm_sandbox_drop_before").status == 202
         assert acme.complete(acme.checkout(), new_key(), "pm_card_chargeDeclined").status == 402
         payee = new_payee(acme)
@@ -179,7 +184,7 @@ class TestEvents:
         while publish_events():
             pass
 
-        events = listed(acme, "events?limit=100")
+        events = first_page(acme, "events?limit=100")
 
         assert {event["type"] for event in events} == set(FOR_MERCHANTS)
         kinds = {event["data"]["object"] for event in events}

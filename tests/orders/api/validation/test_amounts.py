@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from orders.sandbox.client import SandboxControl
-from tests.orders.api.members import INVALID_AMOUNTS, with_field
 from tests.orders.api.problems import PAY, assert_no_effect, create, problem
+from tests.orders.api.raw_fields import INVALID_AMOUNTS, with_field
 from tests.shop import BASKET, Shop, new_key
 
 pytestmark = pytest.mark.slow
@@ -18,15 +18,15 @@ AMOUNTS = ["shipping_amount", "tax_amount", "discount_amount"]
 
 class TestAnAmount:
     @pytest.mark.parametrize("field", [*AMOUNTS, "line_items.0.unit_amount"])
-    def test_is_an_integer_of_at_most_twelve_digits(self, quiet: Shop, field: str) -> None:
+    def test_is_an_integer_of_at_most_twelve_digits(self, shared_shop: Shop, field: str) -> None:
         for text in INVALID_AMOUNTS:
-            response = create(quiet, raw=with_field(BASKET, field, text))
+            response = create(shared_shop, raw=with_field(BASKET, field, text))
             assert field in problem(response, "invalid_request")["errors"], text
 
-    def test_accepts_zero_and_negative_zero(self, quiet: Shop) -> None:
+    def test_accepts_zero_and_negative_zero(self, shared_shop: Shop) -> None:
         for field in AMOUNTS:
             for text in ("0", "-0"):
-                response = create(quiet, raw=with_field(BASKET, field, text))
+                response = create(shared_shop, raw=with_field(BASKET, field, text))
                 assert response.status == 201
                 assert response.json()[field] == 0
 
@@ -51,14 +51,14 @@ class TestAnAmount:
 
 
 class TestAQuantity:
-    def test_is_a_positive_integer(self, quiet: Shop) -> None:
+    def test_is_a_positive_integer(self, shared_shop: Shop) -> None:
         for text in [*INVALID_AMOUNTS, "0", "-0", "1000001"]:
-            response = create(quiet, raw=with_field(BASKET, "line_items.0.quantity", text))
+            response = create(shared_shop, raw=with_field(BASKET, "line_items.0.quantity", text))
             errors = problem(response, "invalid_request")["errors"]
             assert "line_items.0.quantity" in errors, text
 
-    def test_is_required_like_the_price(self, quiet: Shop) -> None:
-        response = create(quiet, {"currency": "usd", "line_items": [{"sku": "x"}]})
+    def test_is_required_like_the_price(self, shared_shop: Shop) -> None:
+        response = create(shared_shop, {"currency": "usd", "line_items": [{"sku": "x"}]})
 
         errors = problem(response, "invalid_request")["errors"]
         assert errors.keys() == {"line_items.0.quantity", "line_items.0.unit_amount"}
@@ -74,9 +74,9 @@ class TestATotal:
         ],
     )
     def test_out_of_range_is_refused(
-        self, quiet: Shop, change: dict[str, Any], total: int | None
+        self, shared_shop: Shop, change: dict[str, Any], total: int | None
     ) -> None:
-        error = problem(create(quiet, {**BASKET, **change}), "invalid_request")
+        error = problem(create(shared_shop, {**BASKET, **change}), "invalid_request")
 
         assert "amount_total" in error["errors"]
         if total is not None:
@@ -95,13 +95,13 @@ class TestATotal:
         [("usd", 1), ("gbp", 1), ("jpy", 1), ("kwd", 10), ("isk", 100), ("xof", 1)],
     )
     def test_may_be_one_step_of_the_currency(
-        self, quiet: Shop, currency: str, minimum: int
+        self, shared_shop: Shop, currency: str, minimum: int
     ) -> None:
         exact = {**BASKET, "currency": currency, "discount_amount": 3500 - minimum}
         below = {**exact, "discount_amount": 3501 - minimum if minimum > 1 else 3501}
 
-        assert create(quiet, exact).json()["amount_total"] == minimum
-        assert "amount_total" in problem(create(quiet, below), "invalid_request")["errors"]
+        assert create(shared_shop, exact).json()["amount_total"] == minimum
+        assert "amount_total" in problem(create(shared_shop, below), "invalid_request")["errors"]
 
     @pytest.mark.parametrize(
         ("currency", "total", "step"),
@@ -113,10 +113,10 @@ class TestATotal:
         ],
     )
     def test_must_be_a_multiple_of_the_card_increment(
-        self, quiet: Shop, currency: str, total: int, step: str
+        self, shared_shop: Shop, currency: str, total: int, step: str
     ) -> None:
         basket = {"currency": currency, "line_items": [{"quantity": 1, "unit_amount": total}]}
-        response = create(quiet, basket)
+        response = create(shared_shop, basket)
 
         [message] = problem(response, "invalid_request")["errors"]["amount_total"]
         assert message.startswith(f"Must be a multiple of {step} for card payments, not ")
@@ -135,10 +135,10 @@ class TestATotal:
         assert (order["currency"], order["amount_captured"]) == (currency, total)
         assert stripe.summary(acme.account).amount_charged == total
 
-    def test_is_the_sum_of_its_components(self, quiet: Shop) -> None:
+    def test_is_the_sum_of_its_components(self, shared_shop: Shop) -> None:
         items = [{"quantity": 3, "unit_amount": 1999}, {"quantity": 1, "unit_amount": 0}]
         document = create(
-            quiet,
+            shared_shop,
             {
                 "currency": "jpy",
                 "line_items": items,
@@ -156,17 +156,17 @@ class TestACurrency:
         "text",
         ["USD", "Usd", "us", "usdd", "zzz", "xau", "xxx", "xts", "", " usd", "usd ", "u$d", "₿"],
     )
-    def test_invalid_code_is_rejected(self, quiet: Shop, text: str) -> None:
-        response = create(quiet, {**BASKET, "currency": text})
+    def test_invalid_code_is_rejected(self, shared_shop: Shop, text: str) -> None:
+        response = create(shared_shop, {**BASKET, "currency": text})
 
         assert problem(response, "invalid_request")["errors"].keys() == {"currency"}
 
     @pytest.mark.parametrize("text", ["usd", "eur", "jpy", "kwd", "isk", "ugx"])
-    def test_valid_code_is_stored(self, quiet: Shop, text: str) -> None:
-        assert create(quiet, {**BASKET, "currency": text}).json()["currency"] == text
+    def test_valid_code_is_stored(self, shared_shop: Shop, text: str) -> None:
+        assert create(shared_shop, {**BASKET, "currency": text}).json()["currency"] == text
 
-    def test_must_be_a_string(self, quiet: Shop) -> None:
+    def test_must_be_a_string(self, shared_shop: Shop) -> None:
         values: list[Any] = [None, 840, ["usd"], {}, True]
         for value in values:
-            response = create(quiet, {**BASKET, "currency": value})
+            response = create(shared_shop, {**BASKET, "currency": value})
             assert problem(response, "invalid_request")["errors"].keys() == {"currency"}

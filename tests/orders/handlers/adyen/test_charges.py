@@ -217,7 +217,7 @@ class TestUnknownCharge:
         deliver(shop, "AUTHORISATION")
         assert last_operation(shop).status == "indeterminate"
         deliver(shop, "TECHNICAL_CANCEL")
-        shop.take_up_events()
+        shop.apply_due_events()
 
         assert (last_operation(shop).status, shop.orders()) == ("failed", [])
         assert not ProviderEvent.objects.filter(merchant=shop.id, processed_at=None).exists()

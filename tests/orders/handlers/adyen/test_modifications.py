@@ -33,7 +33,7 @@ def discrepancy(order_id):
 def test_a_modification_is_pending_until_its_webhook(shop, verb):
     order = bought(shop, capture="automatic" if verb == "refund" else "manual")
 
-    assert shop.ask(order, verb).status == 202
+    assert shop.order_action(order, verb).status == 202
     operation = look_up(shop, after=3600)
     assert (operation.status, operation.waiting_for) == ("indeterminate", "provider")
 
@@ -42,7 +42,7 @@ def test_a_modification_is_pending_until_its_webhook(shop, verb):
 
 
 def test_a_modification_without_a_webhook_becomes_unknown_but_never_fails(shop):
-    shop.ask(bought(shop), "refund")
+    shop.order_action(bought(shop), "refund")
     lose_webhooks(shop)
     operation = look_up(shop, after=4 * 24 * 3600)
 
@@ -53,7 +53,7 @@ def test_a_lost_response_is_matched_by_our_reference(shop):
     order = bought(shop)
     shop.provider().refund_outside(payment_of(shop, order), 500)
     shop.provider().fault("drop_after", kind="refund")
-    shop.ask(order, "refund", {"amount": 500})
+    shop.order_action(order, "refund", {"amount": 500})
     outside, ours = (event for event in shop.provider().events() if event.type == "REFUND")
 
     shop.deliver(outside)
@@ -66,7 +66,7 @@ def test_a_lost_response_is_matched_by_our_reference(shop):
 
 def test_a_webhook_with_the_payments_reference_is_matched_by_adyens_id(shop):
     order = bought(shop)
-    shop.ask(order, "refund")
+    shop.order_action(order, "refund")
     item = signed_item(
         shop,
         eventCode="REFUND",
@@ -83,7 +83,7 @@ class TestCapture:
     def test_of_an_expired_authorisation_fails_and_cancels_the_order(self, shop):
         order = bought(shop, capture="manual")
         shop.provider().expire(payment_of(shop, order))
-        shop.ask(order, "capture")
+        shop.order_action(order, "capture")
         deliver(shop, "CAPTURE", "EXPIRE")
 
         assert last_operation(shop).status == "failed"
@@ -91,7 +91,7 @@ class TestCapture:
 
     def test_is_not_declined_by_the_expiry_of_its_rest(self, shop):
         order = bought(shop, capture="manual")
-        shop.ask(order, "capture", {"amount": 2000})
+        shop.order_action(order, "capture", {"amount": 2000})
         expiry = signed_item(shop, eventCode="EXPIRE", pspReference=payment_of(shop, order))
         post(shop, webhook(expiry))
         assert last_operation(shop).status == "indeterminate"
@@ -104,7 +104,7 @@ class TestCapture:
     def test_that_fails_later_is_flagged_until_adyen_recaptures(self, shop, mode):
         order = bought(shop, capture=mode)
         if mode == "manual":
-            shop.ask(order, "capture")
+            shop.order_action(order, "capture")
             shop.deliver_events()
 
         shop.provider().act("fail_capture", payment=payment_of(shop, order))
@@ -117,7 +117,7 @@ class TestCapture:
 
     def test_whose_failure_arrives_first_does_not_confirm_the_order(self, shop):
         order = bought(shop, capture="manual")
-        shop.ask(order, "capture")
+        shop.order_action(order, "capture")
         shop.provider().act("fail_capture", payment=payment_of(shop, order))
         deliver(shop, "CAPTURE_FAILED", "CAPTURE")
 
@@ -128,7 +128,7 @@ class TestCapture:
 class TestRefund:
     def test_that_fails_after_its_success_is_refundable_again(self, shop):
         order = bought(shop)
-        shop.ask(order, "refund", {"amount": 1000})
+        shop.order_action(order, "refund", {"amount": 1000})
         shop.deliver_events()
         assert shop.order(order)["amount_refunded"] == 1000
 
@@ -139,7 +139,7 @@ class TestRefund:
 
     def test_that_adyen_rejects_fails_with_the_reason(self, shop):
         order = shop.buy("slow_refund")
-        shop.ask(order, "refund")
+        shop.order_action(order, "refund")
         shop.provider().end_refund(last_operation(shop).reference, succeeded=False)
         shop.deliver_events()
 

@@ -159,9 +159,9 @@ class TestFile:
 class TestReconciliation:
     def test_finds_and_stores_nothing_when_every_webhook_arrived(self, shop):
         refunded, captured = shop.buy(), shop.buy(capture="manual")
-        shop.ask(shop.buy(capture="manual"), "void")
-        shop.ask(refunded, "refund", {"amount": 500})
-        shop.ask(captured, "capture", {"amount": 2000})
+        shop.order_action(shop.buy(capture="manual"), "void")
+        shop.order_action(refunded, "refund", {"amount": 500})
+        shop.order_action(captured, "capture", {"amount": 2000})
         shop.provider().dispute(payment_of(shop, captured))
 
         assert reconcile(shop) == []
@@ -198,9 +198,9 @@ class TestReconciliation:
     def test_recovers_lost_modifications_and_counts_their_late_webhooks_once(self, shop):
         refunded, captured = shop.buy(), shop.buy(capture="manual")
         shop.deliver_events()
-        shop.ask(refunded, "refund", {"amount": 500})
+        shop.order_action(refunded, "refund", {"amount": 500})
         shop.provider().refund_outside(payment_of(shop, refunded), 300)
-        shop.ask(captured, "capture", {"amount": 2000})
+        shop.order_action(captured, "capture", {"amount": 2000})
         shop.provider().dispute(payment_of(shop, captured))
         lose_webhooks(shop)
 

@@ -78,7 +78,7 @@ def test_other_business_and_unknown_events_never_stay_pending(shop):
     items.append(signed_item(shop, eventCode="REFUND", pspReference="R", amount=fraction))
 
     assert post(shop, webhook(*items)).status == 200
-    shop.take_up_events()
+    shop.apply_due_events()
 
     assert stored(shop).exclude(processed_at=None).count() == 6
 

@@ -69,7 +69,7 @@ class TestSdkSamples:
     def test_a_failed_refund_is_applied_although_it_names_no_payment(self, shop, braintree):
         order = shop.buy()
         braintree.settle()
-        shop.ask(order, "refund", {"amount": 500})
+        shop.order_action(order, "refund", {"amount": 500})
         refund = shop.operations()[0]["reference"]
         braintree.end_refund(refund, succeeded=False)
         assert amounts_of(shop, order) == (3500, 500)
@@ -126,7 +126,7 @@ def test_the_simulators_events_pass_the_sdk_and_update_the_order(shop, braintree
     shop.catch_up()
     [order] = [order["order_id"] for order in shop.orders()]
     payment = payment_of(shop, order)
-    shop.ask(order, "refund", {"amount": 500})
+    shop.order_action(order, "refund", {"amount": 500})
     refund = shop.operations()[0]["reference"]
     braintree.end_refund(refund, succeeded=False)
     shop.deliver_events()

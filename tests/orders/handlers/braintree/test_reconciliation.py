@@ -81,7 +81,7 @@ def test_flags_a_declined_settlement(shop, braintree, days_later):
 def test_finds_a_refund_that_failed_later(shop, braintree, days_later):
     order = shop.buy()
     braintree.settle()
-    shop.ask(order, "refund", {"amount": 500})
+    shop.order_action(order, "refund", {"amount": 500})
     period = days_later()
     braintree.end_refund(shop.operations()[0]["reference"], succeeded=False)
 

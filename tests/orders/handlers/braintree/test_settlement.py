@@ -25,7 +25,7 @@ class TestBeforeSettlement:
     def test_a_full_refund_is_a_void_that_reconciles_as_a_refund(self, shop, braintree):
         order = shop.buy()
 
-        response = shop.ask(order, "refund", {"amount": 3500})
+        response = shop.order_action(order, "refund", {"amount": 3500})
 
         assert response.status == 200
         assert shop.operations()[0]["reference"] == payment_of(shop, order)
@@ -36,9 +36,9 @@ class TestBeforeSettlement:
 
     def test_a_partial_capture_is_refunded_in_full(self, shop):
         order = shop.buy(capture="manual")
-        shop.ask(order, "capture", {"amount": 2000})
+        shop.order_action(order, "capture", {"amount": 2000})
 
-        assert shop.ask(order, "refund", {"amount": 2000}).status == 200
+        assert shop.order_action(order, "refund", {"amount": 2000}).status == 200
         assert differences(shop) == []
         assert amounts_of(shop, order) == (2000, 2000)
 
@@ -46,19 +46,19 @@ class TestBeforeSettlement:
     def test_a_partial_refund_waits_for_settlement(self, shop, braintree):
         order, key = shop.buy(), new_key()
 
-        early = shop.ask(order, "refund", {"amount": 500}, key=key)
+        early = shop.order_action(order, "refund", {"amount": 500}, key=key)
 
         assert (early.status, early.json()["code"]) == (409, "payment_not_settled")
         assert braintree.requests(kind="refund") == []
         braintree.settle()
-        assert shop.ask(order, "refund", {"amount": 500}, key=key).status == 200
+        assert shop.order_action(order, "refund", {"amount": 500}, key=key).status == 200
         assert braintree.summary().amount_refunded == 500
 
     def test_a_void_leaves_a_capture_from_the_control_panel_alone(self, shop, braintree):
         order = shop.buy(capture="manual")
         braintree.act("capture_outside", payment=payment_of(shop, order))
 
-        shop.ask(order, "void")
+        shop.order_action(order, "void")
 
         assert shop.operations()[0]["error"]["code"] == "already_captured"
         assert amounts_of(shop, order) == (3500, 0)
@@ -68,7 +68,7 @@ class TestBeforeSettlement:
         order = shop.buy()
         braintree.act("void_outside", payment=payment_of(shop, order))
 
-        shop.ask(order, "refund", {"amount": 3500})
+        shop.order_action(order, "refund", {"amount": 3500})
 
         assert shop.operations()[0]["error"]["code"] == "charge_already_refunded"
         differences(shop)
@@ -81,7 +81,7 @@ class TestRace:
         order = shop.buy()
         if is_lost:
             braintree.fault("drop_after", kind="refund")
-        refund = partial(shop.ask, order, "refund", {"amount": 3500})
+        refund = partial(shop.order_action, order, "refund", {"amount": 3500})
 
         interleave(shop, "refund", refund, braintree.settle)
 
@@ -96,7 +96,7 @@ class TestRace:
         order = shop.buy(capture="manual")
         expire = partial(braintree.expire, payment_of(shop, order))
 
-        interleave(shop, "capture", partial(shop.ask, order, "capture"), expire)
+        interleave(shop, "capture", partial(shop.order_action, order, "capture"), expire)
 
         assert shop.operations()[0]["error"]["code"] == "authorization_gone"
 
@@ -110,10 +110,10 @@ class TestLostRequest:
         if amount < 3500:
             braintree.settle()
         braintree.fault("drop_after", kind="refund")
-        shop.ask(order, "refund", {"amount": amount}, key=key)
+        shop.order_action(order, "refund", {"amount": amount}, key=key)
 
         assert look_up_later(shop)["status"] == "succeeded"
-        assert shop.ask(order, "refund", {"amount": amount}, key=key).status == 200
+        assert shop.order_action(order, "refund", {"amount": amount}, key=key).status == 200
         assert len(braintree.requests(kind="refund")) == 1
 
     @pytest.mark.usefixtures("either_account")
@@ -121,30 +121,30 @@ class TestLostRequest:
         order, key = shop.buy(), new_key()
         braintree.settle()
         braintree.fault("drop_before", kind="refund")
-        shop.ask(order, "refund", {"amount": 2000}, key=key)
+        shop.order_action(order, "refund", {"amount": 2000}, key=key)
 
         assert look_up_later(shop, seconds=40 * 86400)["status"] == "indeterminate"
-        assert shop.ask(order, "refund", {"amount": 2000}, key=key).status == 202
-        assert shop.ask(order, "refund", {"amount": 2000}).status >= 400
+        assert shop.order_action(order, "refund", {"amount": 2000}, key=key).status == 202
+        assert shop.order_action(order, "refund", {"amount": 2000}).status >= 400
         assert len(braintree.requests(kind="refund")) == 1
 
     @pytest.mark.parametrize("verb", ["capture", "void"])
     def test_an_absent_capture_or_void_can_be_retried(self, shop, braintree, verb):
         order, key = shop.buy(capture="manual"), new_key()
         braintree.fault("drop_before", kind=verb)
-        shop.ask(order, verb, key=key)
+        shop.order_action(order, verb, key=key)
 
         assert look_up_later(shop)["status"] == "failed"
-        assert shop.ask(order, verb, key=key).status == 200
+        assert shop.order_action(order, verb, key=key).status == 200
 
     @pytest.mark.usefixtures("either_account")
     def test_a_refund_is_not_repeated_after_a_database_restore(self, shop, braintree):
         order, key = shop.buy(), new_key()
         braintree.settle()
-        shop.ask(order, "refund", {"amount": 500}, key=key)
+        shop.order_action(order, "refund", {"amount": 500}, key=key)
         lose_refunds(shop, order)
 
-        assert shop.ask(order, "refund", {"amount": 500}, key=key).status == 200
+        assert shop.order_action(order, "refund", {"amount": 500}, key=key).status == 200
         assert braintree.summary().refunds == 1
         assert amounts_of(shop, order) == (3500, 500)
 

@@ -10,7 +10,7 @@ from django.utils import timezone
 from orders.handlers.balance import PAYOUT_REVERSAL
 from tests.orders.handlers.paypal.calls import charge_request, handler_of
 from tests.orders.handlers.paypal.payout_calls import payout_request, payouts_of
-from tests.orders.ui.test_exports import lines, taken
+from tests.orders.ui.test_exports import csv_rows, download_export
 from tests.payouts import new_payee
 from tests.provider_books import DAY, books, read, rows, sell, stored
 
@@ -65,7 +65,7 @@ def test_a_suppliers_row_names_its_payee_and_invoice(stripe, shop, paypal, yeste
     read(shop, days_ago=2)
 
     days = {"since": "2020-01-01", "until": "2100-01-01"}
-    movements = lines(taken("viewer", shop, file="money-movements", **days))
+    movements = csv_rows(download_export("viewer", shop, file="money-movements", **days))
 
     assert {
         (row["payout_type"], row["payee"], row["invoice_reference"])

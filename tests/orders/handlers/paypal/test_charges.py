@@ -309,7 +309,7 @@ class TestCurrencies:
     def test_uses_paypals_decimals(self, shop, paypal, currency, refund, value):
         order_id = shop.buy(currency=currency)
 
-        assert shop.ask(order_id, "refund", {"amount": refund}).status == 200
+        assert shop.order_action(order_id, "refund", {"amount": refund}).status == 200
 
         [request] = paypal.requests(kind="refund")
         assert json.loads(request["body"])["amount"]["value"] == value

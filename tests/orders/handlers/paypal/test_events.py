@@ -188,7 +188,7 @@ class TestChangeAtPayPal:
         shop.deliver_events()
 
         assert shop.order(order_id)["amount_disputed"] == 3500
-        assert shop.ask(order_id, "ship").status == 409
+        assert shop.order_action(order_id, "ship").status == 409
 
     @pytest.mark.fast
     def test_a_refund_counts_before_the_order_lists_it(self, shop, paypal, order_id, payment):

@@ -35,15 +35,15 @@ def test_is_refunded_by_its_capture_id(shop, paypal, monkeypatch, source, captur
     order_id = shop.buy(capture=capture)
     payment = purge(shop, order_id)
     if capture == "manual":
-        assert shop.ask(order_id, "capture").status == 200
+        assert shop.order_action(order_id, "capture").status == 200
     paypal.configure(transaction_search=source == "report", report_delay=0)
     if source == "webhook":
         shop.deliver_events()
     if source != "audit_log":  # pruning for real would delete other tests' entries
         monkeypatch.setattr(stored_ids, "_audit_entries", lambda _: MutationAttempt.objects.none())
 
-    assert shop.ask(order_id, "refund", {"amount": 500}).status == 200
-    assert shop.ask(order_id, "refund").status == 200
+    assert shop.order_action(order_id, "refund", {"amount": 500}).status == 200
+    assert shop.order_action(order_id, "refund").status == 200
 
     assert [(item.refunded, item.refunds) for item in paypal.payments()] == [(3500, 2)]
     state = handler_of(shop).read_payment(payment)
@@ -87,7 +87,7 @@ def test_an_unknown_refund_waits_for_the_report(stripe, shop, paypal, fault, has
     purge(shop, order_id)
     paypal.configure(transaction_search=has_report)
     paypal.fault(fault, kind="refund")
-    assert shop.ask(order_id, "refund", {"amount": 500}).status == 202
+    assert shop.order_action(order_id, "refund", {"amount": 500}).status == 202
     shop.let_time_pass(3600)
     assert status_after_look_up(shop) == "indeterminate"
 
@@ -100,7 +100,7 @@ def test_a_webhook_resolves_an_unknown_refund(shop, paypal):
     order_id = shop.buy()
     purge(shop, order_id)
     paypal.fault("drop_after", kind="refund")
-    assert shop.ask(order_id, "refund", {"amount": 500}).status == 202
+    assert shop.order_action(order_id, "refund", {"amount": 500}).status == 202
 
     shop.deliver_events()
 
@@ -126,9 +126,9 @@ def test_a_refund_that_only_the_capture_shows_stays_unknown(
     order_id = shop.buy()
     purge(shop, order_id)
     if is_the_rest:
-        shop.ask(order_id, "refund", {"amount": 3000})
+        shop.order_action(order_id, "refund", {"amount": 3000})
     paypal.fault("drop_after", kind="refund")
-    assert shop.ask(order_id, "refund", {"amount": 500}).status == 202
+    assert shop.order_action(order_id, "refund", {"amount": 500}).status == 202
     monkeypatch.setattr(reports, "rows", lambda *_: [])  # the simulator's report omits nothing
     shop.let_time_pass(3600)
     stripe.shift_clock(4 * 3600)
@@ -141,7 +141,7 @@ def test_staff_can_name_a_refund_of_its_capture(shop, paypal):
     order_id = shop.buy()
     payment = purge(shop, order_id)
     paypal.fault("drop_before", kind="refund")
-    shop.ask(order_id, "refund", {"amount": 500})
+    shop.order_action(order_id, "refund", {"amount": 500})
     operation = Operation.objects.get(merchant=shop.id, type="refund")
 
     assert ask(operation, other).code == NO_SUCH_ID

@@ -110,7 +110,7 @@ def test_does_not_remove_an_address_that_the_buyer_chose(shop, paypal):
 
 def test_an_order_number_can_be_paid_again_after_a_void(shop):
     pay(shop, shop.token(), capture="manual")
-    assert shop.ask(shop.orders()[0]["order_id"], "void").status == 200
+    assert shop.order_action(shop.orders()[0]["order_id"], "void").status == 200
 
     assert pay(shop, shop.token())["purchase_units"][0]["invoice_id"].startswith("1042-")
 

@@ -115,9 +115,9 @@ def test_a_hidden_payment_is_an_error_after_a_restore(stripe, shop, paypal):
 
 
 def test_finds_no_discrepancy_in_ordinary_orders(stripe, shop, paypal):
-    shop.ask(shop.buy(), "refund", {"amount": 500})
-    shop.ask(shop.buy(capture="manual"), "capture", {"amount": 2000})
-    shop.ask(shop.buy(capture="manual"), "void")
+    shop.order_action(shop.buy(), "refund", {"amount": 500})
+    shop.order_action(shop.buy(capture="manual"), "capture", {"amount": 2000})
+    shop.order_action(shop.buy(capture="manual"), "void")
     shop.complete(shop.checkout(), new_key(), shop.token("decline_in_response"))
     paypal.act("capture_outside", payment=shop.token())
 

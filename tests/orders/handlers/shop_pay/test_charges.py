@@ -73,7 +73,7 @@ class TestAPurchase:
         item = {"sku": "A", "name": "A", "quantity": 1, "unit_amount": amount}
 
         order = shop.buy(currency=currency, line_items=[item], shipping_amount=0)
-        assert shop.ask(order, "refund", {"amount": 1000}).status == 200
+        assert shop.order_action(order, "refund", {"amount": 1000}).status == 200
 
         assert sent(shop, "charge")[0]["paymentRequest"]["total"]["amount"] == total
         assert sent(shop, "refund")[0]["input"]["transactions"][0]["amount"] == refund

@@ -146,9 +146,9 @@ class TestAnEvent:
 class TestReconciliation:
     def test_reads_every_page_and_finds_nothing_wrong(self, shop, monkeypatch):
         monkeypatch.setattr(documents, "RECEIPTS", documents.RECEIPTS.replace("25", "2"))
-        shop.ask(shop.buy(), "refund", {"amount": 1000})
+        shop.order_action(shop.buy(), "refund", {"amount": 1000})
         pay(shop, shop.token("decline"))
-        shop.ask(authorize(shop)[0], "void")
+        shop.order_action(authorize(shop)[0], "void")
 
         differences, counts = reconcile(shop)
 

@@ -13,7 +13,7 @@ class TestACaptureOrVoid:
     def test_releases_the_rest_after_a_partial_capture(self, shop):
         order, payment = authorize(shop)
 
-        assert shop.ask(order, "capture", {"amount": 2000}).status == 200
+        assert shop.order_action(order, "capture", {"amount": 2000}).status == 200
         shop.deliver_events()
 
         assert shop.order(order)["amount_captured"] == 2000
@@ -25,7 +25,7 @@ class TestACaptureOrVoid:
         order, payment = authorize(shop)
         shop.provider().act("capture_outside", payment=payment, amount=1000)
 
-        response = shop.ask(order, action, {"amount": 2000} if action == "capture" else {})
+        response = shop.order_action(order, action, {"amount": 2000} if action == "capture" else {})
 
         assert response.status == 409
         assert sent(shop, action) == []
@@ -35,7 +35,7 @@ class TestACaptureOrVoid:
         order, payment = authorize(shop)
         shop.provider().expire(payment)
 
-        shop.ask(order, "capture")
+        shop.order_action(order, "capture")
 
         assert shop.operations()[0]["error"]["code"] == "authorization_gone"
         assert sent(shop, "capture") == []
@@ -45,7 +45,7 @@ class TestACaptureOrVoid:
         order, _ = authorize(shop)
         shop.provider().fault("drop_after", kind=action)
 
-        assert shop.ask(order, action).status == 202
+        assert shop.order_action(order, action).status == 202
 
         assert look_up_newest(shop)["status"] == "succeeded"
         assert len(sent(shop, action)) == 1
@@ -54,9 +54,9 @@ class TestACaptureOrVoid:
     def test_counts_only_once_its_transaction_succeeds(self, shop, action):
         order, _ = authorize(shop)
         shop.provider().configure(transaction_status="FAILURE")
-        assert shop.ask(order, action).status == 402
+        assert shop.order_action(order, action).status == 402
         shop.provider().configure(transaction_status="PENDING")
-        assert shop.ask(order, action).status == 202
+        assert shop.order_action(order, action).status == 202
         assert look_up_newest(shop)["waiting_for"] == "provider"
 
         shop.catch_up()
@@ -68,7 +68,7 @@ class TestARefund:
     @pytest.mark.parametrize(("succeeded", "refunded"), [(True, 1000), (False, 0)])
     def test_counts_only_once_its_transaction_succeeds(self, shop, succeeded, refunded):
         order = shop.buy("slow_refund")
-        assert shop.ask(order, "refund", {"amount": 1000}).status == 202
+        assert shop.order_action(order, "refund", {"amount": 1000}).status == 202
         shop.deliver_events()
         assert shop.order(order)["amount_refunded"] == 0
 
@@ -84,8 +84,8 @@ class TestARefund:
             shop.provider().act("capture_outside", payment=payment, amount=amount)
         shop.deliver_events()
 
-        assert shop.ask(order, "refund", {"amount": 600}).status == 200
-        assert shop.ask(order, "refund", {"amount": 900}).status == 200
+        assert shop.order_action(order, "refund", {"amount": 600}).status == 200
+        assert shop.order_action(order, "refund", {"amount": 900}).status == 200
 
         parts = sent(shop, "refund")[1]["input"]["transactions"]
         assert [part["amount"] for part in parts] == ["4.00", "5.00"]
@@ -93,7 +93,7 @@ class TestARefund:
     def test_that_never_arrived_is_not_mistaken_for_one_made_in_shopify(self, shop):
         order = shop.buy()
         shop.provider().fault("drop_before", kind="refund")
-        assert shop.ask(order, "refund", {"amount": 1000}).status == 202
+        assert shop.order_action(order, "refund", {"amount": 1000}).status == 202
 
         shop.provider().refund_outside(shop.order(order)["payment"]["reference"], 1000)
 
@@ -109,12 +109,12 @@ class TestARefund:
         if read_back_fails:
             shop.provider().fault("error_before", kind="read", nth=2, status=503)
 
-        assert shop.ask(order, "refund", {"amount": 1000}).status == 202
+        assert shop.order_action(order, "refund", {"amount": 1000}).status == 202
 
     def test_of_a_disputed_payment_is_declined(self, shop):
         order = shop.buy()
         shop.provider().dispute(shop.order(order)["payment"]["reference"])
 
-        shop.ask(order, "refund", {"amount": 1000})
+        shop.order_action(order, "refund", {"amount": 1000})
 
         assert shop.operations()[0]["error"]["code"] == "charge_disputed"

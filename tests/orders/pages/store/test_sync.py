@@ -125,7 +125,7 @@ class TestPurchasePage:
         store_order(order_id, connect_store(acme), number="1047", state="missing")
         before = section(manager.see(f"/orders/{order_id}"), "store")
 
-        assert acme.ask(order_id, "ship").status == 200
+        assert acme.order_action(order_id, "ship").status == 200
 
         after = section(manager.see(f"/orders/{order_id}"), "store")
         assert before.endswith("Write it to the store again")

@@ -16,7 +16,7 @@ from orders.payments.outcomes.accounts import account_of
 from orders.sandbox.client import SandboxControl
 from tests.databases import settable_clock
 from tests.orders.api.intents import make_intent
-from tests.orders.api.problems import why
+from tests.orders.api.problems import unknown_reason
 from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
 from tests.threads import Threads
@@ -43,12 +43,12 @@ class TestAtAnotherAccount:
     def test_a_charge_is_not_sent_again(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key = lost(acme, stripe)
 
-        acme.charge_through(other_account_key(acme))
+        acme.set_stripe_key(other_account_key(acme))
         elsewhere = acme.complete(checkout, key)
-        acme.charge_through(acme.account)
+        acme.set_stripe_key(acme.account)
         resolved = acme.complete(checkout, key)
 
-        assert why(elsewhere) == "account_unknown"
+        assert unknown_reason(elsewhere) == "account_unknown"
         assert resolved.status == 200
         assert stripe.summary(acme.account).charges == 1
         assert stripe.summary(other_account_key(acme)).charges == 0
@@ -59,21 +59,21 @@ class TestAtAnotherAccount:
         account_of(handler_for("stripe", Merchant.objects.get(id=acme.id)))
         checkout, key = lost(acme, stripe)
 
-        acme.charge_through(other_account_key(acme))
+        acme.set_stripe_key(other_account_key(acme))
 
-        assert why(acme.complete(checkout, key)) == "other_account"
+        assert unknown_reason(acme.complete(checkout, key)) == "other_account"
 
     @pytest.mark.slow
     def test_a_refund_is_not_sent_again(self, acme: Shop, stripe: SandboxControl) -> None:
         order, key = acme.bought(), new_key()
         stripe.fault("drop_after", account=acme.account, method="POST")
-        acme.ask(order, "refund", {"amount": 1000}, key=key)
+        acme.order_action(order, "refund", {"amount": 1000}, key=key)
         acme.let_time_pass(63)
 
-        acme.charge_through(other_account_key(acme))
-        elsewhere = acme.ask(order, "refund", {"amount": 1000}, key=key)
-        acme.charge_through(acme.account)
-        resolved = acme.ask(order, "refund", {"amount": 1000}, key=key)
+        acme.set_stripe_key(other_account_key(acme))
+        elsewhere = acme.order_action(order, "refund", {"amount": 1000}, key=key)
+        acme.set_stripe_key(acme.account)
+        resolved = acme.order_action(order, "refund", {"amount": 1000}, key=key)
 
         assert (elsewhere.status, resolved.status) == (202, 200)
         assert stripe.summary(acme.account).refunds == 1
@@ -86,12 +86,12 @@ class TestAtAnotherAccount:
         """The merchant's secret key is wrong, so the same request can be retried."""
         order, key = acme.bought(capture="automatic" if verb == "refund" else "manual"), new_key()
 
-        acme.charge_through(other_account_key(acme))
-        elsewhere = acme.ask(order, verb, {}, key=key)
-        acme.charge_through(acme.account)
+        acme.set_stripe_key(other_account_key(acme))
+        elsewhere = acme.order_action(order, verb, {}, key=key)
+        acme.set_stripe_key(acme.account)
 
         assert elsewhere.json()["code"] == "payment_handler_misconfigured"
-        assert acme.ask(order, verb, {}, key=key).status == 200
+        assert acme.order_action(order, verb, {}, key=key).status == 200
 
 
 class TestAtTheSameAccount:
@@ -101,7 +101,7 @@ class TestAtTheSameAccount:
         account_of(handler_for("stripe", Merchant.objects.get(id=acme.id)))
         checkout, key = lost(acme, stripe, made=False)
 
-        acme.charge_through(f"{acme.account}_rolled")
+        acme.set_stripe_key(f"{acme.account}_rolled")
 
         assert acme.complete(checkout, key).status == 200
         assert stripe.summary(acme.account).charges == 1
@@ -125,7 +125,7 @@ class TestAtTheSameAccount:
         stripe.clear_faults()
         resolved = acme.complete(checkout, key)
 
-        assert why(unknown) == "account_unknown"
+        assert unknown_reason(unknown) == "account_unknown"
         assert (sold.status, resolved.status) == (200, 200)
         assert stripe.summary(acme.account).charges == 2
 
@@ -135,7 +135,7 @@ class TestAtTheSameAccount:
         checkout, key = lost(acme, stripe, made=False)
         Operation.objects.filter(idempotency_key=key).update(credentials="", provider_sent_at=None)
 
-        assert why(acme.complete(checkout, key)) == "time_unknown"
+        assert unknown_reason(acme.complete(checkout, key)) == "time_unknown"
 
 
 class TestWithAnIncompleteList:
@@ -154,7 +154,7 @@ class TestWithAnIncompleteList:
     ) -> None:
         checkout, key = lost(acme, stripe)
         stripe.fault("error_before", account=acme.account, method="GET", status=500)
-        acme.hear_all(stripe, "payment_intent.succeeded")
+        acme.post_events(stripe, "payment_intent.succeeded")
         acme.let_time_pass(63)
         stripe.fault("error_before", account=acme.account, method="GET", status=200, body=NOTHING)
 
@@ -164,7 +164,7 @@ class TestWithAnIncompleteList:
         stripe.fault("error_before", account=acme.account, method="GET", status=200, body=NOTHING)
         still_unknown = acme.complete(checkout, key)
 
-        assert why(unknown) == why(still_unknown) == "event_seen"
+        assert unknown_reason(unknown) == unknown_reason(still_unknown) == "event_seen"
         assert acme.complete(checkout, key).status == 200
         assert stripe.summary(acme.account).charges == 1
 
@@ -199,7 +199,7 @@ class TestDatabaseClockChange:
             stripe.open_gate(gate)
             response = sent.result(PATIENCE)
 
-        assert why(unknown) == "not_seen_yet"
+        assert unknown_reason(unknown) == "not_seen_yet"
         assert other.json()["code"] == "checkout_in_progress"
         assert response.status == 200
         assert stripe.summary(acme.account).charges == 1

@@ -137,9 +137,9 @@ class TestPaying:
         assert len(stripe.requests(account=acme.account, method="POST")) == 1
 
     def test_is_noticed_by_webhook_and_stores_no_client_secret(self, acme, stripe, hand_off):
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
         stripe.authenticate(hand_off.intent)
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
 
         assert len(acme.orders()) == 1
         for model in (Operation, ProviderEvent, MutationAttempt):
@@ -175,7 +175,7 @@ class TestEnding:
 
     def test_a_failed_challenge_is_cancelled_at_once(self, acme, stripe, hand_off):
         stripe.authenticate(hand_off.intent, succeed=False)
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
 
         assert stripe.summary(acme.account).canceled == 1
         assert hand_off.retry().status == 402

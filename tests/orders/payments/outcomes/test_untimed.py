@@ -17,7 +17,7 @@ from orders.payments import look_up
 from orders.payments.outcomes import untimed
 from orders.payments.settle import settle
 from tests.orders.api.intents import make_intent
-from tests.orders.api.problems import why
+from tests.orders.api.problems import unknown_reason
 from tests.orders.handlers.test_released_handlers import prepare
 
 HOUR, DAY = 3600, 86_400
@@ -69,7 +69,7 @@ def test_a_lost_request_is_released_a_minute_after_the_first_look_up(lose, wait,
     send, operation = lose(action)
     wait(HOUR)
 
-    assert why(send()) == "time_unknown"
+    assert unknown_reason(send()) == "time_unknown"
     operation.refresh_from_db()
     assert operation.next_look_at < timezone.now() + timedelta(minutes=2)
     wait(63)
@@ -92,14 +92,14 @@ def test_the_database_clock_alone_does_not_end_the_wait(lose, acme):
     send()
     acme.let_time_pass(12 * HOUR)
 
-    assert why(send()) == "time_unknown"
+    assert unknown_reason(send()) == "time_unknown"
 
 
 def test_a_charge_is_found_although_the_database_clock_was_fast(lose, acme, stripe, wait):
     stripe.shift_clock(-14 * HOUR)
     send, _ = lose(fault="drop_after")
     stripe.right_clock()
-    assert why(send()) == "time_unknown"
+    assert unknown_reason(send()) == "time_unknown"
     wait(63)
 
     assert send().status == 200
@@ -110,7 +110,7 @@ def test_a_server_error_is_held_for_the_key_window(lose, wait):
     send, _ = lose(fault="error_before")
     send()
     wait(HOUR)
-    assert why(send()) == "provider_error"
+    assert unknown_reason(send()) == "provider_error"
     wait(DAY)
 
     assert send().status == 200
@@ -148,7 +148,7 @@ def test_a_half_created_payment_is_declined_in_the_end(lose, acme, stripe, wait)
     send, operation = lose()
     make_intent(stripe, acme, operation.id, confirm=False)
     wait(HOUR)
-    assert why(send()) == "provider_error"
+    assert unknown_reason(send()) == "provider_error"
     wait(2 * DAY)
 
     assert send().status == 402
@@ -159,7 +159,7 @@ def test_a_key_that_another_request_used_is_left_for_staff(lose, wait):
     send, operation = lose(fault="error_before", status=400, type="idempotency_error")
     wait(3 * DAY)
 
-    assert [why(send()), why(send())] == ["key_conflict", "key_conflict"]
+    assert [unknown_reason(send()), unknown_reason(send())] == ["key_conflict", "key_conflict"]
     assert "needs staff" in migrate_line(operation)
 
 
@@ -169,7 +169,7 @@ def test_a_charge_is_left_for_staff_after_a_key_change(lose, acme, wait):
     store_key(acme, f"{acme.account}another", seconds_from_now=2)
     wait(3 * DAY)
 
-    assert why(send()) == "account_unknown"
+    assert unknown_reason(send()) == "account_unknown"
     assert "needs staff" in migrate_line(operation)
 
 

@@ -34,7 +34,7 @@ class TestALostCheckout:
             acme.get(f"{{m}}/idempotency-keys/{key}"),
             acme.get(f"{{m}}/orders?idempotency_key={key}"),
             acme.get(f"{{m}}/operations?idempotency_key={key}", role="agent"),
-            acme.ask(order["order_id"], "refund"),
+            acme.order_action(order["order_id"], "refund"),
         ):
             assert (response.status, response.json()["code"]) == (503, "service_unavailable")
         assert acme.get(f"/merchants/{rival.id}/orders").status == 404

@@ -77,7 +77,7 @@ class TestKeyWhoseOrderStaffCreated:
         checkout, payment, page = lost(acme, key, capture="manual")
         staff_of("finance").do(f"{page}order/")
         stripe.expire(payment)
-        acme.hear_all(stripe, "payment_intent.canceled")
+        acme.post_events(stripe, "payment_intent.canceled")
         let_days_pass(acme, stripe, 3)
 
         again = acme.complete(checkout, key)
@@ -105,7 +105,7 @@ class TestKeyWhoseOrderStaffCreated:
         checkout, payment, page = lost(keyless_shop, None, capture="manual")
         staff_of("finance").do(f"{page}order/")
         stripe.expire(payment)
-        keyless_shop.hear_all(stripe, "payment_intent.canceled")
+        keyless_shop.post_events(stripe, "payment_intent.canceled")
 
         again = keyless_shop.complete(checkout, None)
 
@@ -116,7 +116,7 @@ class TestKeyWhoseOrderStaffCreated:
 class TestAKeyOfALostRefund:
     def test_is_not_reported_as_unprocessed(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id, key = acme.bought(), new_key()
-        assert acme.ask(order_id, "refund", {"amount": 1000}, key=key).status == 200
+        assert acme.order_action(order_id, "refund", {"amount": 1000}, key=key).status == 200
         lose_refunds(acme, order_id)
         reconciled(acme)
 

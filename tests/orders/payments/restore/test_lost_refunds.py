@@ -7,7 +7,7 @@ import requests
 
 from orders.payments import submit
 from orders.sandbox.client import SandboxControl
-from tests.orders.admin.test_settling_by_hand import mute, settle_page
+from tests.orders.admin.test_manual_resolution import fail_look_ups, resolve_path
 from tests.orders.api.late_money import deliver, let_days_pass
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.patience import PATIENCE
@@ -23,11 +23,11 @@ class TestLostRefundOfTheRemainder:
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id, rest = acme.bought(), new_key()
-        assert acme.ask(order_id, "refund", {"amount": 1000}).status == 200
-        assert acme.ask(order_id, "refund", {}, key=rest).json()["amount"] == 2500
+        assert acme.order_action(order_id, "refund", {"amount": 1000}).status == 200
+        assert acme.order_action(order_id, "refund", {}, key=rest).json()["amount"] == 2500
         lose_refunds(acme, order_id)
 
-        again = acme.ask(order_id, "refund", {}, key=rest)
+        again = acme.order_action(order_id, "refund", {}, key=rest)
         assert (again.status, again.json()["error"]["code"]) == (202, "amount_mismatch")
         shown = staff_of("finance").do(
             f"/admin/orders/operation/{again.json()['id']}/settle/",
@@ -36,7 +36,7 @@ class TestLostRefundOfTheRemainder:
             reason="Stripe has refunded 25.00 under this key, as was asked for before the restore.",
         )
 
-        order, retry = acme.order(order_id), acme.ask(order_id, "refund", {}, key=rest)
+        order, retry = acme.order(order_id), acme.order_action(order_id, "refund", {}, key=rest)
         assert "Refund it in full" not in shown
         assert (order["amount_refunded"], order["amount_refund_pending"]) == (3500, 0)
         assert (retry.status, "refunded 25.00 USD instead" in retry.json()["detail"]) == (402, True)
@@ -50,18 +50,18 @@ class TestALostRefundOfALostPurchase:
     ) -> None:
         (checkout, key, order), refund = bought(acme), new_key()
         order_id = order["order_id"]
-        assert acme.ask(order_id, "refund", {"amount": 1000}, key=refund).status == 200
+        assert acme.order_action(order_id, "refund", {"amount": 1000}, key=refund).status == 200
         lose_refunds(acme, order_id)
         lose_purchase(checkout)
         reconciled(acme)
         let_days_pass(acme, stripe, 3)
         assert acme.complete(checkout, key).json()["order_id"] == order_id
 
-        again = acme.ask(order_id, "refund", {"amount": 1000}, key=refund, headers=headers)
+        again = acme.order_action(order_id, "refund", {"amount": 1000}, key=refund, headers=headers)
         if headers:
             submit.submit_accepted(again.json()["id"])
 
-        assert acme.ask(order_id, "refund", {"amount": 1000}, key=refund).status == 200
+        assert acme.order_action(order_id, "refund", {"amount": 1000}, key=refund).status == 200
         assert acme.order(order_id)["amount_refunded"] == 1000
         assert stripe.summary(acme.account).refunds == 1
 
@@ -71,16 +71,16 @@ class TestLostRefundInRecovery:
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id, key = acme.bought(), new_key()
-        assert acme.ask(order_id, "refund", {"amount": 1000}, key=key).status == 200
+        assert acme.order_action(order_id, "refund", {"amount": 1000}, key=key).status == 200
         lose_refunds(acme, order_id)
         reconciled(acme)
         assert acme.order(order_id)["amount_refunded"] == 1000
-        mute(acme, stripe)
-        again = acme.ask(order_id, "refund", {"amount": 1000}, key=key).json()
+        fail_look_ups(acme, stripe)
+        again = acme.order_action(order_id, "refund", {"amount": 1000}, key=key).json()
         acme.let_time_pass(63)
 
         staff_of("finance").do(
-            settle_page(again), verdict="failed", reference="", reason="No refund at the desk."
+            resolve_path(again), verdict="failed", reference="", reason="No refund at the desk."
         )
         stripe.clear_faults()
         deliver(acme, key)
@@ -94,10 +94,10 @@ class TestALostRefund:
     @pytest.mark.fast
     def test_is_not_sent_twice_on_retry(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id, key = acme.bought(), new_key()
-        first = acme.ask(order_id, "refund", {"amount": 1000}, key=key).json()
+        first = acme.order_action(order_id, "refund", {"amount": 1000}, key=key).json()
         lose_refunds(acme, order_id)
 
-        again = acme.ask(order_id, "refund", {"amount": 1000}, key=key)
+        again = acme.order_action(order_id, "refund", {"amount": 1000}, key=key)
 
         assert (again.status, again.json()["reference"]) == (200, first["reference"])
         assert acme.order(order_id)["amount_refunded"] == 1000
@@ -107,12 +107,12 @@ class TestALostRefund:
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id, key = acme.bought(), new_key()
-        acme.ask(order_id, "refund", {"amount": 1000}, key=key)
+        acme.order_action(order_id, "refund", {"amount": 1000}, key=key)
         lose_refunds(acme, order_id)
         reconciled(acme)
         let_days_pass(acme, stripe, 3)
 
-        again = acme.ask(order_id, "refund", {"amount": 1000}, key=key)
+        again = acme.order_action(order_id, "refund", {"amount": 1000}, key=key)
 
         assert again.status == 200
         order = acme.order(order_id)
@@ -137,5 +137,8 @@ class TestALostRefund:
         response.raise_for_status()
         reconciled(acme)
 
-        assert acme.ask(order_id, "refund", {"amount": 1000}).json()["code"] == "invalid_transition"
-        assert acme.ask(order_id, "refund", {"amount": 500}).status == 200
+        assert (
+            acme.order_action(order_id, "refund", {"amount": 1000}).json()["code"]
+            == "invalid_transition"
+        )
+        assert acme.order_action(order_id, "refund", {"amount": 500}).status == 200

@@ -12,7 +12,7 @@ from django.core.management import call_command
 
 from idempotency.redis_client import redis_client
 from orders.sandbox.client import SandboxControl
-from tests.idempotency.rows import let_answers_age
+from tests.idempotency.rows import backdate_responses
 from tests.shop import BASKET, Reply, Shop, new_key
 from tests.threads import at_once
 
@@ -21,7 +21,7 @@ pytestmark = pytest.mark.slow
 
 def expire_keys(shop: Shop) -> None:
     """Age all of the shop's stored responses by the replay window."""
-    let_answers_age(settings.SARVEX_REPLAY_WINDOW, merchant=shop.id)
+    backdate_responses(settings.SARVEX_REPLAY_WINDOW, merchant=shop.id)
     redis_client().flushdb()  # cached responses expire after the same time
 
 
@@ -36,14 +36,14 @@ class TestALateDuplicate:
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id, key = acme.bought(), new_key()
-        first = acme.ask(order_id, "refund", {"amount": 1000}, key=key)
+        first = acme.order_action(order_id, "refund", {"amount": 1000}, key=key)
         expire_keys(acme)
-        acme.ask(order_id, "refund", {"amount": 500})
+        acme.order_action(order_id, "refund", {"amount": 500})
 
-        late = acme.ask(order_id, "refund", {"amount": 1000}, key=key)
-        other = acme.ask(order_id, "refund", {"amount": 700}, key=key)
-        another_verb = acme.ask(order_id, "ship", key=key)
-        new_key_again = acme.ask(order_id, "refund", {"amount": 1000})
+        late = acme.order_action(order_id, "refund", {"amount": 1000}, key=key)
+        other = acme.order_action(order_id, "refund", {"amount": 700}, key=key)
+        another_verb = acme.order_action(order_id, "ship", key=key)
+        new_key_again = acme.order_action(order_id, "refund", {"amount": 1000})
 
         assert (late.status, late.replayed) == (200, True)
         assert late.json()["id"] == first.json()["id"]
@@ -65,7 +65,7 @@ class TestALateDuplicate:
         checkout, key = acme.checkout(capture="manual"), new_key()
         first = acme.complete(checkout, key).json()
         stripe.expire(first["payment"]["reference"])
-        acme.hear_all(stripe, "payment_intent.canceled")
+        acme.post_events(stripe, "payment_intent.canceled")
         expire_keys(acme)
 
         late = acme.complete(checkout, key)
@@ -111,11 +111,11 @@ class TestALateDuplicate:
     @pytest.mark.fast
     def test_of_a_refund_is_replayed_after_its_key_has_refunded_another_order(self, acme, stripe):
         first_order, second_order, key = acme.bought(), acme.bought(), new_key()
-        first = acme.ask(first_order, "refund", {"amount": 1000}, key=key)
+        first = acme.order_action(first_order, "refund", {"amount": 1000}, key=key)
         expire_keys(acme)
-        assert acme.ask(second_order, "refund", {"amount": 500}, key=key).status == 200
+        assert acme.order_action(second_order, "refund", {"amount": 500}, key=key).status == 200
 
-        late = acme.ask(first_order, "refund", {"amount": 1000}, key=key)
+        late = acme.order_action(first_order, "refund", {"amount": 1000}, key=key)
 
         assert (late.status, late.replayed, late.json()["id"]) == (200, True, first.json()["id"])
         assert stripe.summary(acme.account).amount_refunded == 1500
@@ -144,10 +144,10 @@ class TestALateDuplicate:
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id, other_id, key = acme.bought(), acme.bought(), new_key()
-        acme.ask(order_id, "refund", {"amount": 1000}, key=key)
+        acme.order_action(order_id, "refund", {"amount": 1000}, key=key)
         expire_keys(acme)
-        late = partial(acme.ask, order_id, "refund", {"amount": 1000}, key=key)
-        new = partial(acme.ask, other_id, "refund", {"amount": 300}, key=key)
+        late = partial(acme.order_action, order_id, "refund", {"amount": 1000}, key=key)
+        new = partial(acme.order_action, other_id, "refund", {"amount": 300}, key=key)
 
         replies = at_once(late, new, late, new, late)
 
@@ -172,7 +172,9 @@ class TestALateDuplicate:
     ) -> None:
         checkout, key = acme.checkout(), new_key()
         order_id = acme.complete(checkout, key).json()["order_id"]
-        acme.ask(order_id, "refund", {"reason": "late", "amount": 1000}, key=f"{key}-refund")
+        acme.order_action(
+            order_id, "refund", {"reason": "late", "amount": 1000}, key=f"{key}-refund"
+        )
 
         for name, serialised in {
             key: f'["POST","complete_checkout",{{"checkout_id":"{checkout}"}},"agent:default",'
@@ -204,9 +206,11 @@ class TestALateDuplicate:
     def test_is_recognised_after_pruning(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, order_id, key = acme.checkout(), acme.bought(), new_key()
         declined = acme.complete(checkout, key, "pm_card_chargeDeclined")
-        refund = partial(acme.ask, order_id, "refund", {"amount": 1000}, key=f"{key}-refund")
+        refund = partial(
+            acme.order_action, order_id, "refund", {"amount": 1000}, key=f"{key}-refund"
+        )
         refund()
-        let_answers_age(settings.SARVEX_AUDIT_RETENTION + timedelta(days=2), merchant=acme.id)
+        backdate_responses(settings.SARVEX_AUDIT_RETENTION + timedelta(days=2), merchant=acme.id)
         redis_client().flushdb()
         call_command("prune")
 

@@ -8,7 +8,7 @@ from functools import partial
 import pytest
 
 from orders.sandbox.client import SandboxControl
-from tests.idempotency.rows import let_answers_age
+from tests.idempotency.rows import backdate_responses
 from tests.shop import Shop, new_key, open_shop
 from tests.threads import at_once
 
@@ -42,7 +42,7 @@ class TestCompletingWithoutAKey:
         checkout = keyless_shop.checkout()
         first = keyless_shop.complete(checkout, None, DECLINED)
         retried = keyless_shop.complete(checkout, None, DECLINED)
-        let_answers_age(timedelta(seconds=61), merchant=keyless_shop.id)
+        backdate_responses(timedelta(seconds=61), merchant=keyless_shop.id)
 
         again = keyless_shop.complete(checkout, None, DECLINED)
 
@@ -56,7 +56,7 @@ class TestCompletingWithoutAKey:
         checkout = keyless_shop.checkout(capture="manual")
         first = keyless_shop.complete(checkout, None).json()
         stripe.expire(first["payment"]["reference"])
-        keyless_shop.hear_all(stripe, "payment_intent.canceled")
+        keyless_shop.post_events(stripe, "payment_intent.canceled")
 
         second = keyless_shop.complete(checkout, None)
         retried = keyless_shop.complete(checkout, None)
@@ -71,7 +71,7 @@ class TestCompletingWithoutAKey:
     ) -> None:
         checkout = keyless_shop.checkout(capture="manual")
         first = keyless_shop.complete(checkout, None)
-        keyless_shop.ask(first.json()["order_id"], "void")
+        keyless_shop.order_action(first.json()["order_id"], "void")
 
         assert keyless_shop.complete(checkout, None).content == first.content
 
@@ -82,7 +82,7 @@ class TestCompletingWithoutAKey:
         accepted = keyless_shop.complete(checkout, None, headers={"Prefer": "respond-async"}).json()
         path = f"/merchants/{keyless_shop.id}/operations/{accepted['id']}/cancel"
         assert keyless_shop.call("POST", path, role="merchant").status == 200
-        let_answers_age(timedelta(seconds=61), merchant=keyless_shop.id)
+        backdate_responses(timedelta(seconds=61), merchant=keyless_shop.id)
 
         late = keyless_shop.complete(checkout, None)
 
@@ -168,6 +168,6 @@ class TestCompletingWithoutAKey:
 
         for verb in ("capture", "void", "refund"):
             assert (
-                keyless_shop.ask(order_id, verb, key=None).json()["code"]
+                keyless_shop.order_action(order_id, verb, key=None).json()["code"]
                 == "idempotency_key_missing"
             )

@@ -120,7 +120,7 @@ class TestNote:
         assert (row.state, row.due_at, note["customer_note"]) == ("differs", None, False)
         assert f"refund 5.00 USD of order {row.order_id} in Sarvex" in note["note"]
 
-        assert acme.ask(row.order_id, "refund", {"amount": 500}).status == 200
+        assert acme.order_action(row.order_id, "refund", {"amount": 500}).status == 200
         call_command("deliver_outbox", "--once")
         assert (sync(row).state, len(notes(woo, row))) == ("synced", 2)
         assert "includes 0.45 USD of tax" in notes(woo, row)[0]["note"]

@@ -62,7 +62,7 @@ def test_a_purchase_and_its_refund_arrive_once(acme, woo, fault):
         woo.fault(fault, route="orders/*/refunds", method="POST")
 
     sync(order_id)
-    assert acme.ask(order_id, "refund", {"amount": 999}).status == 200
+    assert acme.order_action(order_id, "refund", {"amount": 999}).status == 200
     call_command("deliver_outbox", "--once")
     sync(order_id)
 
@@ -94,7 +94,7 @@ def test_a_void_cancels_the_pending_order(acme, woo):
     order_id = buy(acme, role="merchant", capture="manual")
     sync(order_id)
 
-    assert acme.ask(order_id, "void").status == 200
+    assert acme.order_action(order_id, "void").status == 200
     call_command("deliver_outbox", "--once")
     sync(order_id)
 

@@ -46,7 +46,7 @@ def buyers(page):
 
 class TestDashboard:
     def test_shows_each_figure_and_links_each_bar_to_its_purchases(self, acme, stripe):
-        acme.ask(acme.bought(**named("ann")), "refund", {"amount": 500})
+        acme.order_action(acme.bought(**named("ann")), "refund", {"amount": 500})
         retried, key = acme.checkout(**named("bob")), new_key()
         for attempt_key in (key, key, key, new_key()):
             acme.complete(retried, attempt_key)

@@ -35,7 +35,7 @@ def test_an_empty_form_refunds_nothing(acme):
 
 def test_a_returned_unit_does_not_cancel_one_that_is_still_to_ship(acme):
     order_id = buy_items(acme, MUG=2)
-    acme.ask(order_id, "ship", {"line_items": [{"index": 0, "quantity": 1}]})
+    acme.order_action(order_id, "ship", {"line_items": [{"index": 0, "quantity": 1}]})
     path, manager = f"/orders/{order_id}/refund-items", member_of(acme, "manager")
 
     manager.do(path, returned_0="1")
@@ -57,7 +57,7 @@ def test_cancelling_refunds_and_restocks_everything(acme):
 def test_an_order_that_shipped_while_the_form_was_open_is_not_cancelled(acme):
     order_id = buy_items(acme)
     form = member_of(acme, "manager").opens(f"/orders/{order_id}/cancel-order", restock="on")
-    acme.ask(order_id, "ship")
+    acme.order_action(order_id, "ship")
 
     assert form.send().status_code == 409
     assert (acme.order(order_id)["amount_refunded"], stock_of(acme)) == (0, (7, 0))
@@ -81,7 +81,7 @@ def test_a_unit_that_shipped_before_the_approval_is_not_refunded_as_unshipped(ac
     order_id = buy_items(acme)
     path = f"/admin/purchases/{order_id}/refund-items/"
     staff_of("support").do(path, unshipped_1="1", restock="on", reason="Changed her mind")
-    acme.ask(order_id, "ship")
+    acme.order_action(order_id, "ship")
 
     approve = f"/admin/orders/refundrequest/{RefundRequest.objects.get(order=order_id).id}/approve/"
     page = staff_of("finance").do(approve)

@@ -55,7 +55,7 @@ def test_the_form_ships_only_what_the_user_saw(acme):
     stale = manager.opens(path, quantity_0="1", quantity_1="0")
     assert "at least one item" in manager.do(path, quantity_0="0", quantity_1="0")
     assert "required" in manager.do(path, quantity_0="")
-    acme.ask(order_id, "ship", {"line_items": units(1)})
+    acme.order_action(order_id, "ship", {"line_items": units(1)})
 
     assert "changed after you" in stale.send().text
     assert contents(acme, order_id) == [units(1)]
@@ -70,7 +70,7 @@ def test_the_form_ships_only_what_the_user_saw(acme):
 
 def test_the_form_leaves_out_units_in_a_pending_refund(acme):
     order_id, manager = buy_items(acme, "pm_card_pendingRefund"), member_of(acme, "manager")
-    acme.ask(order_id, "refund", {"line_items": units(1)})
+    acme.order_action(order_id, "refund", {"line_items": units(1)})
     path = f"/orders/{order_id}/ship"
 
     send_as_offered(manager, path)
@@ -92,10 +92,10 @@ def test_a_batch_ships_the_rest_unless_it_changed_after_the_preview(acme):
     steady, changed, repeated = (buy_items(acme, MUG=count) for count in (3, 2, 4))
     manager = member_of(acme, "manager")
     for order_id in (steady, repeated):
-        acme.ask(order_id, "ship", {"line_items": units(1), "tracking_number": "JD111"})
+        acme.order_action(order_id, "ship", {"line_items": units(1), "tracking_number": "JD111"})
     rows = f"{steady},JD222\n{changed},JD333\n{repeated},JD111"
     preview = manager.client.post("/orders/ship", {"lines": rows}, follow=True)
-    acme.ask(changed, "ship", {"line_items": units(1)})
+    acme.order_action(changed, "ship", {"line_items": units(1)})
 
     result = manager.send(preview.redirect_chain[-1][0], {}).text
 

@@ -12,7 +12,7 @@ from tests.orders.mails.conftest import mails as mails
 from tests.orders.mails.servers import MailServer
 from tests.orders.mails.test_send import deliver
 from tests.orders.mails.test_send import only_on_request as only_on_request
-from tests.orders.ui.faces import SITES, Site
+from tests.orders.ui.sites import SITES, Site
 from tests.people import Person
 from tests.shop import Shop
 

@@ -19,7 +19,7 @@ class TestEditShipping:
     @pytest.mark.parametrize("is_staff", [False, True])
     def test_corrects_once_and_keeps_the_history(self, acme: Shop, is_staff: bool) -> None:
         order_id = acme.bought(shipping_address=ADDRESS)
-        acme.ask(order_id, "ship", {"carrier": "DHL", "tracking_number": "JD111"})
+        acme.order_action(order_id, "ship", {"carrier": "DHL", "tracking_number": "JD111"})
         person = staff_of("support") if is_staff else member_of(acme, "manager")
         path = (
             f"/admin/purchases/{order_id}/shipping/" if is_staff else f"/orders/{order_id}/shipping"
@@ -57,7 +57,7 @@ class TestEditShipping:
         details = {"buyer": {"email": "ada@example.com"}, "shipping_address": {"country": "DE"}}
         cart = open_cart(acme, items(EBOOK=1), **details)
         order_id = acme.complete(cart, "download").json()["order_id"]
-        acme.ask(order_id, "ship", {})
+        acme.order_action(order_id, "ship", {})
         manager = member_of(acme, "manager")
 
         manager.do(f"/orders/{order_id}/shipping", carrier="Email")
@@ -67,7 +67,7 @@ class TestEditShipping:
     def test_does_not_undo_a_change_made_while_it_was_open(self, acme: Shop) -> None:
         order_id = acme.bought(shipping_address=ADDRESS)
         form = member_of(acme, "manager").opens(f"/orders/{order_id}/shipping", line2="Flat 2")
-        acme.ask(order_id, "shipping", {"shipping_address": ADDRESS | {"city": "York"}})
+        acme.order_action(order_id, "shipping", {"shipping_address": ADDRESS | {"city": "York"}})
 
         page = form.send()
 

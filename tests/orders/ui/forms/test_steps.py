@@ -37,7 +37,7 @@ class TestARefund:
     ) -> None:
         order_id = acme.bought()
         form = ui_user.person.opens(ui_user.path(order_id, "refund"), amount="5.00", reason="Late")
-        acme.ask(order_id, "refund", {"amount": 100})
+        acme.order_action(order_id, "refund", {"amount": 100})
 
         page = form.send()
 
@@ -160,7 +160,7 @@ class TestConfirming:
         for ui_name in ("pages", "admin"):
             shop = open_shop("careful", confirm="manual")
             ui_user, order_id = sign_in_to(ui_name, shop), shop.bought()
-            assert shop.ask(order_id, "confirm", {"stock_available": False}).status == 409
+            assert shop.order_action(order_id, "confirm", {"stock_available": False}).status == 409
             form = ui_user.person.opens(ui_user.path(order_id, "confirm"))
 
             assert "Confirm the order only when its items are in stock." in form.send().text
@@ -176,7 +176,7 @@ class TestShipping:
         order_id = acme.bought()
         stale_form = ui_user.person.opens(ui_user.path(order_id, "ship"), carrier="DHL")
         stripe.dispute(acme.order(order_id)["payment"]["reference"], account=acme.account)
-        acme.hear_all(stripe, "charge.dispute.created")
+        acme.post_events(stripe, "charge.dispute.created")
 
         assert "Do not ship: the buyer&#x27;s bank disputes" in stale_form.send().text
         assert acme.order(order_id)["status"] == "confirmed"

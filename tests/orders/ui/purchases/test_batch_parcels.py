@@ -7,7 +7,7 @@ from orders.models import Order
 from tests.orders.fulfilment.test_parcels import now_text
 from tests.orders.mails.conftest import mails  # noqa: F401
 from tests.orders.mails.test_buyer_updates import new_mails
-from tests.orders.ui.purchases.test_ship_many import pasted
+from tests.orders.ui.purchases.test_ship_many import preview_batch
 from tests.people import member_of
 from tests.vat_shop import buy_items, units
 
@@ -29,7 +29,7 @@ def manager(acme):
 
 
 def upload(person, text, **form):
-    address, preview = pasted(person, text)
+    address, preview = preview_batch(person, text)
     person.send(address, form)
     return preview
 
@@ -60,7 +60,7 @@ def parcels(order_id):
     ids=range(8),
 )
 def test_a_file_ships_its_parcels_once(order_id, manager, text, expected):
-    early, _ = pasted(manager, text)
+    early, _ = preview_batch(manager, text)
 
     upload(manager, text)
     upload(manager, text)
@@ -89,7 +89,7 @@ def test_doubtful_rows_ship_nothing(order_id, manager):
 def test_a_growing_file_ships_only_its_new_rows(acme, order_id, manager):
     upload(manager, f"{ITEMS}1001,{A},MUG,1")
     assert "other items" in upload(manager, f"{ITEMS}1001,{A},MUG,2")
-    acme.ask(order_id, "shipping", {"tracking_number": "1Z1"})
+    acme.order_action(order_id, "shipping", {"tracking_number": "1Z1"})
 
     upload(manager, f"{ITEMS}1001,{A},MUG,1\n1001,{B},MUG,1")
 
@@ -98,7 +98,7 @@ def test_a_growing_file_ships_only_its_new_rows(acme, order_id, manager):
 
 def test_a_box_from_a_later_file_is_added_after_review(acme, mails, order_id, manager):  # noqa: F811
     upload(manager, f"1001,{A}")
-    acme.ask(order_id, "shipping", {"delivered_at": now_text()})
+    acme.order_action(order_id, "shipping", {"delivered_at": now_text()})
     assert "Needs review" in upload(manager, f"1001,{B}")
     new_mails(acme, mails)
 
@@ -124,7 +124,7 @@ def test_the_selected_orders_slips_print_together(acme, rival, order_id, manager
 
 def test_slips_print_together_when_one_order_is_on_hold(acme):
     held, other = acme.bought(), acme.bought(shipping_amount=700)
-    assert acme.ask(held, "requests", {"type": "cancel"}).status == 201
+    assert acme.order_action(held, "requests", {"type": "cancel"}).status == 201
 
     page = member_of(acme, "shipper").see(f"/orders/packing-slips?order={held}&order={other}")
 

@@ -8,7 +8,7 @@ import pytest
 from django.utils import timezone
 
 from orders.purchases.comments import due_follow_ups
-from tests.orders.ui.faces import SITES, Site
+from tests.orders.ui.sites import SITES, Site
 from tests.people import Person, member_of, staff_of
 from tests.shop import Shop
 

@@ -17,7 +17,7 @@ class TestCustomerPage:
         self, acme: Shop, rival: Shop, reader: Reader
     ) -> None:
         first = acme.bought(buyer=BUYER, metadata={"merchant_order_id": "W-1"})
-        acme.ask(first, "refund", {"amount": 500})
+        acme.order_action(first, "refund", {"amount": 500})
         acme.bought(buyer=BUYER, currency="eur", metadata={"merchant_order_id": "W-2"})
         declined = acme.checkout(buyer=BUYER, metadata={"merchant_order_id": "W-3"})
         acme.complete(declined, new_key(), "pm_card_chargeDeclined")
@@ -52,10 +52,10 @@ class TestCustomerPage:
         self, acme: Shop, stripe: SandboxControl, reader: Reader
     ) -> None:
         pending = acme.bought("pm_card_pendingRefund", buyer=BUYER)
-        assert acme.ask(pending, "refund", {"amount": 700}).status == 202
+        assert acme.order_action(pending, "refund", {"amount": 700}).status == 202
         unknown = acme.bought(buyer=BUYER)
         stripe.fault("drop_before", account=acme.account, path="/v1/refunds", method="POST")
-        assert acme.ask(unknown, "refund", {"amount": 500}).status == 202
+        assert acme.order_action(unknown, "refund", {"amount": 500}).status == 202
 
         page = reader.see(unknown, "/customer")
 

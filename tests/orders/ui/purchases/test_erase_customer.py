@@ -12,7 +12,7 @@ from orders.ui.purchases import erase_step
 from tests.budgets import Assistant, stocked
 from tests.buyer import ADDRESS, EMAIL
 from tests.orders.mails.conftest import mails  # noqa: F401
-from tests.orders.mails.test_notices import with_address
+from tests.orders.mails.test_notices import add_email
 from tests.orders.ui.conftest import in_both_uis
 from tests.people import PASSWORD_FIELD, member_of, staff_of
 
@@ -30,7 +30,7 @@ def buyer_of(order_id):
 @pytest.mark.usefixtures("mails")
 @in_both_uis
 def test_previews_then_erases_once_with_the_password(acme, ui_user):
-    with_address(member_of(acme, "manager"))
+    add_email(member_of(acme, "manager"))
     consent = Assistant.of(stocked(acme)).grant()
     order_id, person = Order.objects.get(checkout=consent.checkout_id).id, ui_user.person
     path = re.search(r'href="(\S*erase\S*)"', person.see(ui_user.path(order_id, "customer")))[1]

@@ -31,7 +31,7 @@ def test_an_account_that_cannot_charge_is_reported_until_a_retry_succeeds(acme, 
 
 def test_a_form_names_the_missing_permission(acme, stripe, ui_user):
     order_id = acme.bought()
-    acme.charge_through(stripe.restricted_key(acme.account, without=["refunds:write"]))
+    acme.set_stripe_key(stripe.restricted_key(acme.account, without=["refunds:write"]))
 
     page = ui_user.person.do(ui_user.path(order_id, "refund"), reason="Returned")
 

@@ -14,7 +14,7 @@ from tests.people import member_of
 def warn(shop, stripe, order_id, kind="review"):
     report = stripe.open_review if kind == "review" else stripe.early_fraud_warning
     warning = report(payment_of(shop, order_id))
-    shop.hear_all(stripe)
+    shop.post_events(stripe)
     return warning
 
 
@@ -43,7 +43,7 @@ class TestAFraudWarning:
         assert "Fraud warning" in ui_user.person.see(ui_user.path(order_id, "capture"))
 
         stripe.close_review(review["id"])
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
 
         assert "Fraud warning cleared" in ui_user.person.see(ui_user.order(order_id))
         assert "Fraud warning" not in ui_user.person.see(ui_user.path(order_id, "capture"))

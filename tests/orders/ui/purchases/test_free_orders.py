@@ -13,7 +13,7 @@ from tests.orders.ui.states import (
     purchase,
     receipt_text,
 )
-from tests.orders.ui.test_exports import lines, taken
+from tests.orders.ui.test_exports import csv_rows, download_export
 from tests.people import member_of
 from tests.shop import open_shop
 
@@ -52,7 +52,7 @@ class TestAFreeOrder:
         order_id, manager = acme.bought(**FREE), member_of(acme, "manager")
 
         assert "0.00" in manager.see("/orders/totals")
-        [row] = lines(taken("viewer", acme))
+        [row] = csv_rows(download_export("viewer", acme))
         assert (row["amount_captured"], row["payment_reference"]) == ("0.00", "")
         archive = ZipFile(BytesIO(manager.client.get(f"/orders/{order_id}/evidence").getvalue()))
         assert b"none: the order was free" in archive.read("evidence.html")

@@ -80,7 +80,7 @@ def test_the_risk_must_be_accepted_and_a_later_charge_is_caught(acme, stripe, he
     assert purchase(acme, checkout)["status_detail"] == "released_unconfirmed"
 
     make_intent(stripe, acme, acme.operations()[0]["id"])
-    acme.hear_all(stripe)
+    acme.post_events(stripe)
     assert purchase(acme, checkout)["status_detail"] == "charged_without_order"
 
 
@@ -107,7 +107,7 @@ def test_only_the_merchants_managers_can_resolve(acme, rival, held_at_stripe):
 @pytest.mark.parametrize("suffix", ["", "_rolled2"], ids=["same key", "another key"])
 def test_a_shared_account_is_left_to_staff(acme, rival, held_at_stripe, suffix):
     checkout, path = held_at_stripe
-    rival.charge_through(acme.account + suffix)
+    rival.set_stripe_key(acme.account + suffix)
     account_of(handler_for("stripe", Merchant.objects.get(id=rival.id)))  # as reconciliation does
 
     response = post(member_of(acme, "manager"), path)
@@ -122,7 +122,7 @@ def test_a_shared_account_is_left_to_staff(acme, rival, held_at_stripe, suffix):
 
 def test_a_former_account_is_left_to_staff(acme, held_at_stripe):
     checkout, path = held_at_stripe
-    acme.charge_through(f"{acme.account}other")
+    acme.set_stripe_key(f"{acme.account}other")
 
     assert "your current Stripe account" in post(member_of(acme, "manager"), path).text
     assert purchase(acme, checkout)["status_detail"] == "being_checked"

@@ -8,7 +8,7 @@ from orders.clock import database_now
 from orders.mails.write import ACTOR as MAILER
 from orders.models import Mail
 from orders.payments.look_up import look_up
-from tests.orders.admin.test_settling_by_hand import FINDING, mute, settle_page
+from tests.orders.admin.test_manual_resolution import EVIDENCE, fail_look_ups, resolve_path
 from tests.people import member_of, staff_of
 from tests.shop import new_key
 
@@ -27,9 +27,9 @@ def test_each_payment_attempt_shipment_and_refund_has_one_line(acme):
     checkout = acme.checkout()
     acme.complete(checkout, new_key(), "pm_card_chargeDeclined")
     order_id = acme.complete(checkout, new_key()).json()["order_id"]
-    acme.ask(order_id, "ship")
+    acme.order_action(order_id, "ship")
     for _ in range(2):
-        acme.ask(order_id, "refund", {"amount": 1750})
+        acme.order_action(order_id, "refund", {"amount": 1750})
 
     assert history(acme, order_id) == [
         ["Payment of 35.00 USD declined"],
@@ -54,9 +54,9 @@ def test_a_late_charge_does_not_replace_the_manual_resolution(acme, stripe):
     checkout, finance = acme.checkout(), staff_of("finance")
     charge = acme.complete(checkout, new_key(), "pm_sandbox_drop_after").json()
     acme.let_time_pass(120)
-    mute(acme, stripe)
-    finance.do(settle_page(charge), verdict="failed", reference="", reason=FINDING)
-    acme.hear_all(stripe, "payment_intent.succeeded")
+    fail_look_ups(acme, stripe)
+    finance.do(resolve_path(charge), verdict="failed", reference="", reason=EVIDENCE)
+    acme.post_events(stripe, "payment_intent.succeeded")
 
     (title, _), late = history(acme, checkout)
 
@@ -66,7 +66,7 @@ def test_a_late_charge_does_not_replace_the_manual_resolution(acme, stripe):
 
 def test_a_refund_that_fails_later_gets_another_line(acme, stripe):
     order_id = acme.bought("pm_card_pendingRefund")
-    refund = acme.ask(order_id, "refund", {"amount": 500}).json()
+    refund = acme.order_action(order_id, "refund", {"amount": 500}).json()
     for status in ("succeeded", "failed"):
         stripe.end_refund(refund["reference"], status)
         acme.catch_up()

@@ -1,7 +1,7 @@
 """States and findings for payments that the provider reports after their operation has ended."""
 
 from tests.orders.api.intents import make_intent
-from tests.orders.api.late_money import give_up
+from tests.orders.api.late_money import fail_as_not_sent
 from tests.orders.ui.states import findings, is_listed, purchase
 from tests.patience import PATIENCE
 from tests.people import member_of
@@ -15,13 +15,13 @@ def test_a_late_authorisation_that_gets_its_order_and_is_voided_leaves_no_findin
     with Threads(1) as pool:
         request = pool.submit(acme.complete, checkout, key)
         stripe.waiting_at(key, at_least=1)
-        give_up(acme, key)
+        fail_as_not_sent(acme, key)
         stripe.open_gate(key)
         request.result(PATIENCE)
     assert list(findings(acme)) == ["charge_without_order"]
     order_id = acme.complete(checkout, key).json()["order_id"]
 
-    assert acme.ask(order_id, "void").status == 200
+    assert acme.order_action(order_id, "void").status == 200
 
     assert findings(acme) == {}
 
@@ -29,7 +29,7 @@ def test_a_late_authorisation_that_gets_its_order_and_is_voided_leaves_no_findin
 def test_a_second_payment_for_one_operation_is_a_double_charge_until_refunded(acme, stripe):
     order_id = acme.bought()
     second = make_intent(stripe, acme, acme.operations()[0]["id"])
-    acme.hear_all(stripe)
+    acme.post_events(stripe)
 
     assert purchase(acme, order_id)["status_detail"] == "charged_twice"
     assert is_listed(acme, order_id, "queue=duplicates")
@@ -39,6 +39,6 @@ def test_a_second_payment_for_one_operation_is_a_double_charge_until_refunded(ac
         assert f"<code>{reference}</code>" in payments.partition("</table>")[0]
 
     stripe.dashboard_refund(second, None, account=acme.account)
-    acme.hear_all(stripe)
+    acme.post_events(stripe)
 
     assert purchase(acme, order_id)["status_detail"] == "to_ship"

@@ -13,7 +13,7 @@ from tests.orders.ui.states import (
     purchase,
     receipt_text,
 )
-from tests.orders.ui.test_exports import lines, taken
+from tests.orders.ui.test_exports import csv_rows, download_export
 from tests.people import member_of, staff_of
 from tests.shop import new_key
 
@@ -28,7 +28,7 @@ class TestAPartialCapture:
         assert "Partially captured" in page
         assert charge_verdict(page)[1] == "No. 20.00 USD was charged once."
         assert "Paid: 20.00 USD\nNot charged: 15.00 USD" in receipt_text(order_id)
-        [row] = lines(taken("viewer", acme))
+        [row] = csv_rows(download_export("viewer", acme))
         assert (row["amount_captured"], row["amount_refunded"]) == ("20.00", "0.00")
         [day] = daily_totals(acme.id, days=1, time_zone="UTC", now=timezone.now())
         assert (day.captured, day.reserved, day.refunded) == (2000, 0, 0)
@@ -47,13 +47,13 @@ def test_the_rest_of_a_partly_lost_dispute_is_refunded(acme, stripe, ui_user):
     order_id = acme.bought(**priced(10_000))
     dispute = stripe.dispute(payment_of(acme, order_id), amount=3000, account=acme.account)
     stripe.move_dispute(dispute["id"], "lost", is_charge_refundable=True)
-    acme.hear_all(stripe)
+    acme.post_events(stripe)
 
     page = ui_user.person.do(ui_user.path(order_id, "refund"), reason="Returned")
     assert headline(page)[0].endswith("returned 30.00 USD to the buyer. Refunded: 70.00 USD.")
 
     stripe.end_refund(acme.operations()[0]["reference"], "failed")
-    acme.hear_all(stripe, "refund.failed")
+    acme.post_events(stripe, "refund.failed")
     assert "70.00 USD has not reached the buyer" in purchase(acme, order_id)["status_message"]
 
 

@@ -25,7 +25,7 @@ def card(page, name):
 
 
 def refund(shop, order_id, *quantities, **fields):
-    return shop.ask(order_id, "refund", {"line_items": units(*quantities), **fields})
+    return shop.order_action(order_id, "refund", {"line_items": units(*quantities), **fields})
 
 
 def test_an_order_is_shown_by_its_number_with_its_items_first(acme):
@@ -78,7 +78,7 @@ def test_a_pending_refund_from_the_providers_dashboard_is_not_called_refunded(ac
     order_id = acme.bought("pm_card_pendingRefund")
     payment = acme.order(order_id)["payment"]["reference"]
     stripe.dashboard_refund(payment, 500, account=acme.account)
-    acme.hear_all(stripe)
+    acme.post_events(stripe)
 
     page = member_of(acme, "viewer").see(f"/orders/{order_id}")
 
@@ -87,7 +87,7 @@ def test_a_pending_refund_from_the_providers_dashboard_is_not_called_refunded(ac
 
 
 def ship(shop, order_id, *quantities, **fields):
-    response = shop.ask(order_id, "ship", {"line_items": units(*quantities), **fields})
+    response = shop.order_action(order_id, "ship", {"line_items": units(*quantities), **fields})
     return response.json()["shipments"][-1]["id"]
 
 
@@ -96,7 +96,7 @@ def test_the_status_and_history_follow_each_parcel_and_refund(acme):
 
     def deliver(parcel, **fields):
         changes = {"shipment_id": parcel, "delivered_at": time_text(timezone.now()), **fields}
-        assert acme.ask(order_id, "shipping", changes).status == 200
+        assert acme.order_action(order_id, "shipping", changes).status == 200
 
     first = ship(acme, order_id, 2, carrier="UPS", tracking_number="1Z1")
     assert purchase(acme, order_id)["status_message"] == "Paid: 54.92 USD. 2 of 4 items shipped."
@@ -137,7 +137,7 @@ def test_an_order_leaves_the_queue_while_the_rest_is_being_refunded(acme, stripe
     )
 
     stripe.end_refund(pending["reference"], "failed")
-    acme.hear_all(stripe, "refund.failed")
+    acme.post_events(stripe, "refund.failed")
     assert "1 with a failed refund" in member_of(acme, "viewer").see(f"/orders/{order_id}")
 
 
@@ -158,7 +158,7 @@ def test_a_delivery_is_shown_as_the_merchants_day(acme):
     Merchant.objects.filter(id=acme.id).update(time_zone=zone)
     order_id, day = buy_items(acme), now.astimezone(ZoneInfo(zone))
     ship(acme, order_id, 3, 1)
-    acme.ask(order_id, "shipping", {"delivered_at": time_text(now)})
+    acme.order_action(order_id, "shipping", {"delivered_at": time_text(now)})
 
     evidence = purchase_evidence(Order.objects.get(id=order_id), now=now)
 

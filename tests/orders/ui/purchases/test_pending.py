@@ -93,7 +93,7 @@ class TestAPendingRefund:
         assert "is pending at the payment provider" in page
 
     def test_is_escalated_only_after_two_weeks(self, acme):
-        operation = acme.ask(acme.bought("pm_card_pendingRefund"), "refund").json()
+        operation = acme.order_action(acme.bought("pm_card_pendingRefund"), "refund").json()
         staff, path = staff_of("support"), f"/admin/orders/operation/?merchant={acme.id}&outcome="
 
         acme.let_time_pass(3 * 86_400)
@@ -111,8 +111,8 @@ class TestAPendingRefund:
         if source == "form":
             page = manager.do(f"/orders/{order_id}/refund", amount=str(amount // 100))
         else:
-            acme.refund_at_the_desk(stripe, order_id, amount)
-            acme.hear_all(stripe)
+            acme.refund_in_dashboard(stripe, order_id, amount)
+            acme.post_events(stripe)
             page = manager.see(f"/orders/{order_id}")
 
         state = purchase(acme, order_id)
@@ -127,6 +127,6 @@ class TestAPendingRefund:
             assert "its way" not in text
 
         stripe.configure_account(acme.account, insufficient_balance=False)
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
         assert findings(acme) == {}
         assert TOP_UP not in manager.see(f"/orders/{order_id}")

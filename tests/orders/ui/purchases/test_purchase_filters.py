@@ -11,7 +11,7 @@ from orders.models import ExternalMovement, Operation, Order
 from orders.purchases import purchase_dates
 from orders.sandbox.client import SandboxControl
 from tests.orders.ui.purchases.test_purchase_list import names
-from tests.orders.ui.test_exports import lines
+from tests.orders.ui.test_exports import csv_rows
 from tests.people import member_of, staff_of
 from tests.shop import Shop, new_key, open_shop
 
@@ -65,15 +65,15 @@ def test_filters_combine_and_the_export_has_the_same_purchases(
 
     for query, expected in EXPECTED.items():
         listed = names(viewer.see(f"/orders/?{query}"))
-        exported = lines(viewer.client.post(f"/orders/export?{query}"))
+        exported = csv_rows(viewer.client.post(f"/orders/export?{query}"))
         assert sorted(listed) == sorted(expected.split()), query
         assert sorted(row["merchant_order_id"] for row in exported) == sorted(listed), query
 
     finance = staff_of("finance").client
-    [row] = lines(finance.post(f"/admin/purchases/export/?merchant={acme.id}&state=refused"))
+    [row] = csv_rows(finance.post(f"/admin/purchases/export/?merchant={acme.id}&state=refused"))
     assert (row["order_id"], row["state"], row["amount_total"]) == ("", DECLINED, "35.00")
-    assert len(lines(viewer.client.get("/orders/export?payment_status=declined"))) == 1
-    assert len(lines(viewer.client.get("/orders/export"))) == len(ORDERS.split())
+    assert len(csv_rows(viewer.client.get("/orders/export?payment_status=declined"))) == 1
+    assert len(csv_rows(viewer.client.get("/orders/export"))) == len(ORDERS.split())
 
 
 @pytest.mark.parametrize("max_events", [0, 10])

@@ -18,10 +18,10 @@ from orders.ui.purchases import purchase_list, purchase_tabs
 from orders.ui.purchases.purchase_filters import MOVED_STATES
 from orders.ui.purchases.purchase_list import AT_ONCE
 from tests.orders.models.orphan_charges import an_orphan_charge
-from tests.orders.models.rows import a_checkout, an_operation, an_order, brought_to
+from tests.orders.models.rows import a_checkout, advance_to, an_operation, an_order
 from tests.orders.purchases.test_purchase_facts import checkouts_without_orders, paid_orders
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.orders.ui.test_exports import lines
+from tests.orders.ui.test_exports import csv_rows
 from tests.people import Person, member_of, staff_of
 from tests.restores import bought, lose_purchase
 from tests.shop import Shop, new_key
@@ -100,7 +100,7 @@ class TestAWorkQueue:
         watch_anomalies()
 
         assert set(names(manager.see("/orders/?queue=duplicates"))) == id_suffixes(duplicates)
-        exported = lines(manager.client.post("/orders/export?queue=duplicates"))
+        exported = csv_rows(manager.client.post("/orders/export?queue=duplicates"))
         assert {row["order_id"] for row in exported} == duplicates
 
     def test_follow_ups_queue_lists_due_comments_from_the_same_ui(
@@ -181,7 +181,7 @@ class TestTheList:
             if number % 2:
                 created.add(an_order(checkout=checkout, created_at=moment).id)
             else:
-                brought_to(an_operation(checkout=checkout, created_at=moment), "failed")
+                advance_to(an_operation(checkout=checkout, created_at=moment), "failed")
                 created.add(checkout.id)
 
         first = manager.see("/orders/")
@@ -208,7 +208,7 @@ class TestTheList:
             if kind == "o":
                 created.append(an_order(checkout=checkout, created_at=moment).id[-8:])
             else:
-                brought_to(an_operation(checkout=checkout, created_at=moment), "failed")
+                advance_to(an_operation(checkout=checkout, created_at=moment), "failed")
                 created.append(checkout.id[-8:])
 
         pages = [manager.see("/orders/")]

@@ -91,7 +91,7 @@ class TestAPurchase:
         order_id, manager = acme.bought(), member_of(acme, "manager")
         before = manager.see(f"/orders/{order_id}")
         stripe.fault("drop_after", account=acme.account, path="/v1/refunds", method="POST")
-        assert acme.ask(order_id, "refund", {"amount": 500}).status == 202
+        assert acme.order_action(order_id, "refund", {"amount": 500}).status == 202
 
         page = manager.see(f"/orders/{order_id}")
 
@@ -103,9 +103,9 @@ class TestAPurchase:
         self, acme: Shop, stripe: SandboxControl, reader: Reader
     ) -> None:
         order_id = acme.bought()
-        refund = acme.ask(order_id, "refund").json()
+        refund = acme.order_action(order_id, "refund").json()
         stripe.end_refund(refund["reference"], "failed")
-        acme.hear_all(stripe, "refund.failed")
+        acme.post_events(stripe, "refund.failed")
 
         page = reader.see(order_id)
 
@@ -120,7 +120,7 @@ class TestAPurchase:
 
     def test_pending_refund_shows_the_expected_delay(self, acme: Shop, reader: Reader) -> None:
         order_id = acme.bought("pm_card_pendingRefund")
-        acme.ask(order_id, "refund")
+        acme.order_action(order_id, "refund")
 
         page = reader.see(order_id)
 
@@ -132,7 +132,7 @@ class TestAPurchase:
     ) -> None:
         order_id = acme.bought(buyer=BUYER)
         stripe.dispute(acme.order(order_id)["payment"]["reference"], account=acme.account)
-        acme.hear_all(stripe, "charge.dispute.created")
+        acme.post_events(stripe, "charge.dispute.created")
 
         page = reader.see(order_id)
 
@@ -182,8 +182,8 @@ class TestTheHistory:
         self, acme: Shop, stripe: SandboxControl, reader: Reader
     ) -> None:
         order_id = acme.bought()
-        acme.ask(order_id, "refund", {"amount": 500, "reason": "Mug broken"})
-        acme.hear_all(stripe)
+        acme.order_action(order_id, "refund", {"amount": 500, "reason": "Mug broken"})
+        acme.post_events(stripe)
 
         page = reader.see(order_id)
 

@@ -23,19 +23,19 @@ def assert_owes(shop, order_id, amount):
 
 
 def refund(shop, order_id, amount):
-    return shop.ask(order_id, "refund", {"amount": amount}).json()["reference"]
+    return shop.order_action(order_id, "refund", {"amount": amount}).json()["reference"]
 
 
 def fail(shop, stripe, reference):
     stripe.end_refund(reference, "failed")
-    shop.hear_all(stripe, "refund.failed")
+    shop.post_events(stripe, "refund.failed")
 
 
 class TestTheAmountOwed:
     def test_is_that_of_a_failed_dashboard_refund(self, acme, stripe):
         order_id = acme.bought(**priced(10_000))
-        made = acme.refund_at_the_desk(stripe, order_id, 1000)
-        acme.hear_all(stripe, "refund.created")
+        made = acme.refund_in_dashboard(stripe, order_id, 1000)
+        acme.post_events(stripe, "refund.created")
 
         fail(acme, stripe, made["id"])
 
@@ -73,12 +73,15 @@ class TestTheAmountOwed:
         stripe.fault("error_before", account=acme.account, method="POST", status=429, times=2)
 
         for status, owed in ((503, "10.00"), (503, "10.00"), (200, None)):
-            assert acme.ask(order_id, "refund", {"amount": 1000}, key=key).status == status
+            assert acme.order_action(order_id, "refund", {"amount": 1000}, key=key).status == status
             assert_owes(acme, order_id, owed)
 
     def test_adds_up_queued_refunds_that_were_not_sent(self, acme, stripe):
         order_id, prefer = acme.bought(), {"Prefer": "respond-async"}
-        queued = [acme.ask(order_id, "refund", {"amount": n}, headers=prefer) for n in (1000, 500)]
+        queued = [
+            acme.order_action(order_id, "refund", {"amount": n}, headers=prefer)
+            for n in (1000, 500)
+        ]
         stripe.fault("rate_limited", account=acme.account, method="POST", times=2)
 
         for response in queued:
@@ -91,7 +94,7 @@ class TestTheAmountOwed:
         stripe.end_refund(refund(acme, order_id, 1000), "failed")
         refund(acme, order_id, 1000)
 
-        acme.hear_all(stripe, "refund.failed")
+        acme.post_events(stripe, "refund.failed")
 
         assert "other refunds (10.00 USD) replaced it" in purchase(acme, order_id)["status_advice"]
 
@@ -99,7 +102,7 @@ class TestTheAmountOwed:
         order_id, key = acme.bought(), new_key()
         stripe.fault("rate_limited", account=acme.account, method="POST")
         for _ in range(2):
-            acme.ask(order_id, "refund", {"amount": 1000}, key=key)
+            acme.order_action(order_id, "refund", {"amount": 1000}, key=key)
         attempts = Operation.objects.filter(idempotency_key=key)
 
         attempts.update(created_at=attempts.get(retry_count=0).created_at)
@@ -108,9 +111,9 @@ class TestTheAmountOwed:
 
     def test_is_covered_when_a_dashboard_failure_is_found_without_an_event(self, acme, stripe):
         order_id = acme.bought()
-        stripe.end_refund(acme.refund_at_the_desk(stripe, order_id, 1000)["id"], "failed")
+        stripe.end_refund(acme.refund_in_dashboard(stripe, order_id, 1000)["id"], "failed")
 
-        acme.ask(order_id, "refund", {"amount": 1000, "expected_amount_refunded": 0})
+        acme.order_action(order_id, "refund", {"amount": 1000, "expected_amount_refunded": 0})
 
         assert_owes(acme, order_id, None)
 
@@ -119,6 +122,6 @@ class TestTheAmountOwed:
         error = {"status": 400, "type": "invalid_request_error", "code": "amount_too_small"}
         stripe.fault("error_before", account=acme.account, method="POST", **error)
 
-        assert acme.ask(order_id, "refund", {"amount": 1}).status == 400
+        assert acme.order_action(order_id, "refund", {"amount": 1}).status == 400
 
         assert_owes(acme, order_id, None)

@@ -112,7 +112,7 @@ class TestBetweenScans:
         pair = buy(acme), buy(acme)
         watch_anomalies()
 
-        acme.ask(pair[refunded].id, "refund")
+        acme.order_action(pair[refunded].id, "refund")
 
         assert duplicates(acme) == []
 

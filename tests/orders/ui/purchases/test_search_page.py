@@ -14,7 +14,7 @@ class TestASearch:
         checkout = acme.checkout(capture="manual", buyer={"email": "zed@example.com"})
         first = acme.complete(checkout, new_key()).json()
         stripe.expire(first["payment"]["reference"])
-        acme.hear_all(stripe, "payment_intent.canceled")
+        acme.post_events(stripe, "payment_intent.canceled")
         stripe.fault("drop_after", account=acme.account, path="/v1/payment_intents", method="POST")
         assert acme.complete(checkout, new_key()).status == 202
 

@@ -9,7 +9,7 @@ from django.core.files.uploadedfile import SimpleUploadedFile
 
 from orders.models import Order, ShipmentLine
 from orders.sandbox.client import SandboxControl
-from tests.orders.admin.conftest import asked_by, order_of
+from tests.orders.admin.conftest import order_of, refund_request_by
 from tests.orders.reconciliation.test_lagging_reads import lagging
 from tests.people import Person, member_of, staff_of
 from tests.shop import Shop
@@ -23,7 +23,7 @@ def manager(acme: Shop) -> Person:
     return member_of(acme, "manager")
 
 
-def pasted(person: Person, lines: str, *, at: str = "/orders/ship") -> tuple[str, str]:
+def preview_batch(person: Person, lines: str, *, at: str = "/orders/ship") -> tuple[str, str]:
     """Submit shipment rows, and return the preview's path and HTML."""
     page = person.send(at, person.form(at, lines=lines))
     assert page.status_code == 200, page.text
@@ -40,7 +40,7 @@ class TestABatch:
     @pytest.mark.fast
     def test_holds_an_order_whose_dispute_arrived_after_the_preview(self, acme, manager):
         order = acme.order(acme.bought())
-        preview_path, _ = pasted(manager, order["order_id"])
+        preview_path, _ = preview_batch(manager, order["order_id"])
         form = manager.opens(preview_path)
         with lagging(acme, order["payment"]["reference"]):
             acme.provider().dispute(order["payment"]["reference"])
@@ -59,9 +59,9 @@ class TestABatch:
             rival.bought(),
         )
         disputed = acme.bought()
-        acme.ask(shipped, "ship")
+        acme.order_action(shipped, "ship")
         stripe.dispute(acme.order(disputed)["payment"]["reference"], account=acme.account)
-        acme.hear_all(stripe, "charge.dispute.created")
+        acme.post_events(stripe, "charge.dispute.created")
         lines = [
             "W-1047, TRACK-1, DHL",
             f"…{by_suffix[-8:]}; TRACK-2",
@@ -73,7 +73,7 @@ class TestABatch:
             "nobody",
         ]
 
-        preview_path, page = pasted(manager, "\n".join(lines))
+        preview_path, page = preview_batch(manager, "\n".join(lines))
 
         assert "Ship 3 orders?" in page
         assert "TRACK-4: additional box" in page
@@ -98,7 +98,7 @@ class TestABatch:
         self, acme: Shop, manager: Person, web: str
     ) -> None:
         orders = [acme.bought() for _ in range(6)]
-        preview_path, _ = pasted(manager, "\n".join(orders))
+        preview_path, _ = preview_batch(manager, "\n".join(orders))
         person = manager.at(web)
         form = person.form(preview_path)
 
@@ -116,7 +116,7 @@ class TestABatch:
         self, acme: Shop, manager: Person
     ) -> None:
         orders = [acme.bought() for _ in range(3)]
-        preview_path, _ = pasted(manager, "\n".join(orders))
+        preview_path, _ = preview_batch(manager, "\n".join(orders))
         form = manager.form(preview_path)
         manager.send(preview_path, form)
         # Simulate a crash after shipping the orders but before marking their rows.
@@ -131,8 +131,8 @@ class TestABatch:
         self, acme: Shop, stripe: SandboxControl, manager: Person
     ) -> None:
         refunded, other = acme.bought(), acme.bought()
-        preview_path, _ = pasted(manager, f"{refunded}\n{other}")
-        acme.ask(refunded, "refund")
+        preview_path, _ = preview_batch(manager, f"{refunded}\n{other}")
+        acme.order_action(refunded, "refund")
 
         page = manager.do(preview_path)
 
@@ -142,8 +142,8 @@ class TestABatch:
 
     def test_skips_an_order_with_a_new_refund_request(self, acme: Shop, manager: Person) -> None:
         to_refund, other = order_of(acme), acme.bought()
-        preview_path, _ = pasted(manager, f"{to_refund}\n{other}")
-        asked_by(staff_of("support"), to_refund)
+        preview_path, _ = preview_batch(manager, f"{to_refund}\n{other}")
+        refund_request_by(staff_of("support"), to_refund)
 
         page = manager.do(preview_path)
 
@@ -154,7 +154,7 @@ class TestABatch:
     def test_is_hidden_from_other_users_and_read_only_roles(
         self, acme: Shop, manager: Person
     ) -> None:
-        preview_path, _ = pasted(manager, acme.bought())
+        preview_path, _ = preview_batch(manager, acme.bought())
 
         member_of(acme, "manager").see(preview_path, status=404)
         member_of(acme, "viewer").see(preview_path, status=403)
@@ -164,7 +164,7 @@ class TestABatch:
     def test_staff_can_include_several_merchants(self, acme: Shop, rival: Shop) -> None:
         support, orders = staff_of("support"), [acme.bought(), rival.bought()]
 
-        preview_path, _ = pasted(support, "\n".join(orders), at="/admin/purchases/ship/")
+        preview_path, _ = preview_batch(support, "\n".join(orders), at="/admin/purchases/ship/")
 
         assert "2 of 2 shipped" in support.do(preview_path)
 
@@ -242,7 +242,7 @@ class TestImport:
 class TestLikelyDuplicates:
     def test_ship_only_when_selected(self, acme: Shop, manager: Person) -> None:
         first, second = (acme.bought(buyer={"email": "ada@example.com"}) for _ in range(2))
-        preview_path, page = pasted(manager, f"{first}\n{second}\n{acme.bought()}")
+        preview_path, page = preview_batch(manager, f"{first}\n{second}\n{acme.bought()}")
         assert page.count("Possible duplicate of") == 2
 
         assert "1 of 1 shipped" in manager.do(preview_path)
@@ -257,7 +257,7 @@ class TestLikelyDuplicates:
         self, acme: Shop, manager: Person
     ) -> None:
         order_id = acme.bought(buyer={"email": "ada@example.com"})
-        preview_path, _ = pasted(manager, order_id)
+        preview_path, _ = preview_batch(manager, order_id)
         acme.bought(buyer={"email": "ada@example.com"})
 
         assert "Possible duplicate of" in manager.do(preview_path)

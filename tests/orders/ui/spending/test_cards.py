@@ -151,7 +151,7 @@ class TestPage:
         card = new_card(acme, max_total=1000)
         card.issuing.refund(card.issuing.force_capture(card.reference, 1500)["id"], 200)
         acme.deliver_events()
-        acme.take_up_events()
+        acme.apply_due_events()
 
         page = manager.see(f"{BASE}/cards/{card.id}")
 

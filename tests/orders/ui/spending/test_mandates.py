@@ -51,7 +51,7 @@ class TestPage:
         purchase(acme, mandate, pm="pm_card_visa_chargeDeclined")
         purchase(acme, mandate, capture="manual")
         order = purchase(acme, mandate, capture="manual").json()["order_id"]
-        acme.ask(order, "capture", {"amount": 1200})
+        acme.order_action(order, "capture", {"amount": 1200})
         stripe.fault("drop_after", account=acme.account, method="POST")
         purchase(acme, mandate)
 

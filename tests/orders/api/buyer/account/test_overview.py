@@ -46,7 +46,7 @@ class TestTheAccountPage:
         monkeypatch.setattr(order_list, "PAGE_SIZE", 1)
         assistant.grant("100")
         order_id = assistant.pay_saved(assistant.cart(2))["order_id"]
-        acme.ask(order_id, "refund", {})
+        acme.order_action(order_id, "refund", {})
         ada = BuyerBrowser(acme)
         assert "Sign in to Acme" in ada.go(ada.home)
 

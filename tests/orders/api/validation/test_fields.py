@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from orders.sandbox.client import SandboxControl
-from tests.orders.api.members import INVALID_AMOUNTS, with_field
 from tests.orders.api.problems import PAY, assert_no_effect, complete_raw, create, problem
+from tests.orders.api.raw_fields import INVALID_AMOUNTS, with_field
 from tests.shop import BASKET, TEE, Shop, new_key
 
 pytestmark = pytest.mark.slow
@@ -31,12 +31,12 @@ class TestUnknownField:
             "non_field_errors",
         ],
     )
-    def test_is_rejected_on_creation(self, quiet: Shop, path: str) -> None:
+    def test_is_rejected_on_creation(self, shared_shop: Shop, path: str) -> None:
         address = {"line1": "1 Road", "country": "GB"}
         body = {**BASKET, "buyer": {}, "shipping_address": address}
         field = path.replace("non_field_errors", "body")
 
-        response = create(quiet, raw=with_field(body, path, "1"))
+        response = create(shared_shop, raw=with_field(body, path, "1"))
 
         assert problem(response, "invalid_request")["errors"] == {field: ["Unknown field."]}
 
@@ -51,20 +51,22 @@ class TestUnknownField:
             "buyer.mail",
         ],
     )
-    def test_is_rejected_on_completion(self, quiet: Shop, path: str) -> None:
+    def test_is_rejected_on_completion(self, shared_shop: Shop, path: str) -> None:
         body = {**PAY, "buyer": {}}
 
-        response = complete_raw(quiet, quiet.checkout(), raw=with_field(body, path, "1"))
+        response = complete_raw(
+            shared_shop, shared_shop.checkout(), raw=with_field(body, path, "1")
+        )
 
         assert problem(response, "invalid_request")["errors"] == {path: ["Unknown field."]}
 
-    def test_is_rejected_by_a_route_without_fields(self, quiet: Shop) -> None:
-        checkout = quiet.checkout()
+    def test_is_rejected_by_a_route_without_fields(self, shared_shop: Shop) -> None:
+        checkout = shared_shop.checkout()
 
-        response = quiet.call("POST", f"/checkout/{checkout}/cancel", {"reason": "none"})
+        response = shared_shop.call("POST", f"/checkout/{checkout}/cancel", {"reason": "none"})
 
         assert problem(response, "invalid_request")["errors"] == {"reason": ["Unknown field."]}
-        assert quiet.call("GET", f"/checkout/{checkout}").json()["status"] == "open"
+        assert shared_shop.call("GET", f"/checkout/{checkout}").json()["status"] == "open"
 
 
 class TestMetadata:
@@ -84,24 +86,24 @@ class TestMetadata:
             {str(number): "" for number in range(51)},
         ],
     )
-    def test_beyond_its_limits_is_refused(self, quiet: Shop, value: Any) -> None:
-        response = create(quiet, {**BASKET, "metadata": value})
+    def test_beyond_its_limits_is_refused(self, shared_shop: Shop, value: Any) -> None:
+        response = create(shared_shop, {**BASKET, "metadata": value})
 
         assert problem(response, "invalid_request")["errors"].keys() == {"metadata"}
 
-    def test_within_its_limits_is_kept(self, quiet: Shop) -> None:
+    def test_within_its_limits_is_kept(self, shared_shop: Shop) -> None:
         metadata = {f"{number:🐶>40}": "v" * 500 for number in range(50)}
 
-        assert create(quiet, {**BASKET, "metadata": metadata}).json()["metadata"] == metadata
+        assert create(shared_shop, {**BASKET, "metadata": metadata}).json()["metadata"] == metadata
 
 
 class TestATimeToLive:
-    def test_is_from_a_second_to_thirty_days(self, quiet: Shop) -> None:
+    def test_is_from_a_second_to_thirty_days(self, shared_shop: Shop) -> None:
         for text in [*INVALID_AMOUNTS, "0", str(30 * 86_400 + 1)]:
-            response = create(quiet, raw=with_field(BASKET, "expires_in", text))
+            response = create(shared_shop, raw=with_field(BASKET, "expires_in", text))
             assert "expires_in" in problem(response, "invalid_request")["errors"], text
         for seconds in (1, 30 * 86_400):
-            assert create(quiet, {**BASKET, "expires_in": seconds}).status == 201
+            assert create(shared_shop, {**BASKET, "expires_in": seconds}).status == 201
 
 
 INVALID_FIELDS: list[tuple[str, str]] = [
@@ -153,9 +155,9 @@ ERROR_MESSAGES = [
 class TestInvalidField:
     @pytest.mark.parametrize(("path", "text", "message"), ERROR_MESSAGES)
     def test_error_states_the_requirement(
-        self, quiet: Shop, path: str, text: str, message: str
+        self, shared_shop: Shop, path: str, text: str, message: str
     ) -> None:
-        response = create(quiet, raw=with_field({**BASKET, "line_items": [TEE]}, path, text))
+        response = create(shared_shop, raw=with_field({**BASKET, "line_items": [TEE]}, path, text))
 
         error = problem(response, "invalid_request")
         [[reason]] = error["errors"].values()
@@ -163,12 +165,12 @@ class TestInvalidField:
         assert error["detail"].startswith(f"{path}: ")
 
     @pytest.mark.parametrize(("path", "text"), INVALID_FIELDS)
-    def test_error_names_the_field(self, quiet: Shop, path: str, text: str) -> None:
+    def test_error_names_the_field(self, shared_shop: Shop, path: str, text: str) -> None:
         body = {**BASKET, "line_items": [TEE]}
         if path.startswith("shipping_address."):
             body["shipping_address"] = {"line1": "1 Road", "country": "GB"}
 
-        response = create(quiet, raw=with_field(body, path, text))
+        response = create(shared_shop, raw=with_field(body, path, text))
 
         errors = problem(response, "invalid_request")["errors"]
         assert any(name.startswith(path) for name in errors), errors

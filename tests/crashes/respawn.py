@@ -12,7 +12,7 @@ from sarvex.dev.tether import follow_parent
 PAUSE = 0.1  # seconds, so that a server that cannot start does not use a whole core
 
 
-def again_and_again(serve: Callable[[], None]) -> None:
+def respawn(serve: Callable[[], None]) -> None:
     """Run the server in a fork, and restart it until this process is stopped.
 
     The application is preloaded, so a killed server is back in milliseconds instead of seconds.

@@ -12,8 +12,8 @@ from audit.models import MutationAttempt
 from audit.queries import attempts
 from audit.record import RecordedOutsideTransaction, new_mutation_id, record
 from orders.models import Merchant
-from tests.audit.lines import Phase, a_saved_entry, an_audit_entry, days_ago, set_prune_cutoff
-from tests.audit.rules import sql, undone
+from tests.audit.factories import Phase, a_saved_entry, an_audit_entry, days_ago, set_prune_cutoff
+from tests.audit.rules import rolled_back, sql
 
 pytestmark = pytest.mark.slow
 
@@ -55,7 +55,7 @@ class TestRecord:
         assert not attempts(merchant_id=acme).exists()
 
     def test_rolls_back_with_the_transaction(self, acme: str) -> None:
-        with undone():
+        with rolled_back():
             record([an_audit_entry(merchant_id=acme)])
 
         assert not attempts(merchant_id=acme).exists()
@@ -123,7 +123,7 @@ class TestEntries:
             assert cursor.fetchall() == []
 
     def test_survive_deletion_of_their_merchant(self, acme: str) -> None:
-        with undone():
+        with rolled_back():
             Merchant(id=acme, name="Acme", currency="usd").save(force_insert=True)
             entry = a_saved_entry(merchant_id=acme, checkout_session_id="cs_1", order_id="1")
             assert sql("DELETE FROM orders_merchant WHERE id = %s", acme) == 1
@@ -133,7 +133,7 @@ class TestEntries:
 
 class TestPruneCutoff:
     def test_allows_deleting_older_entries(self, acme: str) -> None:
-        with undone():
+        with rolled_back():
             a_saved_entry(merchant_id=acme, recorded_at=days_ago(91))
             recent = a_saved_entry(merchant_id=acme, recorded_at=days_ago(1))
             set_prune_cutoff(days_ago(90))
@@ -148,7 +148,7 @@ class TestPruneCutoff:
             assert list(attempts(merchant_id=acme)) == [recent]
 
     def test_resets_when_the_transaction_ends(self, acme: str) -> None:
-        with undone():
+        with rolled_back():
             set_prune_cutoff(days_ago(0))
 
         with connection.cursor() as cursor:

@@ -11,7 +11,7 @@ from django.db import OperationalError
 from orders.clock import database_now
 from orders.payments import look_up, submit
 from orders.sandbox.client import SandboxControl
-from tests.orders.api.verbs import PATHS, ready, sent, state
+from tests.orders.api.order_actions import PATHS, ready, sent, state
 from tests.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
@@ -32,8 +32,8 @@ class TestOrderOperation:
     ) -> None:
         order_id, key = ready(acme, verb), new_key()
 
-        first = acme.ask(order_id, verb, key=key)
-        again = acme.ask(order_id, verb, key=key)
+        first = acme.order_action(order_id, verb, key=key)
+        again = acme.order_action(order_id, verb, key=key)
 
         assert (first.status, first.replayed, again.replayed) == (200, False, True)
         assert again.content == first.content
@@ -57,7 +57,7 @@ class TestOrderOperation:
 
     def test_needs_a_key(self, acme: Shop, stripe: SandboxControl, verb: str) -> None:
         order_id = ready(acme, verb)
-        response = acme.ask(order_id, verb, key=None)
+        response = acme.order_action(order_id, verb, key=None)
 
         assert (response.status, response.json()["code"]) == (400, "idempotency_key_missing")
         assert not sent(stripe, acme, verb)
@@ -67,7 +67,9 @@ class TestOrderOperation:
     ) -> None:
         order_id = ready(acme, verb)
 
-        assert [acme.ask(order_id, verb, role=role).status for role in ("agent", "operator")] == [
+        assert [
+            acme.order_action(order_id, verb, role=role).status for role in ("agent", "operator")
+        ] == [
             403,
             403,
         ]
@@ -79,9 +81,9 @@ class TestOrderOperation:
         self, acme: Shop, stripe: SandboxControl, verb: str
     ) -> None:
         first, second, key = ready(acme, verb), ready(acme, verb), new_key()
-        acme.ask(first, verb, key=key)
+        acme.order_action(first, verb, key=key)
 
-        response = acme.ask(second, verb, key=key)
+        response = acme.order_action(second, verb, key=key)
 
         assert (response.status, response.json()["code"]) == (409, "idempotency_key_reused")
         assert len(sent(stripe, acme, verb)) == 1
@@ -93,9 +95,9 @@ class TestOrderOperation:
         before = state(acme, order_id)
         stripe.fault("drop_after", account=acme.account, path=PATHS[verb], method="POST")
 
-        unknown = acme.ask(order_id, verb, key=key)
+        unknown = acme.order_action(order_id, verb, key=key)
         order, meanwhile = acme.order(order_id), state(acme, order_id)
-        resolved = acme.ask(order_id, verb, key=key)
+        resolved = acme.order_action(order_id, verb, key=key)
 
         assert (unknown.status, unknown.json()["status"]) == (202, "indeterminate")
         assert unknown.headers["Location"].endswith(unknown.json()["id"])
@@ -111,7 +113,7 @@ class TestOrderOperation:
         order_id, key = ready(acme, verb), new_key()
         with monkeypatch.context() as broken:
             broken.setattr(submit, "settle", _lose_the_database)
-            response = acme.ask(order_id, verb, key=key)
+            response = acme.order_action(order_id, verb, key=key)
 
         assert (response.status, response.json()["status"]) == (202, "submitting")
         assert response.json()["order"] == acme.order(order_id)
@@ -122,13 +124,13 @@ class TestOrderOperation:
         order_id, key = ready(acme, verb), new_key()
         stripe.fault("drop_before", account=acme.account, path=PATHS[verb], method="POST")
 
-        first = acme.ask(order_id, verb, key=key)
-        soon = acme.ask(order_id, verb, key=key)
-        other = acme.ask(order_id, verb)
+        first = acme.order_action(order_id, verb, key=key)
+        soon = acme.order_action(order_id, verb, key=key)
+        other = acme.order_action(order_id, verb)
         acme.let_time_pass(63)
         look_up.look_up(first.json()["id"], actor="system:test", now=database_now())
         abandoned = acme.operations(idempotency_key=key)[0]
-        done = acme.ask(order_id, verb, key=key)
+        done = acme.order_action(order_id, verb, key=key)
 
         assert (first.status, soon.status) == (202, 202)
         assert (other.status, other.json()["code"]) == (409, "operation_in_progress")
@@ -146,9 +148,9 @@ class TestOrderOperation:
         order_id, key = ready(acme, verb), new_key()
         with monkeypatch.context() as unplugged:
             unplugged.setattr(settings, "STRIPE_API_BASE", "http://127.0.0.1:9")
-            refused = acme.ask(order_id, verb, key=key)
+            refused = acme.order_action(order_id, verb, key=key)
         held = acme.order(order_id)["amount_refund_pending"]
-        done = acme.ask(order_id, verb, key=key)
+        done = acme.order_action(order_id, verb, key=key)
 
         assert (refused.status, refused.json()["code"]) == (503, "payment_handler_unavailable")
         assert held == 0
@@ -165,11 +167,11 @@ class TestOrderOperation:
         order_id, key = ready(acme, verb), new_key()
         later = {"Prefer": "respond-async"}
 
-        accepted = acme.ask(order_id, verb, key=key, headers=later)
+        accepted = acme.order_action(order_id, verb, key=key, headers=later)
         order, nothing_yet = acme.order(order_id), len(sent(stripe, acme, verb))
         submit.submit_accepted(accepted.json()["id"])
         submit.submit_accepted(accepted.json()["id"])
-        done = acme.ask(order_id, verb, key=key, headers=later)
+        done = acme.order_action(order_id, verb, key=key, headers=later)
 
         assert (accepted.status, accepted.json()["status"]) == (202, "accepted")
         assert accepted.headers["Preference-Applied"] == "respond-async"
@@ -184,7 +186,9 @@ class TestOrderOperation:
     ) -> None:
         order_id, key = ready(acme, verb), new_key()
         before = acme.order(order_id)
-        accepted = acme.ask(order_id, verb, key=key, headers={"Prefer": "respond-async"}).json()
+        accepted = acme.order_action(
+            order_id, verb, key=key, headers={"Prefer": "respond-async"}
+        ).json()
         path = f"/merchants/{acme.id}/operations/{accepted['id']}/cancel"
 
         response = acme.call("POST", path, role="merchant")
@@ -195,18 +199,18 @@ class TestOrderOperation:
         after = acme.order(order_id)
         for name in ("status", "amount_captured", "amount_refunded", "amount_refund_pending"):
             assert after[name] == before[name]
-        again = acme.ask(order_id, verb, key=key).json()
+        again = acme.order_action(order_id, verb, key=key).json()
         assert (again["status"], again["order"]) == ("cancelled", after)
-        assert acme.ask(order_id, verb).status == 200
+        assert acme.order_action(order_id, verb).status == 200
 
     def test_costs_two_commits_and_one_call(
         self, acme: Shop, stripe: SandboxControl, verb: str, django_assert_max_num_queries: Any
     ) -> None:
         order_id = ready(acme, verb)
-        acme.ask(acme.bought(), "ship")  # warm up the caches
+        acme.order_action(acme.bought(), "ship")  # warm up the caches
         calls = len(stripe.requests(account=acme.account))
         with django_assert_max_num_queries(24) as queries:
-            assert acme.ask(order_id, verb).status == 200
+            assert acme.order_action(order_id, verb).status == 200
 
         commits = [query for query in queries.captured_queries if query["sql"] == "COMMIT"]
         assert len(commits) == 2

@@ -43,10 +43,10 @@ class TestLostRequestWhoseRetryGetsNoResponse:
 
     def test_is_not_reported_as_unrefunded(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id, key = acme.bought(), new_key()
-        assert acme.ask(order_id, "refund", {"amount": 1000}, key=key).status == 200
+        assert acme.order_action(order_id, "refund", {"amount": 1000}, key=key).status == 200
         lose_refunds(acme, order_id)
         stripe.fault("drop_before", account=acme.account, method="POST")
-        repeated = acme.ask(order_id, "refund", {"amount": 1000}, key=key)
+        repeated = acme.order_action(order_id, "refund", {"amount": 1000}, key=key)
         acme.let_time_pass(63)
 
         assert repeated.status == 202

@@ -13,13 +13,13 @@ from django.utils import timezone
 from idempotency import request_log
 from orders.sandbox.client import SandboxControl
 from orders.ui.purchases.search_page import AT_ONCE
-from tests.orders.admin.conftest import limit
-from tests.orders.admin.test_settling_by_hand import FINDING, lost, settle_page
+from tests.orders.admin.conftest import set_support_limit
+from tests.orders.admin.test_manual_resolution import EVIDENCE, resolve_path, unknown_operation
 from tests.orders.api.payments import payment_of
 from tests.orders.ui.conftest import in_both_uis
 from tests.orders.ui.purchases.test_purchase_list import names
 from tests.orders.ui.purchases.test_purchase_page import headline
-from tests.orders.ui.test_exports import lines, taken
+from tests.orders.ui.test_exports import csv_rows, download_export
 from tests.people import Person, member_of, staff_of
 from tests.shop import Shop, new_key
 
@@ -78,7 +78,7 @@ def test_disputed_order_is_never_shown_as_ready_to_ship(
     order_id = acme.bought()
     dispute = stripe.dispute(payment_of(acme, order_id), account=acme.account)
     stripe.move_dispute(dispute["id"], status)
-    acme.hear_all(stripe)
+    acme.post_events(stripe)
 
     page = merchant_view.see(order_id)
     assert headline(page)[1].startswith("Do not ship the order.")
@@ -86,7 +86,9 @@ def test_disputed_order_is_never_shown_as_ready_to_ship(
     label = "Dispute lost: do not ship" if status == "lost" else "Under review: do not ship"
     assert label in merchant_view.listed()
     assert names(merchant_view.listed(queue="to_ship")) == []
-    assert [row["state"] for row in lines(taken(merchant_view.exporter, acme))] == [label]
+    assert [row["state"] for row in csv_rows(download_export(merchant_view.exporter, acme))] == [
+        label
+    ]
 
 
 def test_search_by_amount_reports_truncated_results(
@@ -119,8 +121,8 @@ def test_refund_failure_is_attributed_to_the_provider(
     acme: Shop, stripe: SandboxControl, merchant_view: MerchantView
 ) -> None:
     order_id = acme.bought()
-    stripe.end_refund(acme.ask(order_id, "refund").json()["reference"], "failed")
-    acme.hear_all(stripe, "refund.failed")
+    stripe.end_refund(acme.order_action(order_id, "refund").json()["reference"], "failed")
+    acme.post_events(stripe, "refund.failed")
 
     _, _, history = merchant_view.see(order_id).rpartition("Refund of 35.00 USD failed")
 
@@ -130,13 +132,13 @@ def test_refund_failure_is_attributed_to_the_provider(
 def test_manual_resolution_offers_only_the_valid_outcome(
     acme: Shop, stripe: SandboxControl
 ) -> None:
-    order_id, operation = lost(acme, stripe, "refund", "drop_after")
-    finance, path = staff_of("finance"), settle_page(operation)
+    order_id, operation = unknown_operation(acme, stripe, "refund", "drop_after")
+    finance, path = staff_of("finance"), resolve_path(operation)
 
     page = finance.see(path)
     [verdict] = OPTION.findall(page)
     [reference] = re.findall(r"Provider ID: (\w+)", page)
-    settled = finance.do(path, verdict=verdict, reference=reference, reason=FINDING)
+    settled = finance.do(path, verdict=verdict, reference=reference, reason=EVIDENCE)
 
     assert "“Failed” is not possible:" in page
     assert "was marked as succeeded." in settled
@@ -165,6 +167,6 @@ def test_support_needs_approval_without_a_limit_in_the_currency(acme: Shop) -> N
         return re.findall(r">((?:Ask finance to r|R)efund)</a>", page)
 
     assert refund_links(in_dollars) == ["Ask finance to refund"]
-    limit(acme, 1000)
+    set_support_limit(acme, 1000)
     assert refund_links(in_dollars) == ["Refund"]
     assert refund_links(in_euros) == ["Ask finance to refund"]

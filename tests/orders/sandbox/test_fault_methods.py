@@ -8,7 +8,7 @@ import pytest
 import stripe
 
 from orders.sandbox.client import SandboxControl
-from tests.giving_up import giving_up
+from tests.client_timeout import client_timeout
 from tests.orders.sandbox.server import StripeAccount
 
 # (payment method, HTTP status or None for no response, charges created)
@@ -35,7 +35,10 @@ class TestUnknownOutcome:
         status: int | None,
         expected_charges: int,
     ) -> None:
-        with giving_up(control, stripe_account.key), pytest.raises(stripe.StripeError) as caught:
+        with (
+            client_timeout(control, stripe_account.key),
+            pytest.raises(stripe.StripeError) as caught,
+        ):
             stripe_account.pay(key="k", payment_method=method, metadata={"sarvex_operation": "op"})
 
         assert caught.value.http_status == status
@@ -50,7 +53,7 @@ class TestUnknownOutcome:
     def test_is_resolved_by_a_retry_with_the_same_key(
         self, stripe_account: StripeAccount, control: SandboxControl, method: str
     ) -> None:
-        with giving_up(control, stripe_account.key), pytest.raises(stripe.StripeError):
+        with client_timeout(control, stripe_account.key), pytest.raises(stripe.StripeError):
             stripe_account.pay(key="k", payment_method=method)
 
         assert stripe_account.pay(key="k", payment_method=method).status == "succeeded"

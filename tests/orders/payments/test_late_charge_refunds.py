@@ -8,8 +8,8 @@ import pytest
 
 from orders.models import Operation
 from orders.sandbox.client import SandboxControl
-from tests.orders.api.late_money import deliver, give_up, strayed
-from tests.orders.payments.outcomes.test_money_in_doubt import held
+from tests.orders.api.late_money import deliver, fail_as_not_sent, make_late_charge
+from tests.orders.payments.outcomes.test_unresolved_payments import held
 from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
 from tests.threads import Threads
@@ -22,13 +22,13 @@ DECLINED = "pm_card_visa_chargeDeclined"
 def refund_in_dashboard(shop: Shop, stripe: SandboxControl, payment: str) -> str:
     """Refund a payment at the provider, deliver its events, and return the refund's id."""
     refund: str = stripe.dashboard_refund(payment, account=shop.account)["id"]
-    shop.hear_all(stripe)
+    shop.post_events(stripe)
     return refund
 
 
 class TestRefundedLateCharge:
     def test_releases_its_checkout(self, acme: Shop, stripe: SandboxControl) -> None:
-        checkout, _, payment = strayed(acme, stripe)
+        checkout, _, payment = make_late_charge(acme, stripe)
         assert acme.complete(checkout, new_key()).json()["code"] == "checkout_in_progress"
 
         refund_in_dashboard(acme, stripe, payment)
@@ -38,10 +38,10 @@ class TestRefundedLateCharge:
     def test_holds_its_checkout_again_if_the_refund_fails(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        checkout, _, payment = strayed(acme, stripe)
+        checkout, _, payment = make_late_charge(acme, stripe)
         refund = refund_in_dashboard(acme, stripe, payment)
         stripe.end_refund(refund, "failed")
-        acme.hear_all(stripe, "refund.failed", "refund.updated", "charge.refund.updated")
+        acme.post_events(stripe, "refund.failed", "refund.updated", "charge.refund.updated")
 
         other = acme.complete(checkout, new_key())
 
@@ -53,7 +53,7 @@ class TestRefundedLateCharge:
         key, other = new_key(), new_key()
         with Threads(1) as pool:
             checkout, sent, release = held(pool, acme, stripe, key, "before")
-            give_up(acme, key)
+            fail_as_not_sent(acme, key)
             stripe.fault("drop_after", account=acme.account, method="POST")
             assert acme.complete(checkout, other, DECLINED).status == 202
             release()
@@ -66,7 +66,7 @@ class TestRefundedLateCharge:
         assert acme.complete(checkout, new_key()).status == 200
 
     def test_returns_a_refunded_order_on_retry(self, acme: Shop, stripe: SandboxControl) -> None:
-        checkout, key, payment = strayed(acme, stripe)
+        checkout, key, payment = make_late_charge(acme, stripe)
         refund_in_dashboard(acme, stripe, payment)
 
         deliver(acme, key)
@@ -85,11 +85,11 @@ class TestRefundBeforeTheOrderExists:
             checkout, sent, release = held(pool, acme, stripe, key, "after")
             intent = self.intent_of(stripe, acme)
             stripe.dashboard_refund(intent, 1000, account=acme.account)
-            [early] = acme.hear_all(stripe, "refund.created")
+            [early] = acme.post_events(stripe, "refund.created")
             release()
             response = sent.result(PATIENCE)
 
-        [late] = acme.hear_all(stripe, "refund.created")
+        [late] = acme.post_events(stripe, "refund.created")
 
         assert (early.status, response.status, late.status) == (200, 200, 200)
         [order] = acme.orders(checkout_session_id=checkout)
@@ -103,12 +103,12 @@ class TestRefundBeforeTheOrderExists:
             checkout, sent, release = held(pool, acme, stripe, key, "after")
             stripe.dashboard_refund(self.intent_of(stripe, acme), 1000, account=acme.account)
             stripe.fault("error_before", status=500, account=acme.account, method="GET", times=9)
-            [early] = acme.hear_all(stripe, "refund.created")
+            [early] = acme.post_events(stripe, "refund.created")
             stripe.clear_faults()
             release()
             sent.result(PATIENCE)
 
-        acme.take_up_events()
+        acme.apply_due_events()
 
         assert early.status == 200
         [order] = acme.orders(checkout_session_id=checkout)

@@ -6,7 +6,7 @@ import pytest
 
 from idempotency.models import OutboxEvent
 from orders.sandbox.client import SandboxControl
-from tests.orders.admin.test_settling_by_hand import FINDING, settle_page
+from tests.orders.admin.test_manual_resolution import EVIDENCE, resolve_path
 from tests.people import Person
 from tests.shop import Shop
 
@@ -17,12 +17,12 @@ class TestPendingRefundInAFormerAccount:
         self, acme: Shop, stripe: SandboxControl, finance: Person, verdict: str, refunded: int
     ) -> None:
         order_id = acme.bought("pm_card_pendingRefund")
-        operation = acme.ask(order_id, "refund", {"amount": 1000}).json()
-        acme.charge_through("sk_test_another")
+        operation = acme.order_action(order_id, "refund", {"amount": 1000}).json()
+        acme.set_stripe_key("sk_test_another")
         acme.let_time_pass(100)
-        path = settle_page(operation)
+        path = resolve_path(operation)
 
-        form = finance.form(path, verdict=verdict, reference="", reason=FINDING)
+        form = finance.form(path, verdict=verdict, reference="", reason=EVIDENCE)
         response = finance.send(path, form)
 
         assert response.status_code == 200

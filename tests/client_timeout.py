@@ -18,7 +18,9 @@ SHORT_TIMEOUT = 0.01  # seconds
 
 
 @contextmanager
-def giving_up(control: SandboxControl, account: str, handler: str = "stripe") -> Iterator[None]:
+def client_timeout(
+    control: SandboxControl, account: str, handler: str = "stripe"
+) -> Iterator[None]:
     """Time out the first request of an account that the simulator delays.
 
     Other requests keep their normal timeout.

@@ -10,7 +10,7 @@ import requests
 
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import make_intent
-from tests.orders.api.problems import why
+from tests.orders.api.problems import unknown_reason
 from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
 
@@ -41,7 +41,7 @@ class TestResponseAboutAnotherOperation:
         swapped = acme.complete(checkout, key)
         resolved = acme.complete(checkout, key)
 
-        assert why(swapped) == "other_payment"
+        assert unknown_reason(swapped) == "other_payment"
         assert resolved.status == 200
         assert resolved.json()["payment"]["reference"] != other_payment["id"]
         assert stripe.summary(acme.account).charges == 2
@@ -56,7 +56,7 @@ class TestResponseAboutAnotherOperation:
         }
         self.respond_with(acme, stripe, {"error": declined}, method="POST", status=402)
 
-        assert why(acme.complete(checkout, key)) == "other_payment"
+        assert unknown_reason(acme.complete(checkout, key)) == "other_payment"
         assert acme.complete(checkout, key).status == 200
 
     @pytest.mark.parametrize("verb", ["capture", "void"])
@@ -71,30 +71,30 @@ class TestResponseAboutAnotherOperation:
         other_payment["status"] = "succeeded" if verb == "capture" else "canceled"
         self.respond_with(acme, stripe, other_payment, method="POST", status=200)
 
-        assert acme.ask(order, verb, {}, key=key).status == 202
-        assert acme.ask(order, verb, {}, key=key).status == 200
+        assert acme.order_action(order, verb, {}, key=key).status == 202
+        assert acme.order_action(order, verb, {}, key=key).status == 200
 
     def test_does_not_settle_a_refund(self, acme: Shop, stripe: SandboxControl) -> None:
         first, second = acme.bought(), acme.bought()
-        assert acme.ask(first, "refund", {"amount": 1000}).status == 200
+        assert acme.order_action(first, "refund", {"amount": 1000}).status == 200
         [other_refund] = requests.get(
             f"{stripe.base_url}/v1/refunds", auth=(acme.account, ""), timeout=PATIENCE
         ).json()["data"]
         key = new_key()
         self.respond_with(acme, stripe, other_refund, method="POST", status=200)
 
-        swapped = acme.ask(second, "refund", {"amount": 1000}, key=key)
-        resolved = acme.ask(second, "refund", {"amount": 1000}, key=key)
+        swapped = acme.order_action(second, "refund", {"amount": 1000}, key=key)
+        resolved = acme.order_action(second, "refund", {"amount": 1000}, key=key)
 
-        assert (why(swapped), resolved.status) == ("other_payment", 200)
+        assert (unknown_reason(swapped), resolved.status) == ("other_payment", 200)
         assert resolved.json()["reference"] != other_refund["id"]
 
     def test_does_not_settle_a_look_up(self, acme: Shop, stripe: SandboxControl) -> None:
         order, key = acme.bought(capture="manual"), new_key()
         stripe.fault("drop_after", account=acme.account, method="POST")
-        acme.ask(order, "void", {}, key=key)
+        acme.order_action(order, "void", {}, key=key)
         other_payment = {**self.other_payment(acme, stripe), "status": "succeeded"}
         self.respond_with(acme, stripe, other_payment, method="GET", status=200)
 
-        assert acme.ask(order, "void", {}, key=key).status == 202
-        assert acme.ask(order, "void", {}, key=key).status == 200
+        assert acme.order_action(order, "void", {}, key=key).status == 202
+        assert acme.order_action(order, "void", {}, key=key).status == 200

@@ -28,7 +28,7 @@ class TestEventForAChargeThatLookUpsDoNotFind:
         checkout, key = lost(acme, stripe)
         charge = Operation.objects.filter(idempotency_key=key)
         charge.update(looking_until=database_now() + timedelta(minutes=1))
-        acme.hear_all(stripe, kind)
+        acme.post_events(stripe, kind)
         charge.update(looking_until=None)
         stripe.fault("error_before", account=acme.account, method="GET", status=200, body=NOTHING)
 
@@ -50,7 +50,9 @@ class TestEventForAChargeThatLookUpsDoNotFind:
             "id": "ch_1",
             "metadata": {"sarvex_operation": charge.id},
         }
-        rival.hear({"id": "evt_1", "type": "charge.succeeded", "data": {"object": event_object}})
+        rival.post_event(
+            {"id": "evt_1", "type": "charge.succeeded", "data": {"object": event_object}}
+        )
 
         assert acme.complete(checkout, key).status == 200
 
@@ -63,7 +65,7 @@ class TestEventForALostPurchase:
         order_id = acme.complete(checkout, key).json()["order_id"]
         lose_purchase(checkout)
 
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
 
         assert acme.complete(checkout, new_key()).json()["code"] == "checkout_in_progress"
         assert acme.complete(checkout, key).json()["order_id"] == order_id
@@ -72,12 +74,12 @@ class TestEventForALostPurchase:
     def test_is_ignored_by_other_merchants_with_the_same_account(
         self, acme: Shop, rival: Shop, stripe: SandboxControl
     ) -> None:
-        rival.charge_through(acme.account)
+        rival.set_stripe_key(acme.account)
         acme.bought()
         requests_before = len(stripe.requests(account=acme.account))
 
         for event in stripe.events(acme.account):
-            assert rival.hear(event).status == 200
+            assert rival.post_event(event).status == 200
 
         assert len(stripe.requests(account=acme.account)) == requests_before
         assert rival.get("{m}/anomalies").json()["data"] == []
@@ -89,10 +91,10 @@ class TestEventAfterTheDatabaseClockWasSetBack:
         payment = acme.order(order_id)["payment"]["reference"]
         with settable_clock() as shift_clock:
             stripe.dashboard_refund(payment, 500, account=acme.account)
-            acme.hear_all(stripe, "refund.created")
+            acme.post_events(stripe, "refund.created")
             shift_clock(timedelta(minutes=-6))
             stripe.dashboard_refund(payment, 1000, account=acme.account)
-            acme.hear_all(stripe, "refund.created")
+            acme.post_events(stripe, "refund.created")
             order = acme.order(order_id)
 
         assert order["amount_refunded_externally"] == 1500
@@ -106,9 +108,9 @@ class TestEventForAnExternalPaymentThatNamesARejectedCharge:
 
         for _ in range(2):
             payment = make_intent(stripe, acme, refused["id"])
-            acme.hear_all(stripe)
+            acme.post_events(stripe)
             [anomaly] = acme.get("{m}/anomalies").json()["data"]
             assert payment in anomaly["detail"]
             stripe.dashboard_refund(payment, account=acme.account)
-            acme.hear_all(stripe)
+            acme.post_events(stripe)
             assert acme.get("{m}/anomalies").json()["data"] == []

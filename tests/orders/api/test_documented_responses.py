@@ -46,14 +46,14 @@ def exercise_orders(shop: Shop, stripe: SandboxControl) -> None:
     buyer = {"email": "ada@example.com"}
     order, _likely_duplicate = shop.bought(buyer=buyer), shop.bought(buyer=buyer)
     for verb in ("confirm", "ship", "refund"):
-        shop.ask(order, verb)
-    shop.ask(order, "shipping", {"carrier": "UPS"})
-    shop.ask(reduced := shop.bought(), "refund", {"amount": 100})
-    shop.ask(reduced, "assign", {"goodwill": True})
+        shop.order_action(order, verb)
+    shop.order_action(order, "shipping", {"carrier": "UPS"})
+    shop.order_action(reduced := shop.bought(), "refund", {"amount": 100})
+    shop.order_action(reduced, "assign", {"goodwill": True})
     for verb in ("capture", "void"):
-        shop.ask(shop.bought(capture="manual"), verb)
-        shop.ask(shop.bought(capture="manual"), verb, headers=LATER)
-    refund = shop.ask(shop.bought(), "refund", headers=LATER).json()["id"]
+        shop.order_action(shop.bought(capture="manual"), verb)
+        shop.order_action(shop.bought(capture="manual"), verb, headers=LATER)
+    refund = shop.order_action(shop.bought(), "refund", headers=LATER).json()["id"]
     shop.call("POST", f"/merchants/{shop.id}/operations/{refund}/cancel", role="merchant")
     shop.call("POST", f"/merchants/{shop.id}/operations/{refund}/look-up", role="operator")
     challenge = f"/merchants/{shop.id}/operations/{HandOff(shop).operation['id']}"
@@ -63,7 +63,7 @@ def exercise_orders(shop: Shop, stripe: SandboxControl) -> None:
     shop.get(f"{{m}}/purchases/{order}")
     for path in (f"orders/{order}", f"orders/{order}/evidence", f"operations/{refund}"):
         shop.get(f"{{m}}/{path}")
-    shop.hear_all(stripe)
+    shop.post_events(stripe)
     for path in ("orders", "operations", "mutations", "anomalies"):
         assert shop.get(f"{{m}}/{path}").json()["data"], path
 
@@ -76,8 +76,8 @@ def exercise_requests(shop: Shop, stripe: SandboxControl) -> None:
     current(shop, request)
     shop.get(f"{{m}}/orders/{order}/requests")
     decide(shop, request, "decline")
-    shop.ask(order, "confirm")
-    shop.ask(order, "ship")
+    shop.order_action(order, "confirm")
+    shop.order_action(order, "ship")
     decide(shop, requested(shop, order, 1), "approve")
     decide(shop, requested(shop, shop.bought()), "accept")
     unknown = requested(shop, shop.bought())

@@ -14,15 +14,15 @@ from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.people import Person
 from tests.shop import Shop, new_key
 
-FINDING = "The dashboard shows it"
+EVIDENCE = "The dashboard shows it"
 
 
-def settle_page(operation: dict[str, Any]) -> str:
+def resolve_path(operation: dict[str, Any]) -> str:
     """Return the path of an operation's manual resolution form."""
     return f"/admin/orders/operation/{operation['id']}/settle/"
 
 
-def lost(
+def unknown_operation(
     shop: Shop,
     stripe: SandboxControl,
     operation_type: str,
@@ -34,13 +34,13 @@ def lost(
     """Create an order and an operation with an unknown outcome. Return the ID and the operation."""
     order_id = shop.bought(capture=capture)
     stripe.fault(action, account=shop.account, method="POST")
-    response = shop.ask(order_id, operation_type, body)
+    response = shop.order_action(order_id, operation_type, body)
     assert response.status == 202
     operation: dict[str, Any] = response.json()
     return order_id, operation
 
 
-def mute(shop: Shop, stripe: SandboxControl) -> None:
+def fail_look_ups(shop: Shop, stripe: SandboxControl) -> None:
     """Make every provider look-up fail."""
     stripe.fault("error_before", account=shop.account, method="GET", status=500, times=None)
 
@@ -49,11 +49,11 @@ class TestManualResolution:
     def test_rejects_failure_if_the_provider_reports_success(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
-        order_id, operation = lost(acme, stripe, "refund", "drop_after")
-        path = settle_page(operation)
+        order_id, operation = unknown_operation(acme, stripe, "refund", "drop_after")
+        path = resolve_path(operation)
 
         response = finance.send(
-            path, finance.form(path, verdict="failed", reference="", reason=FINDING)
+            path, finance.form(path, verdict="failed", reference="", reason=EVIDENCE)
         )
 
         assert response.status_code == 409
@@ -70,11 +70,11 @@ class TestManualResolution:
     def test_rejects_an_unknown_provider_id(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
-        order_id, operation = lost(acme, stripe, "refund")
-        path = settle_page(operation)
+        order_id, operation = unknown_operation(acme, stripe, "refund")
+        path = resolve_path(operation)
 
         response = finance.send(
-            path, finance.form(path, verdict="succeeded", reference="re_1", reason=FINDING)
+            path, finance.form(path, verdict="succeeded", reference="re_1", reason=EVIDENCE)
         )
 
         assert response.status_code == 422
@@ -84,12 +84,12 @@ class TestManualResolution:
     def test_rejects_success_if_the_provider_reports_failure(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
-        order_id, operation = lost(acme, stripe, "void", capture="manual")
+        order_id, operation = unknown_operation(acme, stripe, "void", capture="manual")
         acme.let_time_pass(120)
-        path = settle_page(operation)
+        path = resolve_path(operation)
 
         response = finance.send(
-            path, finance.form(path, verdict="succeeded", reference="", reason=FINDING)
+            path, finance.form(path, verdict="succeeded", reference="", reason=EVIDENCE)
         )
 
         assert response.status_code == 409
@@ -101,12 +101,12 @@ class TestManualResolution:
         self, acme: Shop, stripe: SandboxControl, finance: Person, verdict: str
     ) -> None:
         order_id = acme.bought("pm_card_pendingRefund")
-        operation = acme.ask(order_id, "refund", {"amount": 1000}).json()
-        path = settle_page(operation)
+        operation = acme.order_action(order_id, "refund", {"amount": 1000}).json()
+        path = resolve_path(operation)
         page = finance.see(path)
 
         response = finance.send(
-            path, {"intent": "a" * 32, "verdict": verdict, "reference": "", "reason": FINDING}
+            path, {"intent": "a" * 32, "verdict": verdict, "reference": "", "reason": EVIDENCE}
         )
 
         assert 'name="verdict"' not in page
@@ -121,8 +121,8 @@ class TestManualResolution:
         stripe.fault("error_before", account=acme.account, method="POST")
         operation = acme.complete(checkout, key).json()
         payment_id = make_intent(stripe, acme, operation["id"], confirm=False)
-        path = settle_page(operation)
-        verdict = {"verdict": "succeeded", "reference": payment_id, "reason": FINDING}
+        path = resolve_path(operation)
+        verdict = {"verdict": "succeeded", "reference": payment_id, "reason": EVIDENCE}
 
         response = finance.send(path, {"intent": "a" * 32, **verdict})
 
@@ -134,14 +134,14 @@ class TestManualResolution:
     ) -> None:
         checkout, key = acme.checkout(), new_key()
         operation = acme.complete(checkout, key, "pm_sandbox_wrong_amount").json()
-        path = settle_page(operation)
+        path = resolve_path(operation)
         page = finance.see(path)
         assert "Amount there: 36.00 USD" in page
         assert "Refund or void it in full in the Stripe Dashboard" in page
         assert 'name="verdict"' not in page
 
         def mark_failed() -> int:
-            verdict = {"verdict": "failed", "reference": "", "reason": FINDING}
+            verdict = {"verdict": "failed", "reference": "", "reason": EVIDENCE}
             form = {"intent": secrets.token_hex(16), **verdict}
             status: int = finance.send(path, form).status_code
             return status
@@ -149,7 +149,7 @@ class TestManualResolution:
         early = mark_failed()
         stripe.dashboard_refund(operation["reference"], account=acme.account)
         late = mark_failed()
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
         reconciled(acme)
         deliver(acme, key)
 
@@ -160,11 +160,11 @@ class TestManualResolution:
     def test_rejects_failure_while_the_request_may_still_arrive(
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
-        order_id, operation = lost(acme, stripe, "refund", amount=1000)
-        path = settle_page(operation)
+        order_id, operation = unknown_operation(acme, stripe, "refund", amount=1000)
+        path = resolve_path(operation)
 
         response = finance.send(
-            path, finance.form(path, verdict="failed", reference="", reason=FINDING)
+            path, finance.form(path, verdict="failed", reference="", reason=EVIDENCE)
         )
 
         assert response.status_code == 409
@@ -177,34 +177,34 @@ class TestManualResolution:
         checkout, key = acme.checkout(), new_key()
         stripe.fault("drop_before", account=acme.account, method="POST")
         operation = acme.complete(checkout, key).json()
-        mute(acme, stripe)
-        path = settle_page(operation)
-        form = finance.form(path, verdict="failed", reference="", reason=FINDING)
+        fail_look_ups(acme, stripe)
+        path = resolve_path(operation)
+        form = finance.form(path, verdict="failed", reference="", reason=EVIDENCE)
 
         early, other = finance.send(path, form), acme.complete(checkout, new_key())
         acme.let_time_pass(63)
-        late = finance.do(path, verdict="failed", reference="", reason=FINDING)
+        late = finance.do(path, verdict="failed", reference="", reason=EVIDENCE)
 
         assert (early.status_code, other.json()["code"]) == (409, "checkout_in_progress")
         assert "was marked as failed" in late
 
     def test_requires_a_provider_id_and_keeps_the_input(self, acme, stripe, finance):
-        order_id, operation = lost(acme, stripe, "refund")
-        mute(acme, stripe)
-        path = settle_page(operation)
+        order_id, operation = unknown_operation(acme, stripe, "refund")
+        fail_look_ups(acme, stripe)
+        path = resolve_path(operation)
         for reference, error in [
             ("", "Give the provider"),
             ("pi_1", "begins with re_"),
             ("1", "begins with re_"),
         ]:
-            form = finance.form(path, verdict="succeeded", reference=reference, reason=FINDING)
+            form = finance.form(path, verdict="succeeded", reference=reference, reason=EVIDENCE)
 
             response = finance.send(path, form)
 
             page = response.text
             assert response.status_code == 422
             assert error in page
-            assert FINDING in page
+            assert EVIDENCE in page
             assert form["intent"] in page
             assert acme.operations(order_id=order_id)[0]["status"] == "indeterminate"
 
@@ -212,14 +212,14 @@ class TestManualResolution:
         self, acme: Shop, stripe: SandboxControl, finance: Person
     ) -> None:
         earlier = acme.bought()
-        acme.ask(earlier, "refund")
+        acme.order_action(earlier, "refund")
         used = acme.operations(order_id=earlier)[0]["reference"]
-        _, operation = lost(acme, stripe, "refund")
-        mute(acme, stripe)
-        path = settle_page(operation)
+        _, operation = unknown_operation(acme, stripe, "refund")
+        fail_look_ups(acme, stripe)
+        path = resolve_path(operation)
 
         response = finance.send(
-            path, finance.form(path, verdict="succeeded", reference=used, reason=FINDING)
+            path, finance.form(path, verdict="succeeded", reference=used, reason=EVIDENCE)
         )
 
         assert response.status_code == 422
@@ -231,11 +231,11 @@ class TestManualResolution:
         used = acme.order(acme.bought())["payment"]["reference"]
         stripe.fault("drop_before", account=acme.account, method="POST")
         operation = acme.complete(acme.checkout(), new_key()).json()
-        mute(acme, stripe)
-        path = settle_page(operation)
+        fail_look_ups(acme, stripe)
+        path = resolve_path(operation)
 
         response = finance.send(
-            path, finance.form(path, verdict="succeeded", reference=used, reason=FINDING)
+            path, finance.form(path, verdict="succeeded", reference=used, reason=EVIDENCE)
         )
 
         assert response.status_code == 422
@@ -248,11 +248,11 @@ class TestManualResolution:
         refund = stripe.dashboard_refund(
             acme.order(other)["payment"]["reference"], account=acme.account
         )
-        _, operation = lost(acme, stripe, "refund")
-        path = settle_page(operation)
+        _, operation = unknown_operation(acme, stripe, "refund")
+        path = resolve_path(operation)
 
         response = finance.send(
-            path, finance.form(path, verdict="succeeded", reference=refund["id"], reason=FINDING)
+            path, finance.form(path, verdict="succeeded", reference=refund["id"], reason=EVIDENCE)
         )
 
         assert response.status_code == 422
@@ -269,9 +269,9 @@ class TestManualResolution:
             for event in stripe.events(acme.account)
             if event["type"] == "payment_intent.succeeded"
         ]
-        mute(acme, stripe)
-        path = settle_page(operation)
-        form = finance.form(path, verdict="succeeded", reference=payment_id, reason=FINDING)
+        fail_look_ups(acme, stripe)
+        path = resolve_path(operation)
+        form = finance.form(path, verdict="succeeded", reference=payment_id, reason=EVIDENCE)
 
         pages = [finance.send(path, form).text for _ in range(2)]
 
@@ -288,8 +288,8 @@ class TestManualResolution:
         stripe.fault("drop_before", account=acme.account, method="POST")
         operation = acme.complete(checkout, key).json()
         acme.let_time_pass(63)
-        mute(acme, stripe)
-        path = settle_page(operation)
+        fail_look_ups(acme, stripe)
+        path = resolve_path(operation)
         reason = f"seen-{secrets.token_hex(4)}"
         finance.send(path, finance.form(path, verdict="failed", reference="", reason=reason))
 

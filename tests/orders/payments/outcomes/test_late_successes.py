@@ -14,12 +14,12 @@ from tests.orders.api.intents import make_intent
 from tests.orders.api.late_money import (
     accepted_again,
     deliver,
-    give_up,
+    fail_as_not_sent,
     let_days_pass,
-    strayed,
-    take_back,
+    make_late_charge,
+    post_cancel,
 )
-from tests.orders.payments.outcomes.test_money_in_doubt import held
+from tests.orders.payments.outcomes.test_unresolved_payments import held
 from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
 from tests.threads import Threads
@@ -34,7 +34,7 @@ class TestLateSuccess:
     def test_holds_its_checkout_against_other_keys(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        checkout, key, _ = strayed(acme, stripe)
+        checkout, key, _ = make_late_charge(acme, stripe)
 
         other = acme.complete(checkout, new_key())
         canceled = acme.call(
@@ -50,7 +50,7 @@ class TestLateSuccess:
     def test_is_recovered_by_its_own_key_however_late(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        checkout, key, reference = strayed(acme, stripe)
+        checkout, key, reference = make_late_charge(acme, stripe)
         let_days_pass(acme, stripe, 3)
 
         recovered = acme.complete(checkout, key)
@@ -67,7 +67,7 @@ class TestLateSuccess:
         assert acme.get("{m}/anomalies").json()["data"] == []
 
     def test_is_also_recovered_by_a_worker(self, acme: Shop, stripe: SandboxControl) -> None:
-        checkout, key, _ = strayed(acme, stripe)
+        checkout, key, _ = make_late_charge(acme, stripe)
         let_days_pass(acme, stripe, 3)
 
         accepted = acme.complete(checkout, key, headers={"Prefer": "respond-async"})
@@ -78,7 +78,7 @@ class TestLateSuccess:
         assert stripe.summary(acme.account).charges == 1
 
     def test_gets_its_order_without_a_retry(self, acme: Shop, stripe: SandboxControl) -> None:
-        checkout, key, reference = strayed(acme, stripe)
+        checkout, key, reference = make_late_charge(acme, stripe)
         let_days_pass(acme, stripe, 3)
 
         deliver(acme, key)
@@ -97,7 +97,7 @@ class TestLateSuccess:
         key = new_key()
         with Threads(1) as pool:
             checkout, sent, release = held(pool, acme, stripe, key, "before")
-            give_up(acme, key)
+            fail_as_not_sent(acme, key)
             stripe.fault("rate_limited", account=acme.account, method="POST")
             assert acme.complete(checkout, key).status == 503
             release()
@@ -113,8 +113,8 @@ class TestLateSuccess:
         checkout, key, first, again = accepted_again(acme, stripe)
         payment_id = make_intent(stripe, acme, first["id"])
 
-        [delivery] = acme.hear_all(stripe, "payment_intent.succeeded")
-        cancellation = take_back(acme, again)
+        [delivery] = acme.post_events(stripe, "payment_intent.succeeded")
+        cancellation = post_cancel(acme, again)
         submit.submit_accepted(again["id"])
 
         assert (delivery.status, cancellation.status) == (200, 409)
@@ -147,10 +147,10 @@ class TestLateSuccess:
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key, first, again = accepted_again(acme, stripe)
-        assert take_back(acme, again).status == 200
+        assert post_cancel(acme, again).status == 200
         payment_id = make_intent(stripe, acme, first["id"])
 
-        acme.hear_all(stripe, "payment_intent.succeeded")
+        acme.post_events(stripe, "payment_intent.succeeded")
         deliver(acme, key)
 
         [order] = acme.orders(checkout_session_id=checkout)
@@ -163,7 +163,7 @@ class TestLateSuccess:
         key = new_key()
         with Threads(1) as pool:
             checkout, sent, release = held(pool, acme, stripe, key, "before")
-            give_up(acme, key)
+            fail_as_not_sent(acme, key)
             other = acme.complete(checkout, new_key())
             release()
             sent.result(PATIENCE)
@@ -188,9 +188,9 @@ class TestLateSuccess:
         acme.complete(checkout, key, "pm_card_visa_chargeDeclined")
         other = acme.complete(checkout, new_key()).json()
         make_intent(stripe, acme, acme.operations(idempotency_key=key)[0]["id"])
-        acme.hear_all(stripe, "payment_intent.succeeded")
+        acme.post_events(stripe, "payment_intent.succeeded")
         stripe.expire(other["payment"]["reference"])
-        acme.hear_all(stripe, "payment_intent.canceled")
+        acme.post_events(stripe, "payment_intent.canceled")
 
         third = acme.complete(checkout, new_key())
 
@@ -212,7 +212,7 @@ class TestLateSuccess:
         make_intent(stripe, acme, acme.operations(idempotency_key=key)[0]["id"])
         stripe.expire(first["payment"]["reference"])
         for event in event_order:
-            acme.hear_all(stripe, f"payment_intent.{event}")
+            acme.post_events(stripe, f"payment_intent.{event}")
 
         other = acme.complete(checkout, new_key())
 
@@ -222,7 +222,7 @@ class TestLateSuccess:
     def test_is_not_sent_again_while_the_provider_cannot_be_read(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        checkout, key, _ = strayed(acme, stripe)
+        checkout, key, _ = make_late_charge(acme, stripe)
         let_days_pass(acme, stripe, 3)
         stripe.fault("error_before", status=500, account=acme.account, times=4)
 
@@ -241,7 +241,7 @@ class TestLateSuccess:
         key, other = new_key(), new_key()
         with Threads(1) as pool:
             checkout, sent, release = held(pool, acme, stripe, key, "before")
-            give_up(acme, key)
+            fail_as_not_sent(acme, key)
             stripe.fault("drop_before", account=acme.account, method="POST")
             assert acme.complete(checkout, other, "pm_card_visa_chargeDeclined").status == 202
             release()
@@ -263,13 +263,13 @@ class TestLateSuccess:
         checkout = acme.order(order_id)["checkout_session_id"]
         with Threads(1) as pool:
             stripe.gate(f"gate-{key}", when="before", account=acme.account, method="POST", times=1)
-            sent = pool.submit(acme.ask, order_id, "void", key=key)
+            sent = pool.submit(acme.order_action, order_id, "void", key=key)
             assert stripe.waiting_at(f"gate-{key}", at_least=1) == 1
-            give_up(acme, key)
+            fail_as_not_sent(acme, key)
             stripe.open_gate(f"gate-{key}")
             sent.result(PATIENCE)
 
-        acme.hear_all(stripe, "payment_intent.canceled")
+        acme.post_events(stripe, "payment_intent.canceled")
 
         assert acme.order(order_id)["status"] == "cancelled"
         assert acme.complete(checkout, new_key()).json()["code"] == "checkout_already_completed"
@@ -279,12 +279,12 @@ class TestLateSuccess:
     ) -> None:
         order_id, key = acme.bought(), new_key()
         self.refund_too_late(acme, stripe, order_id, key)
-        acme.hear_all(stripe, "refund.created", "charge.refunded")
+        acme.post_events(stripe, "refund.created", "charge.refunded")
         let_days_pass(acme, stripe, 3)
         elsewhere = acme.order(order_id)
-        assert acme.ask(order_id, "refund", {"amount": 500}).status == 200
+        assert acme.order_action(order_id, "refund", {"amount": 500}).status == 200
 
-        recovered = acme.ask(order_id, "refund", REFUND, key=key)
+        recovered = acme.order_action(order_id, "refund", REFUND, key=key)
 
         assert elsewhere["amount_refunded_externally"] == 2000
         assert recovered.status == 200
@@ -301,9 +301,9 @@ class TestLateSuccess:
         self.refund_too_late(acme, stripe, order_id, key)
         payment = acme.order(order_id)["payment"]["reference"]
         stripe.dispute(payment, amount=500, account=acme.account)
-        acme.hear_all(stripe)
+        acme.post_events(stripe)
 
-        recovered = acme.ask(order_id, "refund", REFUND, key=key)
+        recovered = acme.order_action(order_id, "refund", REFUND, key=key)
 
         assert recovered.status == 200
         assert acme.order(order_id)["amount_refunded"] == 2000
@@ -313,11 +313,11 @@ class TestLateSuccess:
     def test_of_a_pending_refund_holds_its_amount(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id, key = acme.bought("pm_card_pendingRefund"), new_key()
         self.refund_too_late(acme, stripe, order_id, key)
-        acme.hear_all(stripe, "refund.created")
+        acme.post_events(stripe, "refund.created")
         let_days_pass(acme, stripe, 3)
 
-        other = acme.ask(order_id, "refund", {"amount": 2000})
-        recovered = acme.ask(order_id, "refund", REFUND, key=key)
+        other = acme.order_action(order_id, "refund", {"amount": 2000})
+        recovered = acme.order_action(order_id, "refund", REFUND, key=key)
 
         assert other.json()["code"] == "refund_exceeds_captured"
         assert recovered.status == 202
@@ -327,9 +327,9 @@ class TestLateSuccess:
     def refund_too_late(self, shop: Shop, stripe: SandboxControl, order_id: str, key: str) -> None:
         with Threads(1) as pool:
             stripe.gate(f"gate-{key}", when="before", account=shop.account, method="POST", times=1)
-            sent = pool.submit(shop.ask, order_id, "refund", REFUND, key=key)
+            sent = pool.submit(shop.order_action, order_id, "refund", REFUND, key=key)
             assert stripe.waiting_at(f"gate-{key}", at_least=1) == 1
-            give_up(shop, key)
+            fail_as_not_sent(shop, key)
             stripe.open_gate(f"gate-{key}")
             assert sent.result(PATIENCE).status == 202
 
@@ -339,7 +339,7 @@ class TestLateSuccess:
         checkout, key = acme.checkout(), new_key()
         stripe.fault("drop_before", account=acme.account, method="POST")
         first = acme.complete(checkout, key).json()
-        give_up(acme, key)
+        fail_as_not_sent(acme, key)
         payment_id = make_intent(stripe, acme, first["id"])
         let_days_pass(acme, stripe, 3)
 
@@ -349,10 +349,10 @@ class TestLateSuccess:
         assert stripe.summary(acme.account).charges == 1
 
     def test_cannot_be_cancelled_during_recovery(self, acme: Shop, stripe: SandboxControl) -> None:
-        checkout, key, reference = strayed(acme, stripe)
+        checkout, key, reference = make_late_charge(acme, stripe)
         accepted = acme.complete(checkout, key, headers={"Prefer": "respond-async"}).json()
 
-        response = take_back(acme, accepted)
+        response = post_cancel(acme, accepted)
 
         assert (response.status, response.json()["code"]) == (409, "invalid_transition")
         assert reference in response.json()["detail"]
@@ -368,7 +368,7 @@ class TestLateSuccess:
         charge = acme.operations(order_id=order_id)[0]
         second = make_intent(stripe, acme, charge["id"])
 
-        responses = acme.hear_all(stripe, "payment_intent.succeeded")
+        responses = acme.post_events(stripe, "payment_intent.succeeded")
 
         assert {response.status for response in responses} == {200}
         [anomaly] = acme.get("{m}/anomalies").json()["data"]
@@ -383,12 +383,12 @@ class TestLateSuccess:
         checkout, key = acme.checkout(), new_key()
         stripe.fault("drop_before", account=acme.account, method="POST")
         acme.complete(checkout, key)
-        give_up(acme, key)
+        fail_as_not_sent(acme, key)
         operation = acme.operations(idempotency_key=key)[0]
         payment_id = make_intent(stripe, acme, operation["id"])
         stripe.dashboard_refund(payment_id, account=acme.account)
 
-        [delivery] = acme.hear_all(stripe, "refund.created")
+        [delivery] = acme.post_events(stripe, "refund.created")
         held_by = acme.complete(checkout, new_key()).json()
         deliver(acme, key)
 

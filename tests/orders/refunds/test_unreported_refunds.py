@@ -12,7 +12,7 @@ from orders.models import ExternalMovement, Operation
 from orders.payments import submit
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.late_money import deliver
-from tests.orders.api.rest.test_anomalies import listed
+from tests.orders.api.rest.test_anomalies import list_anomalies
 from tests.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
@@ -23,10 +23,10 @@ class TestUnreportedDashboardRefund:
         """The client retries before any event has reported the dashboard refund."""
         order_id, key = acme.bought(), new_key()
         stripe.fault("rate_limited", account=acme.account, path="/v1/refunds", method="POST")
-        assert acme.ask(order_id, "refund", {"amount": 1000}, key=key).status == 503
-        acme.refund_at_the_desk(stripe, order_id, 1000)
+        assert acme.order_action(order_id, "refund", {"amount": 1000}, key=key).status == 503
+        acme.refund_in_dashboard(stripe, order_id, 1000)
 
-        again = acme.ask(order_id, "refund", {"amount": 1000}, key=key)
+        again = acme.order_action(order_id, "refund", {"amount": 1000}, key=key)
 
         assert stripe.summary(acme.account).refunds == 1
         assert (again.status, again.json()["code"]) == (409, "invalid_transition")
@@ -36,9 +36,11 @@ class TestUnreportedDashboardRefund:
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = acme.bought()
-        acme.refund_at_the_desk(stripe, order_id, 1000)
+        acme.refund_in_dashboard(stripe, order_id, 1000)
 
-        response = acme.ask(order_id, "refund", {"amount": 1000, "expected_amount_refunded": 0})
+        response = acme.order_action(
+            order_id, "refund", {"amount": 1000, "expected_amount_refunded": 0}
+        )
 
         assert (response.status, response.json()["code"]) == (409, "amount_changed")
         assert stripe.summary(acme.account).refunds == 1
@@ -53,7 +55,9 @@ class TestUnreportedDashboardRefund:
         stripe.fault("drop_before", account=acme.account, method="GET", times=None)
         monkeypatch.setattr(clock_at(stripe.base_url), "_last_answer", None)
 
-        response = acme.ask(order_id, "refund", {"amount": 1000, "expected_amount_refunded": 0})
+        response = acme.order_action(
+            order_id, "refund", {"amount": 1000, "expected_amount_refunded": 0}
+        )
 
         assert response.status == 200
         assert len(stripe.requests(account=acme.account, method="GET", path=payment)) == 1
@@ -63,13 +67,13 @@ class TestUnreportedDashboardRefund:
     ) -> None:
         order_id, key = acme.bought(), new_key()
         stripe.fault("rate_limited", account=acme.account, path="/v1/refunds", method="POST")
-        assert acme.ask(order_id, "refund", {"amount": 1000}, key=key).status == 503
+        assert acme.order_action(order_id, "refund", {"amount": 1000}, key=key).status == 503
         sent = Operation.objects.filter(idempotency_key=key)
         sent.update(created_at=F("created_at") + timedelta(hours=1))
-        acme.refund_at_the_desk(stripe, order_id, 1000)
-        acme.hear_all(stripe, "refund.created")
+        acme.refund_in_dashboard(stripe, order_id, 1000)
+        acme.post_events(stripe, "refund.created")
 
-        again = acme.ask(order_id, "refund", {"amount": 1000}, key=key)
+        again = acme.order_action(order_id, "refund", {"amount": 1000}, key=key)
 
         assert (again.status, again.json()["code"]) == (409, "invalid_transition")
         assert stripe.summary(acme.account).refunds == 1
@@ -77,12 +81,12 @@ class TestUnreportedDashboardRefund:
     def test_stops_a_queued_refund(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id, key = acme.bought(), new_key()
         body, later = {"amount": 1000}, {"Prefer": "respond-async"}
-        accepted = acme.ask(order_id, "refund", body, key=key, headers=later).json()
-        acme.refund_at_the_desk(stripe, order_id, 1000)
-        acme.hear_all(stripe, "refund.created")
+        accepted = acme.order_action(order_id, "refund", body, key=key, headers=later).json()
+        acme.refund_in_dashboard(stripe, order_id, 1000)
+        acme.post_events(stripe, "refund.created")
 
         submit.submit_accepted(accepted["id"])
-        again = acme.ask(order_id, "refund", body, key=key)
+        again = acme.order_action(order_id, "refund", body, key=key)
 
         assert stripe.summary(acme.account).refunds == 1
         assert (again.status, again.json()["code"]) == (409, "invalid_transition")
@@ -93,17 +97,17 @@ class TestUnreportedDashboardRefund:
     ) -> None:
         order_id, key = acme.bought(), new_key()
         stripe.fault("drop_before", account=acme.account, path="/v1/refunds", method="POST")
-        assert acme.ask(order_id, "refund", {"amount": 1000}, key=key).status == 202
-        acme.refund_at_the_desk(stripe, order_id, 1000)
-        acme.hear_all(stripe, "refund.created")
-        doubtful = [anomaly["kind"] for anomaly in listed(acme)]
+        assert acme.order_action(order_id, "refund", {"amount": 1000}, key=key).status == 202
+        acme.refund_in_dashboard(stripe, order_id, 1000)
+        acme.post_events(stripe, "refund.created")
+        doubtful = [anomaly["kind"] for anomaly in list_anomalies(acme)]
         acme.let_time_pass(63)
 
-        assert acme.ask(order_id, "refund", {"amount": 1000}, key=key).status == 409
+        assert acme.order_action(order_id, "refund", {"amount": 1000}, key=key).status == 409
 
         assert doubtful == ["overlapping_refund"]
         assert ExternalMovement.objects.get(order_id=order_id).overlaps
-        assert listed(acme) == []
+        assert list_anomalies(acme) == []
 
 
 class TestARefundThatTheProviderRefuses:
@@ -113,9 +117,9 @@ class TestARefundThatTheProviderRefuses:
     ) -> None:
         """Otherwise the order would stay ready to ship until the nightly reconciliation."""
         order_id = acme.bought()
-        acme.refund_at_the_desk(stripe, order_id)
+        acme.refund_in_dashboard(stripe, order_id)
 
-        response = acme.ask(
+        response = acme.order_action(
             order_id, "refund", {"amount": amount} if amount else {}, key="refuse-me"
         )
         deliver(acme, "refuse-me")
@@ -131,17 +135,17 @@ class TestARefundUnderAKeyThatTheProviderRefuses:
         self, acme: Shop, stripe: SandboxControl, body: dict[str, int]
     ) -> None:
         order_id, key = acme.bought(), new_key()
-        acme.charge_through("sk_test_invalid")
+        acme.set_stripe_key("sk_test_invalid")
         responses = []
         for _ in range(3):
-            responses.append(acme.ask(order_id, "refund", body, key=key))
+            responses.append(acme.order_action(order_id, "refund", body, key=key))
             acme.let_time_pass(100)
-        acme.charge_through(acme.account)
+        acme.set_stripe_key(acme.account)
 
         assert [response.status for response in responses] == [502] * 3
         assert {response.json()["code"] for response in responses} == {
             "payment_handler_misconfigured"
         }
         assert {response.headers["Retry-After"] for response in responses} == {"60"}
-        assert acme.ask(order_id, "refund", body, key=key).status == 200
+        assert acme.order_action(order_id, "refund", body, key=key).status == 200
         assert stripe.summary(acme.account).refunds == 1
