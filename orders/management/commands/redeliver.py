@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from argparse import ArgumentTypeError
 from datetime import datetime
 from typing import Any
 
@@ -25,6 +26,15 @@ def a_time(text: str) -> datetime:
     return moment
 
 
+def _time_argument(text: str) -> datetime:
+    try:
+        return a_time(text)
+    except ValueError:
+        raise ArgumentTypeError(
+            f"{text!r} is not a time with a UTC offset, such as 2026-01-31T12:00:00Z"
+        ) from None
+
+
 class Command(BaseCommand):
     help = (
         "Redeliver events by id, or redeliver dead-lettered (parked) events, whose delivery"
@@ -45,7 +55,7 @@ class Command(BaseCommand):
         )
         parser.add_argument(
             "--since",
-            type=a_time,
+            type=_time_argument,
             metavar="TIME",
             help=("start time for --endpoint, such as 2026-01-31T12:00:00Z"),
         )

@@ -118,7 +118,7 @@ class TestInvalidArguments:
         assert run_command(*arguments) == f"refused: specify event ids, {ways}"
 
     def test_time_without_an_offset(self) -> None:
-        assert "invalid a_time value" in run_command(
+        assert "is not a time with a UTC offset" in run_command(
             "--endpoint=we_1", "--since=2026-01-31T12:00:00"
         )
 
