@@ -101,7 +101,7 @@ class Command(BaseCommand):
             self.stdout.write(f"{suspended} mandates are suspended until their owners resume them")
         self.stdout.write(
             f"{discrepancies['orphan_charge']} charges without an operation hold their checkouts;"
-            f" {discrepancies.total()} differences in all"
+            f" {discrepancies.total()} differences in total"
         )
         for lines in apply_pending():
             self._write(lines)
@@ -119,7 +119,7 @@ class Command(BaseCommand):
         logs, lines = logs_at(options["log"]), []
         if options["since"]:
             count = close_merchants(_time(options["since"]), actor=ACTOR, now=timezone.now())
-            lines.append(f"{count} merchants move no money until they are compared")
+            lines.append(f"payments are paused for {count} merchants until they are reconciled")
             if not replay_cache.forget_all():
                 lines.append(
                     "Redis did not respond: flush it, or it may replay responses that the"

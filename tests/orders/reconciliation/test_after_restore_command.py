@@ -38,6 +38,7 @@ class TestAfterARestore:
         assert acme.id not in error
         assert re.search(rf"{acme.id}: LOOK orphan_charge {order['payment']['reference']}", output)
         assert f"{acme.id}: open" in output
+        assert "differences in total" in output
         assert acme.complete(checkout, new_key()).json()["code"] == "checkout_in_progress"
         assert acme.complete(checkout, key).json()["order_id"] == order["order_id"]
         assert acme.complete(fresh, new_key()).status == 200
