@@ -41,9 +41,9 @@ def _checks() -> dict[str, list[str | Path]]:
 
 def _passes(name: str, command: list[str | Path]) -> bool:
     """Run one check; its output is shown when it fails."""
-    began = time.monotonic()
+    started = time.monotonic()
     development = os.environ | {"SARVEX_INSECURE_HTTP": "1"}  # which needs no SECRET_KEY
-    environment = _like_production() if name == "deploy" else development
+    environment = _production_environment() if name == "deploy" else development
     result = subprocess.run(
         command,
         cwd=CHECKOUT,
@@ -55,13 +55,13 @@ def _passes(name: str, command: list[str | Path]) -> bool:
         check=False,
     )
     passed = result.returncode == 0
-    summary = f"lint: {name}: {'ok' if passed else 'FAILED'} ({time.monotonic() - began:.1f} s)\n"
+    summary = f"lint: {name}: {'ok' if passed else 'FAILED'} ({time.monotonic() - started:.1f} s)\n"
     sys.stdout.write(summary if passed else f"{summary}{result.stdout}\n")  # one write per thread
     return passed
 
 
-def _like_production() -> dict[str, str]:
-    """The environment of a deployment: nothing of this machine's, secrets and addresses given."""
+def _production_environment() -> dict[str, str]:
+    """Return a production environment with dummy secrets and URLs, ignoring local settings."""
     return {
         "PATH": os.environ.get("PATH", os.defpath),
         "SARVEX_HOME": tempfile.gettempdir(),

@@ -1,4 +1,4 @@
-"""The schemas of the API's objects, made from the declarations that render them."""
+"""JSON schemas of the API's objects, derived from their `Document` classes."""
 
 from __future__ import annotations
 
@@ -24,12 +24,10 @@ _BASIC: dict[Any, Schema] = {
 
 
 def name_of(document: type[Document]) -> str:
-    """Return what a document is called in the OpenAPI document."""
     return document.__name__.removesuffix("Document")
 
 
 def reference(document: type[Document]) -> Schema:
-    """Return a reference to a document's schema."""
     return {"$ref": f"{SCHEMAS}{name_of(document)}"}
 
 
@@ -39,7 +37,7 @@ def page_of(document: type[Document]) -> Schema:
 
 
 def schema_of(type_: Any) -> Schema:
-    """Return the schema of a member's type."""
+    """Return the schema of a field's type."""
     if get_origin(type_) is Annotated:
         return _annotated(*get_args(type_))
     if is_document(type_):
@@ -57,7 +55,7 @@ def schema_of(type_: Any) -> Schema:
     if get_origin(type_) is dict:
         return {"type": "object", "additionalProperties": schema_of(get_args(type_)[1]) or True}
     if get_args(type_):
-        return _union([schema_of(one) for one in get_args(type_)])
+        return _union([schema_of(variant) for variant in get_args(type_)])
     return _BASIC[type_]
 
 
@@ -79,7 +77,7 @@ def _union(schemas: list[Schema]) -> Schema:
 
 
 def object_schema(document: type[Document]) -> Schema:
-    """Return the schema of a document. Members may be added: readers ignore unknown ones."""
+    """Allow unknown fields, because later releases may add some."""
     return {
         "type": "object",
         "description": document.__doc__,
@@ -89,7 +87,7 @@ def object_schema(document: type[Document]) -> Schema:
 
 
 def _name_of_choices(choices: type[Enum]) -> str:
-    """Return what a model's choices are called: `Order.Status` is OrderStatus."""
+    """Return the schema name of an enum: `Order.Status` becomes OrderStatus."""
     return choices.__qualname__.replace(".", "")
 
 
@@ -112,17 +110,17 @@ def _page_schema(document: type[Document]) -> Schema:
 def describe_documents(result: Schema, **_: Any) -> Schema:
     """Add the schemas of all documents, and of their pages, that the OpenAPI document refers to."""
     schemas = result["components"]["schemas"]
-    ours = _all_schemas()
+    available = _all_schemas()
     missing = _references(result) - schemas.keys()
     while missing:
-        schemas.update({name: ours[name] for name in missing})
-        missing = set().union(*(_references(ours[name]) for name in missing)) - schemas.keys()
+        schemas.update({name: available[name] for name in missing})
+        missing = set().union(*(_references(available[name]) for name in missing)) - schemas.keys()
     result["components"]["schemas"] = dict(sorted(schemas.items()))
     return result
 
 
 def _all_schemas() -> dict[str, Schema]:
-    """Return the schema of each document, of its page, and of the choices of its members."""
+    """Return the schemas of all documents, their pages and their enums."""
     schemas = {}
     for document in _all_documents(Document):
         schemas[name_of(document)] = object_schema(document)

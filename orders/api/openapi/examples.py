@@ -1,6 +1,6 @@
-"""One purchase from its basket to its refund, as the examples of the OpenAPI document.
+"""OpenAPI examples that follow one purchase from checkout to refund.
 
-The rows are never saved; what renders them is what renders every answer.
+The model instances are never saved. They are rendered by the same code as real responses.
 """
 
 from __future__ import annotations
@@ -58,7 +58,7 @@ _BASKET: dict[str, Any] = {
     "metadata": {"merchant_order_id": "1001"},
 }
 
-# --- What is sent -------------------------------------------------------------------------------
+# --- Requests ------------------------------------------------------------------------------------
 
 CREATE_CHECKOUT = _BASKET
 UPDATE_CHECKOUT = {"line_items": [{"sku": "TEE-M", "quantity": 2}], "shipping_option": "standard"}
@@ -83,7 +83,7 @@ _checkout = CheckoutSession(
 
 
 def _order(**changes: Any) -> Order:
-    facts = {
+    fields = {
         "status": Order.Status.CONFIRMED,
         "payment_status": Order.Payment.CAPTURED,
         "amount_captured": 3500,
@@ -105,11 +105,11 @@ def _order(**changes: Any) -> Order:
         metadata=_BASKET["metadata"],
         created_at=AT + 5 * _SECOND,
         updated_at=AT + 5 * _SECOND,
-        **facts,
+        **fields,
     )
 
 
-def _operation(type_: str, status: str, **facts: Any) -> Operation:
+def _operation(type_: str, status: str, **fields: Any) -> Operation:
     is_charge = type_ == Operation.Type.CHARGE
     key = _KEY if is_charge else f"order-1001-{type_}-1"
     return Operation(
@@ -128,13 +128,13 @@ def _operation(type_: str, status: str, **facts: Any) -> Operation:
             "created_at": AT + 4 * _SECOND,
             "submitted_at": AT + 4 * _SECOND,
             "settled_at": AT + 5 * _SECOND if status in Operation.FINAL else None,
-            **facts,
+            **fields,
         }
     )
 
 
-_no_answer = {"error_code": "no_answer", "error_message": "No response was received from Stripe."}
-_charge = _operation("charge", "indeterminate", **_no_answer)
+_no_response = {"error_code": "no_answer", "error_message": "No response was received from Stripe."}
+_charge = _operation("charge", "indeterminate", **_no_response)
 _declined = _operation(
     "charge", "failed", error_code="card_declined", error_message="Your card was declined."
 )
@@ -147,7 +147,7 @@ _refund = _operation(
 )
 _refunded_order = _order(amount_refunded=500, payment_status=Order.Payment.PARTIALLY_REFUNDED)
 
-# --- What is answered ---------------------------------------------------------------------------
+# --- Responses -----------------------------------------------------------------------------------
 
 OPEN_CHECKOUT = {
     **checkout_document(_checkout, now=AT),
@@ -208,7 +208,9 @@ CANCELLED = operation_and_order_document(
 
 def under_way(type_: str) -> Example:
     """Return a capture, void or refund whose outcome is not known yet."""
-    return operation_and_order_document(_operation(type_, "indeterminate", **_no_answer), _order())
+    return operation_and_order_document(
+        _operation(type_, "indeterminate", **_no_response), _order()
+    )
 
 
 MUTATION = mutation_document(
@@ -264,9 +266,9 @@ KEY = IdempotencyKeyDocument.of(
 
 
 def problem_example(code: str) -> Example:
-    """Return a problem document with a code, and with the members that come with it."""
-    detail, members = _PROBLEMS.get(code, ("", {}))
-    example: Example = orjson.loads(problem(code, detail, request_id=_REQUEST_ID, **members))
+    """Return an example problem document for an error code, with its extra fields."""
+    detail, fields = _PROBLEMS.get(code, ("", {}))
+    example: Example = orjson.loads(problem(code, detail, request_id=_REQUEST_ID, **fields))
     return {**example, "detail": detail or f"{example['title']}."}
 
 

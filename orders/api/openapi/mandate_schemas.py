@@ -1,4 +1,4 @@
-"""The OpenAPI descriptions of the mandate routes, and what other spending routes share."""
+"""The OpenAPI descriptions of the mandate routes, and parameters shared by spending routes."""
 
 from __future__ import annotations
 

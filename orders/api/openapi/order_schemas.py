@@ -1,4 +1,4 @@
-"""What the OpenAPI document says of orders: how they are read, and the verbs on them."""
+"""The OpenAPI descriptions of the order routes."""
 
 from __future__ import annotations
 
@@ -83,7 +83,7 @@ READ_EVIDENCE: dict[str, Any] = {
 _CODES = ("idempotency_key_missing", "invalid_transition", *WITH_A_KEY, *WITH_A_BODY)
 
 
-def _verb(
+def _action(
     name: str,
     summary: str,
     *,
@@ -93,7 +93,7 @@ def _verb(
     order: Any,
     codes: tuple[str, ...] = (),
 ) -> dict[str, Any]:
-    """Return what is said of a verb that moves no money."""
+    """Describe an order action that moves no money."""
     return {
         "operation_id": name,
         "summary": summary,
@@ -107,7 +107,7 @@ def _verb(
     }
 
 
-def _money_verb(
+def _payment_action(
     name: str,
     summary: str,
     *,
@@ -120,7 +120,7 @@ def _money_verb(
     declined: str = "",
     document: Any = OperationWithOrderDocument,
 ) -> dict[str, Any]:
-    """Return what is said of a verb that moves money."""
+    """Describe a capture, void or refund."""
     return {
         "operation_id": name,
         "summary": summary,
@@ -151,7 +151,7 @@ def _money_verb(
     }
 
 
-CONFIRM_ORDER = _verb(
+CONFIRM_ORDER = _action(
     "confirmOrder",
     "Confirm an order",
     description="Confirms a `created` order whose payment has been captured.",
@@ -160,7 +160,7 @@ CONFIRM_ORDER = _verb(
     order=examples.ORDER,
     codes=("operation_in_progress",),
 )
-SHIP_ORDER = _verb(
+SHIP_ORDER = _action(
     "shipOrder",
     "Mark an order as shipped",
     description=(
@@ -172,7 +172,7 @@ SHIP_ORDER = _verb(
     order=examples.SHIPPED_ORDER,
     codes=("operation_in_progress",),
 )
-UPDATE_SHIPPING = _verb(
+UPDATE_SHIPPING = _action(
     "updateOrderShipping",
     "Correct an order's shipping details",
     description=(
@@ -184,7 +184,7 @@ UPDATE_SHIPPING = _verb(
     example=examples.SHIP,
     order=examples.SHIPPED_ORDER,
 )
-CAPTURE_ORDER = _money_verb(
+CAPTURE_ORDER = _payment_action(
     "captureOrder",
     "Capture an order",
     description=(
@@ -196,14 +196,14 @@ CAPTURE_ORDER = _money_verb(
     done=examples.CAPTURED,
     declined=" If the provider had already released the authorisation, the order is cancelled.",
 )
-VOID_ORDER = _money_verb(
+VOID_ORDER = _payment_action(
     "voidOrder",
     "Void an order",
     description="Releases an uncaptured authorisation and cancels the order.",
     type_="void",
     done=examples.VOIDED,
 )
-REFUND_ORDER = _money_verb(
+REFUND_ORDER = _payment_action(
     "refundOrder",
     "Refund an order",
     description=(
@@ -218,7 +218,7 @@ REFUND_ORDER = _money_verb(
     document=OperationWithOrderDocument | OrderDocument,
     codes=("refund_exceeds_captured", "amount_changed", "payment_not_settled"),
 )
-ASSIGN_AMOUNT = _verb(
+ASSIGN_AMOUNT = _action(
     "assignAmount",
     "Assign an amount to items",
     description=(

@@ -1,4 +1,4 @@
-"""What any route of the API may answer, as the OpenAPI document has it."""
+"""The OpenAPI descriptions of success and error responses."""
 
 from __future__ import annotations
 
@@ -15,8 +15,7 @@ from orders.errors import PROBLEM_TYPE, REFUSALS, ProblemDocument
 
 Schema = dict[str, Any]
 
-# The codes of a route without an API key, of every other route, and those that come with a body
-# or with an idempotency key.
+# Groups of error codes that several routes share.
 WITHOUT_API_KEY = (
     "invalid_request",
     "not_found",
@@ -50,7 +49,7 @@ WITH_A_MANDATE = (
 
 
 class Success(NamedTuple):
-    """An answer that is no problem document."""
+    """A 2xx response."""
 
     status: int
     description: str
@@ -59,7 +58,7 @@ class Success(NamedTuple):
 
 
 def ok(description: str, document: Any, example: Any, *, status: int = 200) -> Success:
-    """Describe the answer of a request that succeeded: a document, or one of several."""
+    """Describe a success response. `document` is a document class or a union of them."""
     return Success(status, description, schema_of(document), example)
 
 
@@ -74,9 +73,9 @@ def answers(
     notes: Mapping[str, str] | None = None,
     everywhere: tuple[str, ...] = EVERYWHERE,
 ) -> dict[Any, OpenApiResponse]:
-    """Return what a route answers: its successes, and the problems with these codes.
+    """Describe a route's success responses and its errors.
 
-    `notes` say what a code means at this route, where its title does not say it all.
+    `notes` replace an error's title with a description that is specific to the route.
     """
     responses: dict[Any, OpenApiResponse] = {
         (success.status, "application/json"): OpenApiResponse(
@@ -90,25 +89,27 @@ def answers(
     for code in (*codes, *(notes or {}), *everywhere):
         if code not in by_status[REFUSALS[code].status]:
             by_status[REFUSALS[code].status].append(code)
-    for status, of_status in sorted(by_status.items()):
+    for status, error_codes in sorted(by_status.items()):
         responses[status, PROBLEM_TYPE] = OpenApiResponse(
-            {**reference(ProblemDocument), CODES: of_status},
-            description="\n".join(_line(code, (notes or {}).get(code)) for code in of_status),
+            {**reference(ProblemDocument), CODES: error_codes},
+            description="\n".join(
+                _error_description(code, (notes or {}).get(code)) for code in error_codes
+            ),
         )
     return responses
 
 
-def _line(code: str, note: str | None) -> str:
-    again = " Retry after the `Retry-After` delay." if REFUSALS[code].retryable else ""
-    return f"- `{code}`: {note or f'{REFUSALS[code].title}.'}{again}"
+def _error_description(code: str, note: str | None) -> str:
+    retry_advice = " Retry after the `Retry-After` delay." if REFUSALS[code].retryable else ""
+    return f"- `{code}`: {note or f'{REFUSALS[code].title}.'}{retry_advice}"
 
 
-# Where a response names its codes until `describe_problems` has made examples of them.
+# A temporary schema key for a response's error codes. `describe_problems` removes it.
 CODES = "x-codes"
 
 
 def describe_problems(result: Schema, **_: Any) -> Schema:
-    """Give each response that is a problem document an example of each code that it can have."""
+    """Add an example of each possible code to every error response."""
     used = set()
     for path in result["paths"].values():
         for operation in path.values():

@@ -1,4 +1,4 @@
-"""What the OpenAPI document says of each route."""
+"""Shared OpenAPI parameters, and descriptions of the checkout, operation and audit routes."""
 
 from __future__ import annotations
 
@@ -40,7 +40,6 @@ from orders.purchases.keys import IdempotencyKeyDocument
 
 
 def key_parameter(*, required: bool) -> OpenApiParameter:
-    """Describe the header that names an intention."""
     return OpenApiParameter(
         name="Idempotency-Key",
         type=KEY_SCHEMA,
@@ -76,7 +75,7 @@ PAGE = [
     query("cursor", "The `next_cursor` value from the previous page."),
 ]
 
-# After a restore a read can tell of a purchase that the database has lost.
+# Errors for a purchase that was lost in a database restore.
 LOST = {
     "checkout_in_progress": (
         "The provider has a payment for this purchase, but its record was lost in a database"
@@ -104,9 +103,9 @@ def describe_bodies(result: dict[str, Any], **_: Any) -> dict[str, Any]:
                 operation["requestBody"]["required"] = not is_optional
             for body in [operation.get("requestBody", {}), *operation["responses"].values()]:
                 for media in body.get("content", {}).values():
-                    if "examples" in media:  # which is one: it needs no name
+                    if "examples" in media:  # a single example needs no name
                         [media["example"]] = [
-                            one["value"] for one in media.pop("examples").values()
+                            example["value"] for example in media.pop("examples").values()
                         ]
     for schema in result["components"]["schemas"].values():
         if schema.get("type") == "object":

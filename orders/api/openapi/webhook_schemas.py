@@ -1,4 +1,4 @@
-"""What the OpenAPI document says of the routes of webhooks and events."""
+"""The OpenAPI descriptions of the webhook and event routes."""
 
 from __future__ import annotations
 
@@ -63,8 +63,8 @@ DELETE_ENDPOINT: dict[str, Any] = {
 }
 
 
-def _verb(name: str, summary: str, success: Success) -> dict[str, Any]:
-    """Return what is said of a verb that needs no body."""
+def _action(name: str, summary: str, success: Success) -> dict[str, Any]:
+    """Describe an action that needs no request body."""
     return {
         "operation_id": name,
         "summary": summary,
@@ -74,8 +74,8 @@ def _verb(name: str, summary: str, success: Success) -> dict[str, Any]:
     }
 
 
-TEST_ENDPOINT = _verb("testWebhookEndpoint", "Send a test event", _DELIVERY)
-ROTATE_SECRET = _verb(
+TEST_ENDPOINT = _action("testWebhookEndpoint", "Send a test event", _DELIVERY)
+ROTATE_SECRET = _action(
     "rotateWebhookSecret",
     "Rotate a webhook signing secret",
     ok(
@@ -84,12 +84,12 @@ ROTATE_SECRET = _verb(
         examples.NEW_WEBHOOK_ENDPOINT,
     ),
 )
-ENABLE_ENDPOINT = _verb(
+ENABLE_ENDPOINT = _action(
     "enableWebhookEndpoint",
     "Enable a webhook endpoint",
     _ENDPOINT,
 )
-DISABLE_ENDPOINT = _verb(
+DISABLE_ENDPOINT = _action(
     "disableWebhookEndpoint",
     "Disable a webhook endpoint",
     ok("The endpoint.", WebhookEndpointDocument, examples.DISABLED_WEBHOOK_ENDPOINT),
@@ -110,7 +110,7 @@ REDELIVER_SINCE: dict[str, Any] = {
         codes=(*WITH_A_BODY, *WITH_A_KEY),
     ),
 }
-REDELIVER = _verb("redeliverWebhook", "Resend a webhook delivery", _DELIVERY)
+REDELIVER = _action("redeliverWebhook", "Resend a webhook delivery", _DELIVERY)
 LIST_DELIVERIES: dict[str, Any] = {
     "operation_id": "listWebhookDeliveries",
     "summary": "List webhook deliveries",
