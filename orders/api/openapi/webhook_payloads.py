@@ -1,6 +1,6 @@
-"""What webhooks say, as the OpenAPI document describes it: the same documents as the API's.
+"""The OpenAPI descriptions of webhook payloads, which reuse the API's objects.
 
-Members may be added; receivers ignore those that they do not know.
+Fields may be added, so receivers must ignore unknown ones.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ Schema = dict[str, Any]
 
 
 class Webhook(NamedTuple):
-    """An event that merchants are sent: when, what its `data` may be, and an example of that."""
+    """An event type's summary, the possible types of its `data`, and an example."""
 
     summary: str
     data: list[type[Document]]
@@ -60,7 +60,7 @@ WEBHOOKS = {
         FAILED_OPERATION,
     ),
     events.MANDATE_UPDATED: Webhook(
-        "A mandate was created, suspended, resumed or revoked",
+        "A mandate was created, changed, suspended, resumed or revoked",
         [MandateEventDataDocument],
         MANDATE,
     ),
@@ -101,7 +101,7 @@ def _example(event_type: str) -> Schema:
 
 
 def _operation(event_type: str) -> Schema:
-    """Return what a receiver is sent, and what its answers mean."""
+    """Describe a webhook request and the effect of the receiver's response."""
     content = {"schema": payload(event_type), "example": _example(event_type)}
     return {
         "summary": WEBHOOKS[event_type].summary,
