@@ -3,18 +3,22 @@
 from __future__ import annotations
 
 import re
+import subprocess
+import sys
 import tomllib
+from pathlib import Path
 
 from django.conf import settings
 from django.core.management import get_commands, load_command_class
-from django.urls import URLPattern, get_resolver
-from django.urls.resolvers import RoutePattern
 
 from orders.admin.anomalies import PARAGRAPHS
 from orders.admin.documents import RUNBOOK, Paragraph, anchor_of
-from orders.api import urls
-from orders.errors import REFUSALS
+from orders.anomalies.anomaly_kinds import KINDS
+from sarvex.config.misspellings import OTHER_VARIABLES
 from sarvex.dev.doclint.checks import anchors
+from sarvex.dev.reference.markdown import prose, table
+from sarvex.dev.reference.pages import stale_pages
+from sarvex.dev.reference.settings import SETTING
 from sarvex.dev.servers import CHECKOUT
 
 DOCS = CHECKOUT / "docs"
@@ -25,8 +29,6 @@ SETTINGS = "".join(
 VARIABLE = re.compile(
     r"\b(?:(?:env|source)\.\w+|seconds|whole|integrity_hashes|switch|url|items|hosts)\(\s*\"([A-Z][A-Z_]+)\""
 )
-ROUTE = re.compile(r"(?:^### |\| `)([A-Z, ]+) (/[^\s`]*)", re.MULTILINE)
-ERROR = re.compile(r"^\| `(\w+)` \| (\d{3}) \| (yes|no) \|", re.MULTILINE)
 VERSION = re.compile(r"^## (\d+\.\d+\.\d+)", re.MULTILINE)
 
 
@@ -35,69 +37,44 @@ def read(*parts: str) -> str:
     return CHECKOUT.joinpath(*parts).read_text("utf-8")
 
 
-def routes() -> set[tuple[str, str]]:
-    """Return every method and path of the API, with parameters as the documents spell them."""
-    found = set()
-    for pattern in urls.urlpatterns:
-        path = re.sub(r"<\w+:(\w+)>", r"{\1}", str(pattern.pattern))
-        path = "/" + path.replace("{merchant_id}", "{m}")
-        view = getattr(pattern.callback, "view_class", None)  # a function serves an HTML page
-        methods = {
-            name for name in ("get", "post", "put", "patch", "delete") if hasattr(view, name)
-        }
-        found |= {(method.upper(), path) for method in methods}
-    return found
-
-
 def variables() -> set[str]:
     """Return every environment variable that the settings read."""
     return {*VARIABLE.findall(SETTINGS), *settings.API_BASE_SETTINGS.values()}
 
 
-class TestApiDocument:
-    """docs/agents/api.md."""
-
-    def test_has_every_route_of_the_api_and_no_other(self) -> None:
-        documented = {
-            (method, path)
-            for methods, path in ROUTE.findall(read("docs/agents/api.md"))
-            for method in methods.split(", ")
-        }
-        html_pages = {"/pay/…", "/buyer/…", "/onboarding/return"}
-        html_pages |= {"/onboarding/renew", "/onboarding/continue"}
-        service_paths = {
-            f"/{pattern.pattern}"
-            for pattern in get_resolver().url_patterns
-            if isinstance(pattern, URLPattern) and isinstance(pattern.pattern, RoutePattern)
-        }
-        assert documented == routes() | {("GET", path) for path in html_pages | service_paths}
-
-    def test_has_every_error_with_its_status_and_advice(self) -> None:
-        documented = {
-            code: (int(status), retryable == "yes")
-            for code, status, retryable in ERROR.findall(read("docs/agents/api.md"))
-        }
-        assert documented == {
-            code: (kind.status, kind.retryable) for code, kind in REFUSALS.items()
-        }
+def load_settings(folder: Path) -> list[str]:
+    """Return the settings that a new process reads from the folder's .env alone."""
+    script = """
+from sarvex.installation import use_current_folder
+use_current_folder()
+from sarvex import settings
+for name, value in vars(settings).items():
+    if name.isupper() and not name.endswith("_IS_GIVEN"):
+        print(name, value)
+"""
+    environment = {"PYTHONPATH": str(CHECKOUT), "PYTHONHASHSEED": "0"}
+    command = [sys.executable, "-c", script]
+    return subprocess.check_output(command, cwd=folder, env=environment, text=True).splitlines()
 
 
-class TestOperatorReference:
-    def test_has_every_variable_that_the_settings_read_and_no_other(self) -> None:
-        listed = re.findall(
-            r"^\| `([A-Z][A-Z_]+)` \|", read("docs/operators/configuration.md"), re.MULTILINE
-        )
-        assert set(listed) == variables()
+class TestGeneratedReference:
+    def test_is_up_to_date(self) -> None:
+        assert list(stale_pages()) == [], "run `python -m sarvex.dev.reference`"
 
-    def test_has_every_command(self) -> None:
-        page = read("docs", "runbook.md")
-        commands = [
-            path.stem
-            for path in CHECKOUT.glob("*/management/commands/*.py")
-            if path.stem != "__init__"
-        ]
-        assert commands
-        assert [name for name in sorted(commands) if f"`{name}`" not in page] == []
+    def test_ignores_docstring_indentation(self) -> None:
+        assert prose("One.\n\n    Two\n    three.\n    ") == "One.\n\nTwo three."
+
+    def test_escapes_help_text_outside_code(self) -> None:
+        assert prose("<id> * `<id>` --dry-run") == r"\<id> \* `<id>` `--dry-run`"
+
+    def test_keeps_a_table_cell_in_its_column(self) -> None:
+        assert table(["A"], [["on|off\nonly"]]).splitlines()[2:] == [r"| on\|off only |"]
+
+
+class TestAnomalyReference:
+    def test_has_every_kind(self) -> None:
+        page = read("docs/reference/anomalies.md")
+        assert [kind for kind in KINDS if f"`{kind}`" not in page] == []
 
 
 class TestRunbook:
@@ -124,7 +101,7 @@ class TestRunbook:
     def test_has_each_paragraph_that_the_back_office_links_to(self) -> None:
         assert set(Paragraph) <= anchors(DOCS / RUNBOOK)
 
-    def test_names_each_alert_where_the_back_office_links_for_the_same_kinds(self) -> None:
+    def test_alerts_and_anomalies_link_to_the_same_section(self) -> None:
         paragraphs = {
             anchor_of(paragraph.splitlines()[0]): paragraph
             for paragraph in read("docs", "runbook.md").split("\n## ")[1:]
@@ -135,13 +112,13 @@ class TestRunbook:
             for kinds in re.findall(r'\{kind=~?"([\w|]+)"', line):
                 assert {PARAGRAPHS[kind] for kind in kinds.split("|")} == {heading}
 
-    def test_calls_commands_as_they_can_be_called(self) -> None:
+    def test_uses_valid_command_arguments(self) -> None:
         apps, called = get_commands(), set()
         for command in re.findall(r"`([a-z_]+ [^`]+)`", read("docs", "runbook.md")):
-            name, *words = command.split()
+            name, *arguments = command.split()
             if name in apps:
                 parser = load_command_class(str(apps[name]), name).create_parser("manage.py", name)
-                parser.parse_args(words)  # else it raises a CommandError
+                parser.parse_args(arguments)  # raises CommandError if they are invalid
                 called.add(name)
         assert {"set_provider", "redeliver", "after_restore", "revoke_person"} <= called
 
@@ -149,10 +126,16 @@ class TestRunbook:
 class TestEnvExample:
     """.env.example."""
 
-    def test_has_every_variable_that_the_settings_read(self) -> None:
-        example = read(".env.example")
-        named = set(re.findall(r"^#?\s*([A-Z][A-Z_]+)=", example, re.MULTILINE))
-        assert variables() - named == set()
+    def test_describes_every_variable_once(self) -> None:
+        described = [name for _, name, _ in SETTING.findall(read(".env.example"))]
+        assert sorted(described) == sorted({*variables(), *OTHER_VARIABLES})
+
+    def test_shows_the_defaults(self, tmp_path: Path) -> None:
+        defaults = load_settings(tmp_path)
+        uncommented = re.sub(r"(?m)^#(?=[A-Z])", "", read(".env.example"))
+        (tmp_path / ".env").write_text(uncommented, "utf-8")
+
+        assert load_settings(tmp_path) == defaults
 
 
 class TestContributingAndChangelog:

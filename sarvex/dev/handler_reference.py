@@ -1,6 +1,6 @@
 """Generate the reference in docs/providers/writing-a-handler.md from orders/handlers/base.py.
 
-Run `python -m sarvex.dev.handler_reference`. A class or method is described by the first paragraph
+Run `python -m sarvex.dev.reference`. A class or method is described by the first paragraph
 of its docstring, an attribute or outcome code by the comment line above it.
 """
 
@@ -32,10 +32,10 @@ Row = tuple[str, str]
 
 def render() -> str:
     """Return the page with a current reference."""
-    source = (HANDLERS / "base.py").read_text()
+    source = (HANDLERS / "base.py").read_text("utf-8")
     codes = [(code, meaning) for meaning, code in OUTCOME_CODE.findall(source)]
     sections = [
-        PAGE.read_text().partition(MARKER)[0] + MARKER,
+        PAGE.read_text("utf-8").partition(MARKER)[0] + MARKER,
         _table("Required members", _members(source, optional=False)),
         _table("Optional members", _members(source, optional=True)),
         _table("Types", _types()),
@@ -57,7 +57,7 @@ def _members(source: str, *, optional: bool) -> Iterator[Row]:
 
 def _types() -> Iterator[Row]:
     for module in TYPE_MODULES:
-        for node in _classes((HANDLERS / module).read_text()):
+        for node in _classes((HANDLERS / module).read_text("utf-8")):
             names = [item.target for item in node.body if isinstance(item, ast.AnnAssign)]
             if node.decorator_list:  # a dataclass
                 fields = ", ".join(f"`{ast.unparse(name)}`" for name in names)
@@ -78,4 +78,4 @@ def _table(title: str, rows: Iterable[Row]) -> str:
 
 
 if __name__ == "__main__":
-    PAGE.write_text(render())
+    PAGE.write_text(render(), "utf-8")

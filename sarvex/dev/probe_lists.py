@@ -1,6 +1,6 @@
 """Generate the docs' "Not confirmed" tables from the probes of `check_provider`.
 
-Run `python -m sarvex.dev.probe_lists`. A page's marker names a module of `SUITES`.
+Run `python -m sarvex.dev.reference`. A page's marker names a module of `SUITES`.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ STAGES = {"API": "", "BROWSER": " (browser)", "LATE": " (late)"}
 
 def render() -> dict[Path, str]:
     """Return each page that has a marker, with current tables."""
-    pages = {path: path.read_text() for path in DOCS.rglob("*.md")}
+    pages = {path: path.read_text("utf-8") for path in DOCS.rglob("*.md")}
     return {path: BLOCK.sub(_table, text) for path, text in pages.items() if BLOCK.search(text)}
 
 
@@ -42,4 +42,4 @@ if __name__ == "__main__":
     os.environ.setdefault("SARVEX_INSECURE_HTTP", "1")  # which needs no SECRET_KEY
     django.setup()
     for page, content in render().items():
-        page.write_text(content)
+        page.write_text(content, "utf-8")

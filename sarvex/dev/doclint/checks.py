@@ -186,8 +186,14 @@ def _commands(code: str, index: Index) -> Iterator[tuple[str, str]]:
                 yield "option", f"{name} {option}"
         elif program and not re.search(rf"(?m)^  (sarvex )?{name}  ", _usage()):
             yield "command", name
-    if (match := OPTION.match(code)) and match[0] not in index.names:
+    if (match := OPTION.match(code)) and not _is_option(match[0], index):
         yield "option", match[0]
+
+
+def _is_option(option: str, index: Index) -> bool:
+    # Some commands build their options' names, so the source has no literal.
+    commands = (name for name, app in get_commands().items() if app in PACKAGES)
+    return option in index.names or any(option in _options(name) for name in commands)
 
 
 @cache

@@ -1,0 +1,40 @@
+"""Markdown building blocks, and the written notes that the pages include."""
+
+from __future__ import annotations
+
+import re
+import tomllib
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+
+from orders.admin.documents import anchor_of
+
+
+def notes(section: str) -> dict[str, str]:
+    return tomllib.loads(Path(__file__).with_name("notes.toml").read_text("utf-8"))[section]
+
+
+def table(columns: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
+    """Return an empty string if there are no rows."""
+    body = [[" ".join(cell.split()).replace("|", r"\|") for cell in row] for row in rows]
+    lines = (f"| {' | '.join(row)} |" for row in (columns, ["---"] * len(columns), *body))
+    return "\n".join(lines) if body else ""
+
+
+def prose(text: str) -> str:
+    """Escape plain text, keeping its code spans and paragraphs.
+
+    Indentation is dropped, because Python strips it from docstrings only since 3.13.
+    """
+    parts = re.split(r"(`[^`]*`|(?<![\w-])--[a-z][\w-]*)", text.strip())
+    parts[::2] = [re.sub(r"[\\<*]|\b_", r"\\\g<0>", part) for part in parts[::2]]
+    parts[1::2] = [f"`{part.strip('`')}`" for part in parts[1::2]]
+    return "\n\n".join(" ".join(block.split()) for block in "".join(parts).split("\n\n"))
+
+
+def code_list(values: Iterable[object]) -> str:
+    return ", ".join(f"`{value}`" for value in values)
+
+
+def heading_link(heading: str) -> str:
+    return f"[{heading}](#{anchor_of(heading)})"
