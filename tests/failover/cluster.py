@@ -24,7 +24,7 @@ ROLE = DATABASE = "sarvex"
 # The system's `patroni` program runs this release instead of its own.
 LOCKED_PATRONI = Path(sys.prefix, "patroni")
 SSL_REQUEST = struct.pack("!ii", 8, 80877103)
-# As docs/operators/deployment.md prescribes behind PgBouncer.
+# As docs/operators/database.md prescribes behind PgBouncer.
 ROLE_SETTINGS = {
     "lock_timeout": "5s",
     "statement_timeout": "15s",

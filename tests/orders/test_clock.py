@@ -23,7 +23,7 @@ class TestARemoteClock:
     def test_advances_from_the_last_response(self) -> None:
         clock = RemoteClock()
 
-        clock.post_event(NOON, asked_at=ago(running=60, wall=60))
+        clock.hear(NOON, asked_at=ago(running=60, wall=60))
 
         now = clock.now()
         assert now is not None
@@ -36,7 +36,7 @@ class TestARemoteClock:
     ) -> None:
         clock = RemoteClock()
 
-        clock.post_event(NOON, asked_at=ago(running=running, wall=wall))
+        clock.hear(NOON, asked_at=ago(running=running, wall=wall))
 
         assert clock.now() is None
         assert clock.is_worth_asking

@@ -1,4 +1,4 @@
-"""Both shipped configurations follow the table in docs/operators/deployment.md#reverse-proxy.
+"""Both shipped configurations follow the table in docs/operators/proxies.md#reverse-proxy.
 
 A recording server takes the place of Sarvex here. test_go_live.py has the real one.
 """

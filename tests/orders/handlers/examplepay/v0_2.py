@@ -30,7 +30,7 @@ def transport(method, url, headers, body):
     asked_at = Stopwatch.now()
     with punctual_pools(url, ca_bundle=certifi.where()) as pools:
         response = pools.request(method, url, headers=headers, body=body, retries=False, timeout=20)
-    CLOCK.post_event(parsedate_to_datetime(response.headers["Date"]), asked_at=asked_at)
+    CLOCK.hear(parsedate_to_datetime(response.headers["Date"]), asked_at=asked_at)
     return response.status, response.headers, response.data
 
 
