@@ -29,10 +29,9 @@ def test_keeps_the_orders_and_suspends_the_mandates(
         assert operator.init() is None
         restored = operator.run("restore", file, **api_bases(stripe_url), **timeouts)
 
-        # The exit status is 1 while PayPal's or Adyen's lists lag.
-        assert f"{old.scenario.merchant}: open" in restored.stdout, (
-            restored.stdout + restored.stderr
-        )
+        output = restored.stdout + restored.stderr
+        assert f"{old.buyer_scenario.merchant}: open" in output, output
+        assert f"{old.scenario.merchant}: stays closed: PayPal has listed payments only" in output
         with connect(old.database) as before, operator.connect() as after:
             assert privileges.problems(after.cursor()) == []
             assert set(before.execute(ORDERS)) <= set(after.execute(ORDERS))
