@@ -12,7 +12,7 @@ from hashlib import sha256
 from http import HTTPStatus
 
 from orders.handlers.paypal.client import Client
-from orders.handlers.paypal.documents import Order, find_order
+from orders.handlers.paypal.documents import Order, read_order
 from orders.handlers.paypal.errors import PayPalError
 from orders.handlers.paypal.fields import field, items, text
 from orders.handlers.vaults import SavedMethod, SavingCharge, Vault, VaultUnavailable
@@ -59,8 +59,12 @@ class PayPalVault(Vault):
 
     def read(self, charge: SavingCharge, *, needs_list: bool = True) -> SavedMethod | None:
         """Return the order's wallet, or its customer's only one. Raises `PayPalError`."""
-        if (order := find_order(self.client, charge.reference)) is None:
-            return None
+        try:
+            order = read_order(self.client, charge.reference)
+        except PayPalError as error:
+            if error.is_not_found:
+                return None
+            raise
         ids = {"customer": charge.customer} | charge.reported | ids_of(order)
         if wallet := _wallet(**ids):
             return wallet
