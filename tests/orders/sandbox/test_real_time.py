@@ -69,7 +69,7 @@ def test_stripes_own_declines_are_not_sent(issuing, endpoint, card):
 @pytest.mark.parametrize("on_timeout", ["approve", "decline"])
 @pytest.mark.parametrize(
     "response",
-    [{"headers": {}}, {"answers": [500]}, {"body": b""}, {"body": b'{"approved": "yes"}'}],
+    [{"headers": {}}, {"statuses": [500]}, {"body": b""}, {"body": b'{"approved": "yes"}'}],
 )
 def test_invalid_response_follows_the_timeout_setting(
     issuing, endpoint, card, response, on_timeout
