@@ -126,7 +126,7 @@ class TestClosingAFinding:
         watch_anomalies()
         [finding] = findings(acme)
 
-        response = close(staff_of("finance"), finding, "Refunded at the provider's desk")
+        response = close(staff_of("finance"), finding, "Refunded in the dashboard")
         hidden = list_anomalies(acme)
         watch_anomalies()
         still_hidden = list_anomalies(acme)
@@ -138,10 +138,10 @@ class TestClosingAFinding:
         assert hidden == still_hidden == []
         assert "pi_another" in after_change[0]["detail"]
         old, new = findings(acme)
-        assert (old.ended_as, old.closed_because) == ("changed", "Refunded at the provider's desk")
+        assert (old.ended_as, old.closed_because) == ("changed", "Refunded in the dashboard")
         assert new.is_open
         [entry] = acme.mutations(mutation_type="close_finding")
-        assert entry["error_message"] == "Refunded at the provider's desk"
+        assert entry["error_message"] == "Refunded in the dashboard"
 
     def test_does_not_hide_a_recurrence(self, acme: Shop, stripe: SandboxControl) -> None:
         late_charge = a_failed_charge(acme, contradicted_by="pi_stray")

@@ -22,7 +22,7 @@ class TestResponseAboutAnotherOperation:
 
     def other_payment(self, shop: Shop, stripe: SandboxControl) -> dict[str, Any]:
         """Return the provider's representation of an unrelated payment."""
-        intent = make_intent(stripe, shop, "op_of_somebody_else")
+        intent = make_intent(stripe, shop, "op_unrelated")
         response = requests.get(
             f"{stripe.base_url}/v1/payment_intents/{intent}",
             auth=(shop.account, ""),

@@ -238,7 +238,7 @@ class TestInABusyShop:
     def sell(self, shop: Shop, stripe: SandboxControl) -> None:
         """Create more payments than fit on one page of the provider's list."""
         for _ in range(101):
-            make_intent(stripe, shop, "op_of_somebody_else", confirm=False)
+            make_intent(stripe, shop, "op_unrelated", confirm=False)
 
     def pages(self, shop: Shop, stripe: SandboxControl) -> int:
         """Count the pages of payments that were read from the provider."""
