@@ -5,11 +5,13 @@ from __future__ import annotations
 import re
 import tomllib
 from collections.abc import Iterable, Sequence
+from functools import cache
 from pathlib import Path
 
 from orders.admin.documents import anchor_of
 
 
+@cache
 def notes(section: str) -> dict[str, str]:
     return tomllib.loads(Path(__file__).with_name("notes.toml").read_text("utf-8"))[section]
 
