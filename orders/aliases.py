@@ -41,6 +41,20 @@ ALIASES: dict[str, str] = {
     "orders.api.hand_offs": "orders.api.buyer.hand_offs",
     "orders.api.idempotency_keys": "orders.api.rest.idempotency_keys",
     "orders.api.inputs": "orders.api.validation.inputs",
+    "orders.api.inputs:Address": "orders.api.validation.checkout_inputs:Address",
+    "orders.api.inputs:Buyer": "orders.api.validation.checkout_inputs:Buyer",
+    "orders.api.inputs:CheckoutInput": "orders.api.validation.checkout_inputs:CheckoutInput",
+    "orders.api.inputs:CompleteInput": "orders.api.validation.checkout_inputs:CompleteInput",
+    "orders.api.inputs:LineItem": "orders.api.validation.checkout_inputs:LineItem",
+    "orders.api.inputs:MOST_METADATA": "orders.api.validation.inputs:MAX_METADATA_KEYS",
+    "orders.api.inputs:PaymentInput": "orders.api.validation.checkout_inputs:PaymentInput",
+    "orders.api.inputs:ProviderCustomers": (
+        "orders.api.validation.checkout_inputs:ProviderCustomers"
+    ),
+    "orders.api.inputs:RedeliverInput": "orders.api.validation.webhook_inputs:RedeliverInput",
+    "orders.api.inputs:WebhookEndpointInput": (
+        "orders.api.validation.webhook_inputs:WebhookEndpointInput"
+    ),
     "orders.api.inputs:CaptureInput": "orders.api.validation.order_inputs:CaptureInput",
     "orders.api.inputs:ConfirmInput": "orders.api.validation.order_inputs:ConfirmInput",
     "orders.api.inputs:RefundInput": "orders.api.validation.order_inputs:RefundInput",
@@ -94,6 +108,82 @@ ALIASES: dict[str, str] = {
     "orders.core.checkout_rules": "orders.core.rules.checkout_rules",
     "orders.core.decline_limits": "orders.core.rules.decline_limits",
     "orders.core.documents": "orders.core.api_objects.documents",
+    "orders.core.documents:AppliedDiscountDocument": (
+        "orders.core.api_objects.checkout_documents:AppliedDiscountDocument"
+    ),
+    "orders.core.documents:CheckoutMessageDocument": (
+        "orders.core.api_objects.checkout_documents:CheckoutMessageDocument"
+    ),
+    "orders.core.documents:CheckoutSessionDocument": (
+        "orders.core.api_objects.checkout_documents:CheckoutSessionDocument"
+    ),
+    "orders.core.documents:CompleteAttemptDocument": (
+        "orders.core.api_objects.checkout_documents:CompleteAttemptDocument"
+    ),
+    "orders.core.documents:ExternalMovementDocument": (
+        "orders.core.api_objects.provider_documents:ExternalMovementDocument"
+    ),
+    "orders.core.documents:ExternalMovementWithOrderDocument": (
+        "orders.core.api_objects.provider_documents:ExternalMovementWithOrderDocument"
+    ),
+    "orders.core.documents:MutationDocument": (
+        "orders.core.api_objects.audit_documents:MutationDocument"
+    ),
+    "orders.core.documents:NextActionDocument": (
+        "orders.core.api_objects.operation_documents:NextActionDocument"
+    ),
+    "orders.core.documents:OperationDocument": (
+        "orders.core.api_objects.operation_documents:OperationDocument"
+    ),
+    "orders.core.documents:OperationErrorDocument": (
+        "orders.core.api_objects.operation_documents:OperationErrorDocument"
+    ),
+    "orders.core.documents:OperationSummaryDocument": (
+        "orders.core.api_objects.operation_documents:OperationSummaryDocument"
+    ),
+    "orders.core.documents:OperationWithOrderDocument": (
+        "orders.core.api_objects.operation_documents:OperationWithOrderDocument"
+    ),
+    "orders.core.documents:OrderDocument": "orders.core.api_objects.order_documents:OrderDocument",
+    "orders.core.documents:OrphanChargeDocument": (
+        "orders.core.api_objects.provider_documents:OrphanChargeDocument"
+    ),
+    "orders.core.documents:PaymentDocument": (
+        "orders.core.api_objects.order_documents:PaymentDocument"
+    ),
+    "orders.core.documents:PreconditionDocument": (
+        "orders.core.api_objects.audit_documents:PreconditionDocument"
+    ),
+    "orders.core.documents:ProviderEventReceivedDocument": (
+        "orders.core.api_objects.provider_documents:ProviderEventReceivedDocument"
+    ),
+    "orders.core.documents:PurchaseDocument": (
+        "orders.core.api_objects.checkout_documents:PurchaseDocument"
+    ),
+    "orders.core.documents:ShippingDocument": (
+        "orders.core.api_objects.order_documents:ShippingDocument"
+    ),
+    "orders.core.documents:ShippingRateDocument": (
+        "orders.core.api_objects.checkout_documents:ShippingRateDocument"
+    ),
+    "orders.core.documents:checkout_document": (
+        "orders.core.api_objects.checkout_documents:checkout_document"
+    ),
+    "orders.core.documents:mutation_document": (
+        "orders.core.api_objects.audit_documents:mutation_document"
+    ),
+    "orders.core.documents:operation_and_order_document": (
+        "orders.core.api_objects.operation_documents:operation_and_order_document"
+    ),
+    "orders.core.documents:operation_document": (
+        "orders.core.api_objects.operation_documents:operation_document"
+    ),
+    "orders.core.documents:order_document": (
+        "orders.core.api_objects.order_documents:order_document"
+    ),
+    "orders.core.documents:spending_ids": (
+        "orders.core.api_objects.operation_documents:spending_ids"
+    ),
     "orders.core.mandate_documents": "orders.core.api_objects.mandate_documents",
     "orders.core.mandate_rules": "orders.core.rules.mandate_rules",
     "orders.core.order_rules": "orders.core.rules.order_rules",

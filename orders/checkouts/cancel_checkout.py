@@ -8,7 +8,7 @@ from idempotency import request_log
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from orders.core import access, audit_lines
-from orders.core.api_objects.documents import checkout_document
+from orders.core.api_objects.checkout_documents import checkout_document
 from orders.core.checkouts import read_checkout, with_buyer_url
 from orders.core.responses import CheckoutResponder, done
 from orders.core.rules.checkout_rules import refuse_unless_open

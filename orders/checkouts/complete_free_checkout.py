@@ -17,7 +17,7 @@ from orders.checkouts.repeats import AGENT, Purchaser, refuse_repeat
 from orders.checkouts.seen_totals import Seen
 from orders.checkouts.terms import refuse_other_total
 from orders.core import access, audit_lines, locks
-from orders.core.api_objects.documents import order_document
+from orders.core.api_objects.order_documents import order_document
 from orders.core.checkouts import read_checkout
 from orders.core.mandate_requirement import is_enforced
 from orders.core.responses import done

@@ -16,7 +16,7 @@ from idempotency.responses import Answer, Claim
 from idempotency.rows import later, run_write
 from idempotency.statements import fetch_row
 from orders.core import audit_lines
-from orders.core.api_objects.documents import checkout_document
+from orders.core.api_objects.checkout_documents import checkout_document
 from orders.core.checkouts import with_buyer_url
 from orders.core.responses import CheckoutResponder, created
 from orders.currencies import refusal_for

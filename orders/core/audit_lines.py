@@ -11,7 +11,7 @@ from audit.models import MutationAttempt
 from audit.record import line_at_once, new_mutation_id
 from idempotency.responses import Claim
 from orders.base.verbs import VERBS
-from orders.core.api_objects.documents import spending_ids
+from orders.core.api_objects.operation_documents import spending_ids
 from orders.core.rules.mandate_rules import MandateError
 from orders.models import ApiKey, ExternalMovement, Operation, Order
 

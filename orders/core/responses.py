@@ -11,7 +11,10 @@ from idempotency.models import IdempotencyRecord
 from idempotency.responses import Answer
 from orders.base.decline_codes import visible_code
 from orders.base.verbs import VERBS
-from orders.core.api_objects.documents import operation_and_order_document, operation_document
+from orders.core.api_objects.operation_documents import (
+    operation_and_order_document,
+    operation_document,
+)
 from orders.errors import PROBLEM_TYPE, REFUSALS, problem
 from orders.handlers.base import (
     ALREADY_CAPTURED,

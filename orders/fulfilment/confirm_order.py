@@ -7,7 +7,7 @@ from datetime import datetime
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from idempotency.rows import write
-from orders.core.api_objects.documents import order_document
+from orders.core.api_objects.order_documents import order_document
 from orders.core.responses import done
 from orders.core.rules.order_rules import refuse_unless_allowed, refuse_while_settling
 from orders.core.rules.restore_rules import refuse_after_restore

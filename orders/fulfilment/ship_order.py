@@ -11,7 +11,7 @@ from idempotency.rows import Rows
 from orders.anomalies.current_holds import holds_of
 from orders.base.order_items import PlannedParcel
 from orders.base.tracking_links import carrier_link
-from orders.core.api_objects.documents import order_document
+from orders.core.api_objects.order_documents import order_document
 from orders.core.audit_lines import Origin
 from orders.core.hold_overrides import override_entries
 from orders.core.order_account import account_of

@@ -14,7 +14,7 @@ from idempotency.rows import Rows
 from orders.base.order_items import Parcel
 from orders.core import audit_lines, events, mail_events
 from orders.core.address_books import correct_address, redirect_address
-from orders.core.api_objects.documents import order_document
+from orders.core.api_objects.order_documents import order_document
 from orders.core.audit_lines import Origin
 from orders.core.order_units import parcels_of
 from orders.core.responses import done

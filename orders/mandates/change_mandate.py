@@ -21,8 +21,8 @@ from idempotency.rows import write
 from orders.cards.follow_mandate import follow_mandate
 from orders.clock import database_now
 from orders.core import audit_lines, events, locks
-from orders.core.api_objects.documents import operation_document
 from orders.core.api_objects.mandate_documents import MandateChangeDocument, mandate_document
+from orders.core.api_objects.operation_documents import operation_document
 from orders.core.budget_pauses import (
     LIFTED_BY_MERCHANT,
     can_lift,

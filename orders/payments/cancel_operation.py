@@ -13,7 +13,7 @@ from idempotency.claims import answered
 from idempotency.responses import Answer, Claim
 from idempotency.rows import write
 from orders.core import audit_lines, events, locks
-from orders.core.api_objects.documents import operation_and_order_document
+from orders.core.api_objects.operation_documents import operation_and_order_document
 from orders.core.responses import done
 from orders.core.rules.mandate_rules import MandateError
 from orders.core.rules.restore_rules import refuse_after_restore

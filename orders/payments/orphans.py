@@ -12,7 +12,7 @@ from functools import partial
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from orders.base.id_formats import ORDER_ID
-from orders.core.api_objects.documents import OrphanChargeDocument
+from orders.core.api_objects.provider_documents import OrphanChargeDocument
 from orders.core.locks import CheckoutToPay
 from orders.core.lost_spends import release_lost
 from orders.core.responses import done

@@ -16,7 +16,7 @@ from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from orders.clock import Stopwatch, database_now
 from orders.core import audit_lines, locks
-from orders.core.api_objects.documents import operation_document
+from orders.core.api_objects.operation_documents import operation_document
 from orders.core.responses import done
 from orders.core.rules.mandate_rules import why_unusable
 from orders.core.rules.restore_rules import refuse_after_restore

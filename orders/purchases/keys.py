@@ -12,12 +12,8 @@ from django.db.models import Max, QuerySet
 from idempotency.models import Arrival, IdempotencyRecord
 from orders.base.json_documents import GIVEN, OPTIONAL, Document, source
 from orders.core.access import Principal
-from orders.core.api_objects.documents import (
-    OperationDocument,
-    Platform,
-    SentKey,
-    operation_document,
-)
+from orders.core.api_objects.documents import Platform, SentKey
+from orders.core.api_objects.operation_documents import OperationDocument, operation_document
 from orders.core.key_aliases import aliased_checkout, expand_alias
 from orders.core.request_log import first_request
 from orders.core.sent_keys import KeyUse, sender_fields, uses_of

@@ -16,7 +16,7 @@ from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
 from orders.base.constraints import violated_rule
 from orders.core import audit_lines, events, locks
-from orders.core.api_objects.documents import operation_document
+from orders.core.api_objects.operation_documents import operation_document
 from orders.core.error_charges import error_charge_of, is_owed_to_buyer
 from orders.core.operation_messages import RELEASED_UNCONFIRMED
 from orders.core.responses import done

@@ -9,7 +9,7 @@ from datetime import datetime
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from orders.core import audit_lines, mail_events
-from orders.core.api_objects.documents import order_document
+from orders.core.api_objects.order_documents import order_document
 from orders.core.failed_refunds import failed_refunds_of
 from orders.core.order_account import SplitRefund
 from orders.core.refund_records import read_account

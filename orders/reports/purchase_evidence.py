@@ -14,12 +14,10 @@ from audit.masking import MASKED, masked
 from audit.models import MutationAttempt
 from idempotency.models import Arrival, OutboxEvent
 from orders.base.json_documents import time_text
-from orders.core.api_objects.documents import (
-    ExternalMovementDocument,
-    checkout_document,
-    operation_document,
-    order_document,
-)
+from orders.core.api_objects.checkout_documents import checkout_document
+from orders.core.api_objects.operation_documents import operation_document
+from orders.core.api_objects.order_documents import order_document
+from orders.core.api_objects.provider_documents import ExternalMovementDocument
 from orders.core.request_log import Requests, requests_about
 from orders.core.sent_keys import sender_fields
 from orders.models import Operation, Order, ProviderEvent, WebhookDelivery

@@ -9,14 +9,14 @@ import orjson
 
 from orders.base.json_documents import GIVEN, Document, source
 from orders.core.api_objects.card_documents import CardDocument
-from orders.core.api_objects.documents import (
-    ExternalMovementWithOrderDocument,
+from orders.core.api_objects.mandate_documents import MandateDocument
+from orders.core.api_objects.operation_documents import (
     OperationDocument,
     OperationWithOrderDocument,
-    OrderDocument,
 )
-from orders.core.api_objects.mandate_documents import MandateDocument
+from orders.core.api_objects.order_documents import OrderDocument
 from orders.core.api_objects.payout_documents import BeneficiaryDocument, PayoutDocument
+from orders.core.api_objects.provider_documents import ExternalMovementWithOrderDocument
 from orders.core.api_objects.request_documents import OrderRequestDocument
 from orders.models import MerchantEvent, WebhookDelivery, WebhookEndpoint
 

@@ -18,7 +18,7 @@ from orders.api.acp.fulfillment import native_option
 from orders.api.acp.schemas import FAILED_AUTHENTICATIONS
 from orders.api.protocols.sessions import Session
 from orders.api.validation.card_data import has_card_data
-from orders.api.validation.inputs import MOST_METADATA
+from orders.api.validation.inputs import MAX_METADATA_KEYS
 from orders.handlers.base import PAYMENT_METHODS
 
 MAX_KEPT_BYTES = 16_384  # for each field
@@ -144,7 +144,7 @@ def _native_metadata(metadata: Fields) -> dict[str, str]:
         if isinstance(value, str) and len(value) <= 500 and 1 <= len(name) <= 40
         if name != "merchant_order_id"
     )
-    return dict(islice(entries, MOST_METADATA))
+    return dict(islice(entries, MAX_METADATA_KEYS))
 
 
 def _bounded(fields: Fields, name: str, *, parent: str = "$") -> Any:

@@ -24,16 +24,8 @@ from orders.api.capacity import slow_request
 from orders.api.protocols.pay import FromPage, pay
 from orders.api.public_url import public_url
 from orders.api.validation.card_data import has_card_data
-from orders.api.validation.inputs import (
-    Amount,
-    CompleteInput,
-    Email,
-    Integer,
-    Members,
-    Text,
-    Truth,
-    validated,
-)
+from orders.api.validation.checkout_inputs import CompleteInput
+from orders.api.validation.inputs import Amount, Email, Integer, Members, Text, Truth, validated
 from orders.base.client_address import client_address
 from orders.base.text import single_line
 from orders.buyers.consents import record_consent
@@ -58,18 +50,20 @@ APPROVAL = "approval"
 class AttemptInput(Members):
     """One press of the pay button. `total` and `version` are those that the page showed."""
 
-    key = Text(most=100)
+    key = Text(max_length=100)
     total = Amount()
-    version = Integer(least=0, most=2**31)
+    version = Integer(min_value=0, max_value=2**31)
     email = Email(max_length=254)
-    handler = Text(required=False, most=40, allow_blank=True)
-    token = Text(required=False, most=8192)
+    handler = Text(required=False, max_length=40, allow_blank=True)
+    token = Text(required=False, max_length=8192)
     risk = serializers.DictField(required=False)
-    repeat_of = Text(required=False, most=100)  # from a page whose button said "Buy again"
-    form_token = Text(required=False, most=120)
+    repeat_of = Text(required=False, max_length=100)  # from a page whose button said "Buy again"
+    form_token = Text(required=False, max_length=120)
     default_address = Truth(required=False)
-    budget = Text(required=False, most=30, allow_blank=True)  # a monthly limit, as it was typed
-    replaces = Text(required=False, most=40)  # as in `Consent.replaces`
+    budget = Text(
+        required=False, max_length=30, allow_blank=True
+    )  # a monthly limit, as it was typed
+    replaces = Text(required=False, max_length=40)  # as in `Consent.replaces`
 
     def validate_risk(self, risk: dict[str, Any]) -> dict[str, Any]:
         """Drop data that must not be stored. It is optional, so it never fails a payment."""

@@ -16,7 +16,8 @@ from orders.api.buyer.card_fields import fields_context
 from orders.api.buyer.error_messages import EXPECTED_ERRORS, message_for
 from orders.api.buyer.payment_page import POLICY
 from orders.api.public_url import optional_public_url
-from orders.api.validation.inputs import CompleteInput, validated
+from orders.api.validation.checkout_inputs import CompleteInput
+from orders.api.validation.inputs import validated
 from orders.base.client_address import client_address
 from orders.base.text import single_line
 from orders.handlers.payment_forms import CardFields

@@ -73,9 +73,9 @@ class Caller:
 
 class ProductQuery(Members):
     q = Text(required=False, allow_blank=True)
-    sku = Text(required=False, allow_blank=True, most=100)
-    limit = Integer(required=False, least=1, most=MOST)
-    cursor = Text(required=False, allow_blank=True, most=2000)
+    sku = Text(required=False, allow_blank=True, max_length=100)
+    limit = Integer(required=False, min_value=1, max_value=MOST)
+    cursor = Text(required=False, allow_blank=True, max_length=2000)
 
 
 class OrderQuery(Members):
@@ -97,13 +97,13 @@ class AddressChangeArguments(CancellationArguments):
 
 
 class OrderListQuery(Members):
-    limit = Integer(required=False, least=1, most=MOST)
-    cursor = Text(required=False, most=2000)
+    limit = Integer(required=False, min_value=1, max_value=MOST)
+    cursor = Text(required=False, max_length=2000)
 
 
 class MandateQuery(Members):
-    mandate_id = Text(required=False, allow_blank=True, most=40)
-    cursor = Text(required=False, allow_blank=True, most=2000)
+    mandate_id = Text(required=False, allow_blank=True, max_length=40)
+    cursor = Text(required=False, allow_blank=True, max_length=2000)
 
 
 def pop_checkout_id(arguments: Arguments) -> str:

@@ -28,11 +28,12 @@ from orders.api.protocols.buyer_advice import (
 from orders.api.protocols.checkouts import unless_lost
 from orders.api.protocols.pay import pay
 from orders.api.protocols.shops import shop_of
-from orders.api.validation.inputs import CompleteInput, validated
+from orders.api.validation.checkout_inputs import CompleteInput
+from orders.api.validation.inputs import validated
 from orders.base.actor_names import connection_id_of
 from orders.checkouts.terms import TotalNotSeen
 from orders.core import access
-from orders.core.api_objects.documents import order_document
+from orders.core.api_objects.order_documents import order_document
 from orders.core.buyer_links import SEPARATOR
 from orders.core.charge_details import SAVED
 from orders.core.checkouts import checkout_as_seen_by

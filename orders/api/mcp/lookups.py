@@ -28,8 +28,8 @@ from orders.base.actor_names import connection_id_of
 from orders.clock import database_now
 from orders.core import access
 from orders.core.access import Principal
-from orders.core.api_objects.documents import order_document
 from orders.core.api_objects.mandate_documents import mandate_document
+from orders.core.api_objects.order_documents import order_document
 from orders.core.mandate_usage import read_usage, read_usages
 from orders.core.paging import page
 from orders.core.purchase_status.flags import Sign

@@ -11,7 +11,7 @@ from orders.api.validation.inputs import validated
 from orders.base.actor_names import connection_id_of
 from orders.checkouts.repeats import unfinished_charges
 from orders.core import access
-from orders.core.api_objects.documents import order_document
+from orders.core.api_objects.order_documents import order_document
 from orders.core.connection_buyers import buyer_id_of
 from orders.core.paging import page
 from orders.core.request_results import results_by_order

@@ -15,8 +15,9 @@ from orders.api.openapi.document_schemas import Schema, schema_of
 from orders.api.validation.cart_inputs import MAX_ITEMS
 from orders.api.validation.catalogue_documents import ListedProductDocument
 from orders.base.json_documents import Document, without_null
-from orders.core.api_objects.documents import CheckoutSessionDocument, OrderDocument
+from orders.core.api_objects.checkout_documents import CheckoutSessionDocument
 from orders.core.api_objects.mandate_documents import MandateDocument
+from orders.core.api_objects.order_documents import OrderDocument
 from orders.core.api_objects.request_documents import OrderRequestDocument
 from orders.core.paging import MOST
 from orders.handlers.base import PAYMENT_METHODS

@@ -14,15 +14,17 @@ from audit.models import MutationAttempt
 from idempotency.models import Arrival, IdempotencyRecord
 from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE, Anomaly
 from orders.anomalies.anomaly_page import AnomalyDocument
-from orders.core.api_objects.documents import (
+from orders.core.api_objects.audit_documents import mutation_document
+from orders.core.api_objects.checkout_documents import (
     CompleteAttemptDocument,
     PurchaseDocument,
     checkout_document,
-    mutation_document,
+)
+from orders.core.api_objects.operation_documents import (
     operation_and_order_document,
     operation_document,
-    order_document,
 )
+from orders.core.api_objects.order_documents import order_document
 from orders.core.mandate_usage import Sums, Usage
 from orders.core.purchase_status.flags import Sign
 from orders.core.rules.mandate_rules import (

@@ -19,11 +19,9 @@ from orders.api.validation.order_inputs import (
     ShipInput,
     ShippingInput,
 )
-from orders.core.api_objects.documents import (
-    OperationWithOrderDocument,
-    OrderDocument,
-    PurchaseDocument,
-)
+from orders.core.api_objects.checkout_documents import PurchaseDocument
+from orders.core.api_objects.operation_documents import OperationWithOrderDocument
+from orders.core.api_objects.order_documents import OrderDocument
 from orders.models import Order
 
 LIST_ORDERS: dict[str, Any] = {

@@ -19,7 +19,7 @@ from orders.api.validation.payout_inputs import (
     ExecutionInput,
     OnboardingLinkInput,
 )
-from orders.core.api_objects.documents import OperationDocument, operation_document
+from orders.core.api_objects.operation_documents import OperationDocument, operation_document
 from orders.core.api_objects.payout_documents import (
     BeneficiaryDocument,
     PayoutDocument,

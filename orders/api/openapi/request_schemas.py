@@ -13,7 +13,7 @@ from orders.api.validation.request_inputs import (
     DeclineRequestInput,
     OrderRequestInput,
 )
-from orders.core.api_objects.documents import OperationWithOrderDocument
+from orders.core.api_objects.operation_documents import OperationWithOrderDocument
 from orders.core.api_objects.request_documents import OrderRequestDocument, request_document
 from orders.core.request_results import RequestResult
 from orders.models import Order, OrderRequest

@@ -22,19 +22,16 @@ from orders.api.openapi.responses import (
     page,
 )
 from orders.api.validation.cart_inputs import CheckoutUpdateInput, StoreCheckoutInput
-from orders.api.validation.inputs import (
-    CheckoutInput,
-    CompleteInput,
-    NothingInput,
-)
-from orders.core.api_objects.documents import (
-    CheckoutSessionDocument,
-    MutationDocument,
+from orders.api.validation.checkout_inputs import CheckoutInput, CompleteInput
+from orders.api.validation.inputs import NothingInput
+from orders.core.api_objects.audit_documents import MutationDocument
+from orders.core.api_objects.checkout_documents import CheckoutSessionDocument
+from orders.core.api_objects.operation_documents import (
     OperationDocument,
     OperationWithOrderDocument,
-    OrderDocument,
-    ProviderEventReceivedDocument,
 )
+from orders.core.api_objects.order_documents import OrderDocument
+from orders.core.api_objects.provider_documents import ProviderEventReceivedDocument
 from orders.models import Operation
 from orders.purchases.keys import IdempotencyKeyDocument
 

@@ -8,7 +8,8 @@ from orders.api.openapi import webhook_examples as examples
 from orders.api.openapi.document_schemas import schema_of
 from orders.api.openapi.responses import WITH_A_BODY, WITH_A_KEY, Success, answers, ok, page
 from orders.api.openapi.schemas import PAGE, key_parameter, query, sent
-from orders.api.validation.inputs import NothingInput, RedeliverInput, WebhookEndpointInput
+from orders.api.validation.inputs import NothingInput
+from orders.api.validation.webhook_inputs import RedeliverInput, WebhookEndpointInput
 from orders.models import WebhookDelivery
 from orders.webhooks.webhook_documents import (
     DeletedWebhookEndpointDocument,

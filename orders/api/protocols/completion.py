@@ -17,7 +17,8 @@ from orders.api.protocols.calls import Call
 from orders.api.protocols.checkouts import read, translate_late_replay, unless_lost
 from orders.api.protocols.pay import pay
 from orders.api.protocols.sessions import Session, Status
-from orders.api.validation.inputs import CompleteInput, validated
+from orders.api.validation.checkout_inputs import CompleteInput
+from orders.api.validation.inputs import validated
 from orders.base.rendering_keys import Rendering
 from orders.checkouts.seen_totals import show_new_total
 from orders.checkouts.store_checkout import update_checkout

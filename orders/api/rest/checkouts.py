@@ -32,7 +32,8 @@ from orders.api.validation.cart_inputs import (
     merchant_only_fields,
     sets_prices,
 )
-from orders.api.validation.inputs import CheckoutInput, CompleteInput, NothingInput, validated
+from orders.api.validation.checkout_inputs import CheckoutInput, CompleteInput
+from orders.api.validation.inputs import NothingInput, validated
 from orders.checkouts.cancel_checkout import cancel_checkout
 from orders.checkouts.create_checkout import Basket, create_checkout
 from orders.checkouts.repeats import RepeatedPurchase

@@ -10,7 +10,7 @@ from audit.queries import attempts
 from orders.api.authentication import MERCHANT, OPERATOR
 from orders.api.openapi import schemas
 from orders.api.rest.endpoints import Endpoint
-from orders.core.api_objects.documents import mutation_document
+from orders.core.api_objects.audit_documents import mutation_document
 from orders.core.key_aliases import expand_key
 from orders.core.paging import page
 

@@ -21,7 +21,7 @@ from orders.api.rest.orders import one_of
 from orders.api.validation.inputs import NothingInput, validated
 from orders.clock import database_now
 from orders.core import access
-from orders.core.api_objects.documents import operation_document
+from orders.core.api_objects.operation_documents import operation_document
 from orders.core.key_aliases import expand_key
 from orders.core.paging import page
 from orders.core.responses import done, under_way

@@ -14,7 +14,7 @@ from orders.api.authentication import AGENT, MERCHANT, OPERATOR
 from orders.api.openapi import order_schemas as schemas
 from orders.api.rest.endpoints import Endpoint
 from orders.core import access
-from orders.core.api_objects.documents import order_document
+from orders.core.api_objects.order_documents import order_document
 from orders.core.key_aliases import expand_key
 from orders.core.paging import page
 from orders.core.shipping_holds import shipping_holds

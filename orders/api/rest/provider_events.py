@@ -17,7 +17,7 @@ from orders.api.capacity import providers_event
 from orders.api.openapi import schemas
 from orders.api.problems import request_id_of
 from orders.base.client_address import client_address
-from orders.core.api_objects.documents import ProviderEventReceivedDocument
+from orders.core.api_objects.provider_documents import ProviderEventReceivedDocument
 from orders.errors import Invalid, ServiceUnavailable
 from orders.handlers.base import EventRequest, ForgedEvent, ProviderUnreadable
 from orders.handlers.registry import handler_for, known_handlers

@@ -17,12 +17,8 @@ from orders.api.openapi import webhook_schemas as schemas
 from orders.api.rest.endpoints import Endpoint
 from orders.api.rest.optional_keys import claim_of, replay, store, write_once
 from orders.api.rest.orders import moment_of, one_of
-from orders.api.validation.inputs import (
-    NothingInput,
-    RedeliverInput,
-    WebhookEndpointInput,
-    validated,
-)
+from orders.api.validation.inputs import NothingInput, validated
+from orders.api.validation.webhook_inputs import RedeliverInput, WebhookEndpointInput
 from orders.base.json_documents import time_text
 from orders.core.paging import page
 from orders.core.responses import done

@@ -9,7 +9,7 @@ import orjson
 from orders.api.protocols.shops import Shop
 from orders.api.ucp import stripe_handler
 from orders.api.ucp.fields import Field
-from orders.api.validation.inputs import MAX_TOKEN_LENGTH
+from orders.api.validation.checkout_inputs import MAX_TOKEN_LENGTH
 from orders.errors import Refusal
 from orders.platforms.payment_settings import PaymentSettings
 

@@ -8,11 +8,11 @@ from orders.api.validation.inputs import Matching, Members, Text
 class CardInput(Members):
     """Parameters for creating a card. `cardholder` is the id of a cardholder at the provider."""
 
-    mandate = Text(most=40)
+    mandate = Text(max_length=40)
     cardholder = Matching(
-        r"[A-Za-z][0-9A-Za-z_-]*", "Must be the provider's id of a cardholder.", most=255
+        r"[A-Za-z][0-9A-Za-z_-]*", "Must be the provider's id of a cardholder.", max_length=255
     )
-    handler = Text(most=40, default="stripe")
+    handler = Text(max_length=40, default="stripe")
 
 
 class EphemeralKeyInput(Members):

@@ -6,16 +6,14 @@ from typing import Any
 
 from rest_framework import serializers
 
+from orders.api.validation.checkout_inputs import Address, Buyer, ProviderCustomers
 from orders.api.validation.inputs import (
     OF_LISTS,
-    Address,
-    Buyer,
     Choice,
     Currency,
     Integer,
     Members,
     Metadata,
-    ProviderCustomers,
     Seconds,
     Text,
 )
@@ -29,8 +27,8 @@ PRICES = ("shipping_amount", "tax_amount", "discount_amount")
 class CartItem(Members):
     """A product of the merchant's store, and how many of it to buy."""
 
-    sku = Text(most=100)
-    quantity = Integer(least=1, most=1_000_000)
+    sku = Text(max_length=100)
+    quantity = Integer(min_value=1, max_value=1_000_000)
 
 
 def _cart_items(*, required: bool) -> CartItem:
@@ -46,13 +44,13 @@ def _cart_items(*, required: bool) -> CartItem:
 class CartAddress(Address):
     """A shipping address, or a part of one for an estimate. A blank field counts as absent."""
 
-    name = Text(required=False, most=200, allow_blank=True)
-    line1 = Text(required=False, most=200, allow_blank=True)
-    city = Text(required=False, most=100, allow_blank=True)
-    state = Text(required=False, most=100, allow_blank=True)
-    postal_code = Text(required=False, most=20, allow_blank=True)
-    country = Text(most=100)  # type: ignore[assignment]
-    phone = Text(required=False, most=40, allow_blank=True)
+    name = Text(required=False, max_length=200, allow_blank=True)
+    line1 = Text(required=False, max_length=200, allow_blank=True)
+    city = Text(required=False, max_length=100, allow_blank=True)
+    state = Text(required=False, max_length=100, allow_blank=True)
+    postal_code = Text(required=False, max_length=20, allow_blank=True)
+    country = Text(max_length=100)  # type: ignore[assignment]
+    phone = Text(required=False, max_length=40, allow_blank=True)
 
     def validate_country(self, country: str) -> str:
         if code := country_code(country):
@@ -71,9 +69,9 @@ class CheckoutUpdateInput(Members):
     line_items = _cart_items(required=False)
     buyer = Buyer(required=False)
     shipping_address = CartAddress(required=False, allow_null=True)
-    shipping_option = Text(required=False, allow_null=True, most=200)
+    shipping_option = Text(required=False, allow_null=True, max_length=200)
     discount_codes = serializers.ListField(
-        child=Text(most=100), required=False, max_length=10, error_messages=OF_LISTS
+        child=Text(max_length=100), required=False, max_length=10, error_messages=OF_LISTS
     )
 
 
@@ -83,7 +81,7 @@ class StoreCheckoutInput(CheckoutUpdateInput):
     line_items = _cart_items(required=True)
     currency = Currency(required=False)
     capture = Choice(["automatic", "manual"], required=False)
-    expires_in = Seconds(required=False, least=1, most=MAX_LIFETIME)
+    expires_in = Seconds(required=False, min_value=1, max_value=MAX_LIFETIME)
     metadata = Metadata(required=False)
     provider_customers = ProviderCustomers(required=False)
 

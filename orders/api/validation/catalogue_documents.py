@@ -41,15 +41,15 @@ class Options(Metadata):
 
 
 def _optional_text(max_length: int) -> Text:
-    return Text(required=False, allow_blank=True, most=max_length)
+    return Text(required=False, allow_blank=True, max_length=max_length)
 
 
 class ProductChangeInput(Members):
     """Fields of a product. Set `stock` to null for unlimited stock."""
 
-    name = Text(required=False, most=200)
+    name = Text(required=False, max_length=200)
     unit_amount = Amount(required=False)
-    stock = Integer(required=False, allow_null=True, least=0, most=MAX_STOCK)
+    stock = Integer(required=False, allow_null=True, min_value=0, max_value=MAX_STOCK)
     description = _optional_text(MAX_DESCRIPTION_LENGTH)
     image_url = _optional_text(2000)
     active = Truth(required=False, source="is_active")
@@ -67,23 +67,23 @@ class ProductChangeInput(Members):
 class ProductInput(ProductChangeInput):
     """Parameters for creating a product. Omit `stock` for unlimited stock."""
 
-    sku = Text(most=100)
-    name = Text(most=200)
+    sku = Text(max_length=100)
+    name = Text(max_length=200)
     unit_amount = Amount()
 
 
 class ShippingOptionChangeInput(Members):
     """Fields of a shipping option."""
 
-    name = Text(required=False, most=200)
+    name = Text(required=False, max_length=200)
     amount = Amount(required=False)
     description = _optional_text(MAX_DESCRIPTION_LENGTH)
     countries = serializers.ListField(
-        child=Text(most=2), required=False, max_length=300, error_messages=OF_LISTS
+        child=Text(max_length=2), required=False, max_length=300, error_messages=OF_LISTS
     )
     free_from = Amount(required=False, allow_null=True)
     states = serializers.ListField(
-        child=Text(most=100), required=False, max_length=300, error_messages=OF_LISTS
+        child=Text(max_length=100), required=False, max_length=300, error_messages=OF_LISTS
     )
     pickup = Truth(required=False)
 
@@ -91,17 +91,17 @@ class ShippingOptionChangeInput(Members):
 class ShippingOptionInput(ShippingOptionChangeInput):
     """Parameters for creating a shipping option. Omit `countries` to ship everywhere."""
 
-    name = Text(most=200)
+    name = Text(max_length=200)
     amount = Amount()
 
 
 class TaxRateChangeInput(Members):
     """Fields of a tax rate."""
 
-    country = Text(required=False, most=2)
+    country = Text(required=False, max_length=2)
     state = _optional_text(100)
     tax_class = _optional_text(100)
-    percentage = Percentage(required=False, most=8)
+    percentage = Percentage(required=False, max_length=8)
     applies_to_shipping = Truth(required=False)
     included_in_prices = Truth(required=False)
 
@@ -109,26 +109,26 @@ class TaxRateChangeInput(Members):
 class TaxRateInput(TaxRateChangeInput):
     """Parameters for creating a tax rate. Omit `state` for the whole country."""
 
-    country = Text(most=2)
-    percentage = Percentage(most=8)
+    country = Text(max_length=2)
+    percentage = Percentage(max_length=8)
 
 
 class DiscountCodeChangeInput(Members):
     """Fields of a discount code."""
 
-    code = Text(required=False, most=50)
-    percent_off = Percentage(required=False, allow_null=True, most=8)
-    amount_off = Amount(required=False, allow_null=True, least=1)
+    code = Text(required=False, max_length=50)
+    percent_off = Percentage(required=False, allow_null=True, max_length=8)
+    amount_off = Amount(required=False, allow_null=True, min_value=1)
     minimum_subtotal = Amount(required=False, allow_null=True)
-    expires_at = Time(required=False, allow_null=True, most=40)
-    max_uses = Integer(required=False, allow_null=True, least=1, most=MAX_STOCK)
+    expires_at = Time(required=False, allow_null=True, max_length=40)
+    max_uses = Integer(required=False, allow_null=True, min_value=1, max_value=MAX_STOCK)
     combinable = Truth(required=False)
 
 
 class DiscountCodeInput(DiscountCodeChangeInput):
     """Parameters for creating a discount code. Set either a percentage or an amount."""
 
-    code = Text(most=50)
+    code = Text(max_length=50)
 
 
 def _decimal(value: Decimal | None) -> str | None:

@@ -37,7 +37,7 @@ class ConfirmationIntentInput(Members):
     """The request to approve. `subject` is the id of the mandate, card or beneficiary to act on."""
 
     action = Choice([name for name in Action.values if name not in ConfirmationIntent.PAYMENTS])
-    subject = Text(required=False, most=40)
+    subject = Text(required=False, max_length=40)
     body = RequestBody(required=False, default=dict)
 
 

@@ -1,4 +1,4 @@
-"""Strict request serializers: no type coercion, no unknown fields, and no floats."""
+"""Strict fields for all request bodies: no type coercion, no unknown fields, and no floats."""
 
 from __future__ import annotations
 
@@ -17,19 +17,11 @@ from drf_spectacular.utils import extend_schema_field
 from rest_framework import serializers
 from rest_framework.fields import empty, get_error_detail
 
-from orders.api.validation.card_data import has_card_data
 from orders.base.emails import validate_email
-from orders.checkouts.create_checkout import DEFAULT_LIFETIME, MAX_LIFETIME
-from orders.core.charge_details import SAVED
-from orders.core.events import FOR_MERCHANTS
+from orders.base.keywords import renamed
 from orders.currencies import MAX_AMOUNT, is_currency
-from orders.handlers.base import PAYMENT_METHODS
-from orders.handlers.registry import capabilities_of, known_handlers
-from orders.models import Consent
 
-MOST_METADATA = 50
-MAX_TOKEN_LENGTH = 200_000  # each handler has its own limit within this one
-ORDER_LINE_FIELDS = {"amount_total", "amount_tax", "quantity_shipped", "quantity_refunded"}
+MAX_METADATA_KEYS = 50
 NO_OBJECT = {"non_field_errors": ["Must be an object."]}
 
 
@@ -59,8 +51,9 @@ class Integer(Messages, serializers.IntegerField):
 
     expected = "Must be an integer."
 
-    def __init__(self, *, least: int, most: int, **options: Any) -> None:
-        super().__init__(min_value=least, max_value=most, **options)
+    @renamed(least="min_value", most="max_value")
+    def __init__(self, *, min_value: int, max_value: int, **options: Any) -> None:
+        super().__init__(min_value=min_value, max_value=max_value, **options)
 
     def to_internal_value(self, data: Any) -> int:
         if type(data) is not int:
@@ -73,8 +66,9 @@ class Amount(Integer):
 
     expected = "Must be an integer, in the currency's minor unit: 1500 is 15.00 USD."
 
-    def __init__(self, *, least: int = 0, **options: Any) -> None:
-        super().__init__(least=least, most=MAX_AMOUNT, **options)
+    @renamed(least="min_value")
+    def __init__(self, *, min_value: int = 0, **options: Any) -> None:
+        super().__init__(min_value=min_value, max_value=MAX_AMOUNT, **options)
 
 
 class Seconds(Integer):
@@ -99,9 +93,10 @@ class Truth(Messages, serializers.BooleanField):
 class Text(Messages, serializers.CharField):
     """A JSON string, which is not trimmed. Numbers and booleans are rejected."""
 
-    def __init__(self, *, most: int = 500, **options: Any) -> None:
-        super().__init__(max_length=most, trim_whitespace=False, **options)
-        self._max_length = most
+    @renamed(most="max_length")
+    def __init__(self, *, max_length: int = 500, **options: Any) -> None:
+        super().__init__(max_length=max_length, trim_whitespace=False, **options)
+        self._max_length = max_length
 
     def run_validators(self, value: str) -> None:
         """Skip DRF's slow checks for length, NUL and surrogates if they cannot fail."""
@@ -148,13 +143,13 @@ class Metadata(Messages, serializers.Field[Any, Any, Any, Any]):
     def to_internal_value(self, data: Any) -> dict[str, str]:
         if not isinstance(data, dict):
             raise serializers.ValidationError("Must be an object.")
-        if len(data) > MOST_METADATA:
-            raise serializers.ValidationError(f"Must have at most {MOST_METADATA} keys.")
-        most = self.max_key_length
+        if len(data) > MAX_METADATA_KEYS:
+            raise serializers.ValidationError(f"Must have at most {MAX_METADATA_KEYS} keys.")
+        limit = self.max_key_length
         for name, value in data.items():
-            if not isinstance(value, str) or len(value) > 500 or not 1 <= len(name) <= most:
+            if not isinstance(value, str) or len(value) > 500 or not 1 <= len(name) <= limit:
                 raise serializers.ValidationError(
-                    f"{name[:40]!r}: keys must be 1 to {most} characters, and values must be"
+                    f"{name[:40]!r}: keys must be 1 to {limit} characters, and values must be"
                     " strings of at most 500 characters."
                 )
         return data
@@ -176,30 +171,6 @@ class Email(Messages, serializers.CharField):
         except ValidationError:
             self.fail("invalid")
         return address
-
-
-@extend_schema_field({"type": "object", "additionalProperties": {"type": "string"}})
-class ProviderCustomers(Metadata):
-    """A customer id for each payment handler."""
-
-    def to_internal_value(self, data: Any) -> dict[str, str]:
-        customers = super().to_internal_value(data)
-        for handler, customer in customers.items():
-            if handler not in known_handlers():
-                raise serializers.ValidationError(
-                    f"{handler!r} is not a handler. Use one of: {', '.join(known_handlers())}."
-                )
-            if not re.fullmatch(r"[\x21-\x7e]{1,255}", customer):
-                raise serializers.ValidationError(
-                    f"{handler!r}: the customer id must be 1 to 255 visible ASCII characters."
-                )
-            # With it, a plain token could charge the saved method outside the buyer's budget.
-            if Consent.objects.filter(customer=customer, handler=handler).exists():
-                raise serializers.ValidationError(
-                    f"{handler!r}: this customer holds a method that a buyer saved for an"
-                    " assistant. Only that assistant can use it."
-                )
-        return customers
 
 
 class ReturnUrl(Text):
@@ -273,151 +244,6 @@ class Members(Messages, serializers.Serializer[Any]):
             for name, field in self.fields.items()
             if not field.read_only
         }
-
-
-class Buyer(Members):
-    """The buyer's contact details."""
-
-    email = Email(required=False, max_length=254)
-    name = Text(required=False, most=200)
-    phone = Text(required=False, most=40)
-
-
-class Address(Members):
-    """A shipping address."""
-
-    name = Text(required=False, most=200)
-    line1 = Text(most=200)
-    line2 = Text(required=False, most=200, allow_blank=True)
-    city = Text(required=False, most=100)
-    state = Text(required=False, most=100)
-    postal_code = Text(required=False, most=20)
-    country = Matching(r"[A-Z]{2}", "Must be an ISO 3166-1 alpha-2 code, such as US.", most=2)
-    phone = Text(required=False, most=40)
-
-
-class ItemOptions(Metadata):
-    """A line's options. Their names can be as long as a store's."""
-
-    max_key_length = 200
-
-
-class LineItem(Members):
-    """An item being purchased. `unit_amount` is in the currency's minor unit."""
-
-    sku = Text(required=False, most=100)
-    name = Text(required=False, most=200)
-    options = ItemOptions(required=False, help_text="The product's options, such as its size.")
-    quantity = Integer(least=1, most=1_000_000)
-    unit_amount = Amount()
-    amount_subtotal = Amount(
-        read_only=True,
-        help_text="Present if a store's rounding makes it differ from quantity times unit_amount.",
-    )
-    amount_total = Amount(
-        read_only=True, help_text="Orders only. The line as paid: after discounts, including tax."
-    )
-    amount_tax = Amount(read_only=True, help_text="Orders only. The tax in amount_total.")
-    quantity_shipped = Integer(read_only=True, least=0, most=1_000_000, help_text="Orders only.")
-    quantity_refunded = Integer(read_only=True, least=0, most=1_000_000, help_text="Orders only.")
-    quantity_released = Integer(
-        read_only=True, least=1, most=1_000_000, help_text="Orders only. Present if not captured."
-    )
-    quantity_returned = Integer(
-        read_only=True,
-        least=1,
-        most=1_000_000,
-        help_text="Orders only. Present if refunded after shipping.",
-    )
-
-    def to_internal_value(self, data: Any) -> Any:
-        """Ignore what an order adds to its lines, so that a client can send them again."""
-        if isinstance(data, dict) and data.keys() >= ORDER_LINE_FIELDS:
-            added = {*ORDER_LINE_FIELDS, "quantity_released", "quantity_returned"}
-            data = {name: value for name, value in data.items() if name not in added}
-        return super().to_internal_value(data)
-
-
-class CheckoutInput(Members):
-    """Parameters for creating a checkout session."""
-
-    currency = Currency()
-    line_items = LineItem(  # type: ignore[call-arg]
-        many=True, allow_empty=False, max_length=500, error_messages=OF_LISTS
-    )
-    shipping_amount = Amount(required=False, default=0)
-    tax_amount = Amount(required=False, default=0)
-    discount_amount = Amount(required=False, default=0)
-    buyer = Buyer(required=False, default=dict)
-    shipping_address = Address(required=False, allow_null=True, default=None)
-    capture = Choice(["automatic", "manual"], required=False, default="automatic")
-    expires_in = Seconds(required=False, default=DEFAULT_LIFETIME, least=1, most=MAX_LIFETIME)
-    metadata = Metadata(required=False, default=dict)
-    provider_customers = ProviderCustomers(required=False)
-
-
-class PaymentInput(Members):
-    """The payment method to charge."""
-
-    handler = Text(most=40, help_text="A provider, or `saved` for the buyer's saved method.")
-    # Google Pay delivers a gateway token as JSON text.
-    token = Matching(
-        r"(?s)[\x21-\x7e]{1,255}|\s*\{.*\}\s*",
-        "Must be up to 255 visible ASCII characters, or a wallet's token as JSON text.",
-        most=MAX_TOKEN_LENGTH,
-    )
-    method = Choice(PAYMENT_METHODS, required=False)
-    return_url = ReturnUrl(required=False, most=2000)
-
-    def to_internal_value(self, data: Any) -> Any:
-        """A saved method has no token, and no other field applies to it."""
-        if isinstance(data, dict) and data.get("handler") == SAVED:
-            return {"handler": SAVED, "token": ""}
-        return super().to_internal_value(data)
-
-    def validate_token(self, token: str) -> str:
-        if has_card_data(token):
-            raise serializers.ValidationError("Must be a provider's token, not raw card data.")
-        return token
-
-    def validate(self, attrs: dict[str, Any]) -> dict[str, Any]:
-        limit = capabilities_of(attrs["handler"]).max_token_length
-        if len(attrs["token"]) > limit:
-            raise serializers.ValidationError({"token": [f"Must be at most {limit} characters."]})
-        return attrs
-
-
-class CompleteInput(Members):
-    """Parameters for completing a checkout. `payment` is required unless the total is zero."""
-
-    payment = PaymentInput(required=False)
-    mandate = Text(required=False, most=40)
-    expected_amount_total = Amount(required=False)
-    buyer = Buyer(required=False)
-    repeat_of = Text(
-        required=False,
-        most=200,
-        help_text="To buy the same items again: the id of the latest such checkout or order.",
-    )
-
-
-class WebhookEndpointInput(Members):
-    """Parameters for creating a webhook endpoint. Omit `events` to receive all event types."""
-
-    url = Text(most=2000)
-    events = serializers.ListField(
-        child=Choice(FOR_MERCHANTS),
-        required=False,
-        default=list,
-        max_length=20,
-        error_messages=OF_LISTS,
-    )
-
-
-class RedeliverInput(Members):
-    """Parameters for resending events. `since` is an RFC 3339 timestamp with an offset."""
-
-    since = Text(most=40)
 
 
 class NothingInput(Members):

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from rest_framework import serializers
 
+from orders.api.validation.checkout_inputs import Address
 from orders.api.validation.inputs import (
     OF_LISTS,
-    Address,
     Amount,
     Choice,
     Currency,
@@ -30,14 +30,14 @@ class ConfirmInput(Members):
 class ItemQuantityInput(Members):
     """Some units of one of the order's lines. `index` is counted from 0."""
 
-    index = Integer(least=0, most=1_000_000)
-    quantity = Integer(least=1, most=1_000_000)
+    index = Integer(min_value=0, max_value=1_000_000)
+    quantity = Integer(min_value=1, max_value=1_000_000)
 
 
 class CaptureInput(Members):
     """Parameters for a capture. With `amount` or `line_items`, the rest is released."""
 
-    amount = Amount(required=False, least=1)
+    amount = Amount(required=False, min_value=1)
     line_items = ItemQuantityInput(  # type: ignore[call-arg]
         required=False, many=True, allow_empty=False, max_length=500, error_messages=OF_LISTS
     )
@@ -51,7 +51,7 @@ class RefundItemInput(ItemQuantityInput):
     """Units to refund. Unshipped units are taken first, so they no longer ship."""
 
     quantity_returned = Integer(
-        required=False, least=0, most=1_000_000, help_text="How many of them had shipped."
+        required=False, min_value=0, max_value=1_000_000, help_text="How many of them had shipped."
     )
 
 
@@ -61,10 +61,10 @@ class ShipInput(Members):
     line_items = ItemQuantityInput(  # type: ignore[call-arg]
         required=False, many=True, allow_empty=False, max_length=500, error_messages=OF_LISTS
     )
-    carrier = Text(required=False, allow_null=True, most=100)
-    tracking_number = Text(required=False, allow_null=True, most=200)
-    tracking_url = ReturnUrl(required=False, allow_null=True, most=MAX_URL_LENGTH)
-    replaces = Text(required=False, most=100, help_text="The id of a shipment to send again.")
+    carrier = Text(required=False, allow_null=True, max_length=100)
+    tracking_number = Text(required=False, allow_null=True, max_length=200)
+    tracking_url = ReturnUrl(required=False, allow_null=True, max_length=MAX_URL_LENGTH)
+    replaces = Text(required=False, max_length=100, help_text="The id of a shipment to send again.")
     despite_refund = Truth(required=False)
     despite_dispute = Truth(required=False)
     despite_failed_capture = Truth(required=False)
@@ -81,11 +81,11 @@ class ShipInput(Members):
 class ShippingInput(Members):
     """Corrected shipping details. Send at least one field; an address replaces the old one."""
 
-    shipment_id = Text(required=False, most=100, help_text="Defaults to the newest shipment.")
-    carrier = Text(required=False, allow_null=True, most=100)
-    tracking_number = Text(required=False, allow_null=True, most=200)
-    tracking_url = ReturnUrl(required=False, allow_null=True, most=MAX_URL_LENGTH)
-    delivered_at = Time(required=False, allow_null=True, most=40)
+    shipment_id = Text(required=False, max_length=100, help_text="Defaults to the newest shipment.")
+    carrier = Text(required=False, allow_null=True, max_length=100)
+    tracking_number = Text(required=False, allow_null=True, max_length=200)
+    tracking_url = ReturnUrl(required=False, allow_null=True, max_length=MAX_URL_LENGTH)
+    delivered_at = Time(required=False, allow_null=True, max_length=40)
     shipping_address = Address(required=False)
 
 
@@ -104,7 +104,7 @@ class AssignInput(RefundedItemsInput):
 
     refund = Text(
         required=False,
-        most=255,
+        max_length=255,
         help_text="An operation's or the provider's id, `uncaptured` or `offline`.",
     )
     despite_shortfall = Truth(required=False, help_text="The items may cost more than the amount.")
@@ -114,11 +114,11 @@ class AssignInput(RefundedItemsInput):
 class RefundInput(RefundedItemsInput):
     """Parameters for a refund. Without an amount, items or shipping, it is for all that is left."""
 
-    amount = Amount(required=False, least=1)
+    amount = Amount(required=False, min_value=1)
     despite_unassigned = Truth(
         required=False, help_text="Confirms that amount_unassigned was not for these items."
     )
     currency = Currency(required=False)
-    reason = Text(required=False, most=500)
+    reason = Text(required=False, max_length=500)
     expected_amount_refunded = Amount(required=False)
     expected_amount_refunded_offline = Amount(required=False)

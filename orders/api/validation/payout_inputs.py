@@ -38,11 +38,11 @@ class Line(Text):
 class BeneficiaryInput(Members):
     """A recipient of payouts."""
 
-    handler = Text(most=40, help_text="`stripe` or `paypal`.")
-    name = Line(most=200)
+    handler = Text(max_length=40, help_text="`stripe` or `paypal`.")
+    name = Line(max_length=200)
     destination = Text(
         required=False,
-        most=255,
+        max_length=255,
         help_text=(
             "A Stripe connected account's id, or a PayPal email address, phone number or id. Omit"
             " it to create a Stripe account."
@@ -57,25 +57,25 @@ class BeneficiaryInput(Members):
         r"[A-Z]{2}",
         "Must be an ISO 3166-1 alpha-2 code, such as US.",
         required=False,
-        most=2,
+        max_length=2,
         help_text="For a new account only. Defaults to the country of the merchant's account.",
     )
-    return_url = ReturnUrl(required=False, most=2000, help_text=RETURN_URL)
+    return_url = ReturnUrl(required=False, max_length=2000, help_text=RETURN_URL)
 
 
 class OnboardingLinkInput(Members):
     """Options for an onboarding link."""
 
-    return_url = ReturnUrl(required=False, most=2000, help_text=RETURN_URL)
+    return_url = ReturnUrl(required=False, max_length=2000, help_text=RETURN_URL)
 
 
 class ExecutionInput(Members):
     """A payout under a mandate."""
 
-    beneficiary = Line(most=40, help_text="The id of a beneficiary that the mandate lists.")
-    amount = Amount(least=1, help_text="In minor units of the mandate's currency.")
+    beneficiary = Line(max_length=40, help_text="The id of a beneficiary that the mandate lists.")
+    amount = Amount(min_value=1, help_text="In minor units of the mandate's currency.")
     reference = Line(
-        most=255,
+        max_length=255,
         help_text=(
             "What is being paid, such as an invoice number. A beneficiary is paid at most once for"
             " each reference. For the same destination and amount, case, spaces and punctuation"

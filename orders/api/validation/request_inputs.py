@@ -2,15 +2,8 @@
 
 from __future__ import annotations
 
-from orders.api.validation.inputs import (
-    OF_LISTS,
-    Address,
-    Amount,
-    Choice,
-    Members,
-    Text,
-    Truth,
-)
+from orders.api.validation.checkout_inputs import Address
+from orders.api.validation.inputs import OF_LISTS, Amount, Choice, Members, Text, Truth
 from orders.api.validation.order_inputs import ItemQuantityInput
 from orders.models import OrderRequest
 

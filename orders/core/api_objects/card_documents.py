@@ -8,12 +8,8 @@ from typing import Annotated, Any, Literal
 from django.db.models import Prefetch, Q, QuerySet
 
 from orders.base.json_documents import GIVEN, Component, Document, source
-from orders.core.api_objects.documents import (
-    Amount,
-    Currency,
-    OperationSummaryDocument,
-    operation_document,
-)
+from orders.core.api_objects.documents import Amount, Currency
+from orders.core.api_objects.operation_documents import OperationSummaryDocument, operation_document
 from orders.models import Card, CardAuthorization, Operation
 from orders.models.operations import CARD_WRITES
 

@@ -7,12 +7,8 @@ from functools import cache
 from typing import Annotated, Any, Literal
 
 from orders.base.json_documents import GIVEN, Document, source
-from orders.core.api_objects.documents import (
-    Amount,
-    Currency,
-    OperationDocument,
-    operation_document,
-)
+from orders.core.api_objects.documents import Amount, Currency
+from orders.core.api_objects.operation_documents import OperationDocument, operation_document
 from orders.core.compiled import Statement, first_row, next_object
 from orders.core.mandate_usage import STATUSES, Usage, amount_left, limits_of, status_of
 from orders.models import Consent, Mandate, Reservation

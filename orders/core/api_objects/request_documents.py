@@ -6,7 +6,8 @@ from datetime import datetime
 from typing import Annotated, Any, Literal
 
 from orders.base.json_documents import GIVEN, Document, source
-from orders.core.api_objects.documents import Address, Amount, Currency, ItemQuantityDocument
+from orders.core.api_objects.documents import Address, Amount, Currency
+from orders.core.api_objects.order_documents import ItemQuantityDocument
 from orders.core.request_results import RequestResult
 from orders.models import OrderRequest
 

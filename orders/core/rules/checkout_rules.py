@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
-from orders.core.api_objects.documents import OperationSummaryDocument, operation_document
+from orders.core.api_objects.operation_documents import OperationSummaryDocument, operation_document
 from orders.core.charge_details import Payment
 from orders.currencies import format_amount
 from orders.errors import Invalid, Refusal

@@ -6,7 +6,7 @@ from typing import Any
 
 from idempotency.rows import Rows
 from orders.base.verbs import VERBS
-from orders.core.api_objects.documents import operation_document
+from orders.core.api_objects.operation_documents import operation_document
 from orders.core.rules.transitions import LEADS_TO, checks, obstacles
 from orders.currencies import format_amount
 from orders.errors import Invalid, Refusal

@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 
 from idempotency.rows import Rows
 from orders.core import events
-from orders.core.api_objects.documents import operation_and_order_document
+from orders.core.api_objects.operation_documents import operation_and_order_document
 from orders.core.rules.item_rules import ItemChoice
 from orders.handlers.base import AUTHORIZATION_GONE, Handler, Outcome
 from orders.handlers.look_up_request import LookUpRequest

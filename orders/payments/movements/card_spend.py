@@ -11,7 +11,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from idempotency.rows import Rows, remembered
-from orders.core.api_objects.documents import operation_document
+from orders.core.api_objects.operation_documents import operation_document
 from orders.handlers.base import Handler, Outcome, ProviderUnreadable, Result
 from orders.handlers.issuing import ProviderAuthorization, issuer_for
 from orders.handlers.look_up_request import LookUpRequest

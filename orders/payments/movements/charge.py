@@ -9,7 +9,7 @@ from django.conf import settings
 from idempotency.rows import Rows, write
 from orders.core import budget_events, events, mail_events
 from orders.core.address_books import approve_paid_address
-from orders.core.api_objects.documents import order_document
+from orders.core.api_objects.order_documents import order_document
 from orders.core.charge_details import order_details, shipping_details
 from orders.core.rules.decline_limits import count_decline
 from orders.handlers.base import ChargeRequest, Handler, Outcome

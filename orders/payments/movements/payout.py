@@ -7,7 +7,7 @@ from typing import Any
 
 from idempotency.rows import Rows
 from orders.core import events
-from orders.core.api_objects.documents import operation_document
+from orders.core.api_objects.operation_documents import operation_document
 from orders.core.api_objects.payout_documents import payout_changed
 from orders.handlers.base import Handler, Outcome
 from orders.handlers.look_up_request import LookUpRequest

@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 from idempotency.models import OutboxEvent
 from idempotency.rows import Rows
 from orders.core import audit_lines, events, mail_events
-from orders.core.api_objects.documents import operation_and_order_document
+from orders.core.api_objects.operation_documents import operation_and_order_document
 from orders.core.audit_lines import Origin
 from orders.core.noted_holds import note_failed_refund
 from orders.core.owed_units import keep_owed

@@ -10,12 +10,12 @@ import orjson
 
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer
-from orders.core.api_objects.documents import (
+from orders.core.api_objects.mandate_documents import mandate_document
+from orders.core.api_objects.operation_documents import (
     operation_and_order_document,
     operation_document,
-    order_document,
 )
-from orders.core.api_objects.mandate_documents import mandate_document
+from orders.core.api_objects.order_documents import order_document
 from orders.core.api_objects.payout_documents import beneficiary_document
 from orders.core.checkouts import checkout_as_it_stands
 from orders.core.mandate_usage import read_usage

@@ -13,7 +13,7 @@ from django.db import OperationalError
 from idempotency.models import IdempotencyRecord
 from orders.api.mcp import advice, schemas
 from orders.api.mcp.tools import TOOLS
-from orders.api.validation import cart_inputs, inputs
+from orders.api.validation import cart_inputs, checkout_inputs
 from orders.models import ApiKey, CheckoutSession, Product
 from orders.payments.retries import keyless
 from tests.mandates import new_mandate
@@ -46,10 +46,10 @@ class TestSchemas:
         ("schema", "serializer"),
         [
             (schemas.UPDATE_CHECKOUT, cart_inputs.CheckoutUpdateInput),
-            (schemas.COMPLETE_CHECKOUT, inputs.CompleteInput),
-            (schemas.PAYMENT, inputs.PaymentInput),
+            (schemas.COMPLETE_CHECKOUT, checkout_inputs.CompleteInput),
+            (schemas.PAYMENT, checkout_inputs.PaymentInput),
             (schemas.ADDRESS, cart_inputs.CartAddress),
-            (schemas.BUYER, inputs.Buyer),
+            (schemas.BUYER, checkout_inputs.Buyer),
             (schemas.ITEM, cart_inputs.CartItem),
         ],
     )

@@ -1,0 +1,192 @@
+"""Request bodies for creating and completing a checkout."""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+from drf_spectacular.utils import extend_schema_field
+from rest_framework import serializers
+
+from orders.api.validation.card_data import has_card_data
+from orders.api.validation.inputs import (
+    OF_LISTS,
+    Amount,
+    Choice,
+    Currency,
+    Email,
+    Integer,
+    Matching,
+    Members,
+    Metadata,
+    ReturnUrl,
+    Seconds,
+    Text,
+)
+from orders.checkouts.create_checkout import DEFAULT_LIFETIME, MAX_LIFETIME
+from orders.core.charge_details import SAVED
+from orders.handlers.base import PAYMENT_METHODS
+from orders.handlers.registry import capabilities_of, known_handlers
+from orders.models import Consent
+
+MAX_TOKEN_LENGTH = 200_000  # each handler has its own limit within this one
+ORDER_LINE_FIELDS = {"amount_total", "amount_tax", "quantity_shipped", "quantity_refunded"}
+
+
+@extend_schema_field({"type": "object", "additionalProperties": {"type": "string"}})
+class ProviderCustomers(Metadata):
+    """A customer id for each payment handler."""
+
+    def to_internal_value(self, data: Any) -> dict[str, str]:
+        customers = super().to_internal_value(data)
+        for handler, customer in customers.items():
+            if handler not in known_handlers():
+                raise serializers.ValidationError(
+                    f"{handler!r} is not a handler. Use one of: {', '.join(known_handlers())}."
+                )
+            if not re.fullmatch(r"[\x21-\x7e]{1,255}", customer):
+                raise serializers.ValidationError(
+                    f"{handler!r}: the customer id must be 1 to 255 visible ASCII characters."
+                )
+            # With it, a plain token could charge the saved method outside the buyer's budget.
+            if Consent.objects.filter(customer=customer, handler=handler).exists():
+                raise serializers.ValidationError(
+                    f"{handler!r}: this customer holds a method that a buyer saved for an"
+                    " assistant. Only that assistant can use it."
+                )
+        return customers
+
+
+class Buyer(Members):
+    """The buyer's contact details."""
+
+    email = Email(required=False, max_length=254)
+    name = Text(required=False, max_length=200)
+    phone = Text(required=False, max_length=40)
+
+
+class Address(Members):
+    """A shipping address."""
+
+    name = Text(required=False, max_length=200)
+    line1 = Text(max_length=200)
+    line2 = Text(required=False, max_length=200, allow_blank=True)
+    city = Text(required=False, max_length=100)
+    state = Text(required=False, max_length=100)
+    postal_code = Text(required=False, max_length=20)
+    country = Matching(r"[A-Z]{2}", "Must be an ISO 3166-1 alpha-2 code, such as US.", max_length=2)
+    phone = Text(required=False, max_length=40)
+
+
+class ItemOptions(Metadata):
+    """A line's options. Their names can be as long as a store's."""
+
+    max_key_length = 200
+
+
+class LineItem(Members):
+    """An item being purchased. `unit_amount` is in the currency's minor unit."""
+
+    sku = Text(required=False, max_length=100)
+    name = Text(required=False, max_length=200)
+    options = ItemOptions(required=False, help_text="The product's options, such as its size.")
+    quantity = Integer(min_value=1, max_value=1_000_000)
+    unit_amount = Amount()
+    amount_subtotal = Amount(
+        read_only=True,
+        help_text="Present if a store's rounding makes it differ from quantity times unit_amount.",
+    )
+    amount_total = Amount(
+        read_only=True, help_text="Orders only. The line as paid: after discounts, including tax."
+    )
+    amount_tax = Amount(read_only=True, help_text="Orders only. The tax in amount_total.")
+    quantity_shipped = Integer(
+        read_only=True, min_value=0, max_value=1_000_000, help_text="Orders only."
+    )
+    quantity_refunded = Integer(
+        read_only=True, min_value=0, max_value=1_000_000, help_text="Orders only."
+    )
+    quantity_released = Integer(
+        read_only=True,
+        min_value=1,
+        max_value=1_000_000,
+        help_text="Orders only. Present if not captured.",
+    )
+    quantity_returned = Integer(
+        read_only=True,
+        min_value=1,
+        max_value=1_000_000,
+        help_text="Orders only. Present if refunded after shipping.",
+    )
+
+    def to_internal_value(self, data: Any) -> Any:
+        """Ignore what an order adds to its lines, so that a client can send them again."""
+        if isinstance(data, dict) and data.keys() >= ORDER_LINE_FIELDS:
+            added = {*ORDER_LINE_FIELDS, "quantity_released", "quantity_returned"}
+            data = {name: value for name, value in data.items() if name not in added}
+        return super().to_internal_value(data)
+
+
+class CheckoutInput(Members):
+    """Parameters for creating a checkout session."""
+
+    currency = Currency()
+    line_items = LineItem(  # type: ignore[call-arg]
+        many=True, allow_empty=False, max_length=500, error_messages=OF_LISTS
+    )
+    shipping_amount = Amount(required=False, default=0)
+    tax_amount = Amount(required=False, default=0)
+    discount_amount = Amount(required=False, default=0)
+    buyer = Buyer(required=False, default=dict)
+    shipping_address = Address(required=False, allow_null=True, default=None)
+    capture = Choice(["automatic", "manual"], required=False, default="automatic")
+    expires_in = Seconds(
+        required=False, default=DEFAULT_LIFETIME, min_value=1, max_value=MAX_LIFETIME
+    )
+    metadata = Metadata(required=False, default=dict)
+    provider_customers = ProviderCustomers(required=False)
+
+
+class PaymentInput(Members):
+    """The payment method to charge."""
+
+    handler = Text(max_length=40, help_text="A provider, or `saved` for the buyer's saved method.")
+    # Google Pay delivers a gateway token as JSON text.
+    token = Matching(
+        r"(?s)[\x21-\x7e]{1,255}|\s*\{.*\}\s*",
+        "Must be up to 255 visible ASCII characters, or a wallet's token as JSON text.",
+        max_length=MAX_TOKEN_LENGTH,
+    )
+    method = Choice(PAYMENT_METHODS, required=False)
+    return_url = ReturnUrl(required=False, max_length=2000)
+
+    def to_internal_value(self, data: Any) -> Any:
+        """A saved method has no token, and no other field applies to it."""
+        if isinstance(data, dict) and data.get("handler") == SAVED:
+            return {"handler": SAVED, "token": ""}
+        return super().to_internal_value(data)
+
+    def validate_token(self, token: str) -> str:
+        if has_card_data(token):
+            raise serializers.ValidationError("Must be a provider's token, not raw card data.")
+        return token
+
+    def validate(self, attrs: dict[str, Any]) -> dict[str, Any]:
+        limit = capabilities_of(attrs["handler"]).max_token_length
+        if len(attrs["token"]) > limit:
+            raise serializers.ValidationError({"token": [f"Must be at most {limit} characters."]})
+        return attrs
+
+
+class CompleteInput(Members):
+    """Parameters for completing a checkout. `payment` is required unless the total is zero."""
+
+    payment = PaymentInput(required=False)
+    mandate = Text(required=False, max_length=40)
+    expected_amount_total = Amount(required=False)
+    buyer = Buyer(required=False)
+    repeat_of = Text(
+        required=False,
+        max_length=200,
+        help_text="To buy the same items again: the id of the latest such checkout or order.",
+    )

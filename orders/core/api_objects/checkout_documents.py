@@ -1,0 +1,158 @@
+"""API objects for checkout sessions and purchases."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import Annotated, Any, Literal
+
+from orders.base.json_documents import GIVEN, OPTIONAL, Document, source
+from orders.core.api_objects.documents import (
+    Address,
+    Amount,
+    Buyer,
+    Currency,
+    LineItem,
+    Metadata,
+    Platform,
+    SentKey,
+    StatusDetail,
+)
+from orders.core.api_objects.operation_documents import OperationDocument, operation_document
+from orders.core.api_objects.order_documents import OrderDocument
+from orders.models import CheckoutSession, Operation
+
+
+class CompleteAttemptDocument(Document):
+    """A request to complete a checkout."""
+
+    time: datetime = source("arrived_at")
+    actor: str
+    idempotency_key: str | None = source("key")
+    outcome: str
+    request_id: str
+    sent_key: SentKey = OPTIONAL
+    platform: Platform = OPTIONAL
+
+
+class ShippingRateDocument(Document):
+    """A shipping option that the store offers for a checkout. `amount` excludes tax."""
+
+    id: str
+    name: str
+    amount: Amount
+    description: str
+    pickup: Annotated[bool, "Present and true if the buyer collects the items."] = OPTIONAL
+
+
+class AppliedDiscountDocument(Document):
+    """A discount code that the store applied, and the amount that it saves."""
+
+    code: str
+    amount: Amount
+
+
+class CheckoutMessageDocument(Document):
+    """A problem that the store found when it priced a checkout."""
+
+    type: Annotated[str, "An `error` prevents completion, and a `warning` does not."]
+    code: Annotated[
+        str,
+        "One of out_of_stock, item_unavailable, address_required, address_undeliverable,"
+        " email_required, shipping_option_unavailable, discount_code_invalid, item_backordered."
+        " New values may be added.",
+    ]
+    field: Annotated[str, "The request field to change."]
+    message: str
+
+
+class CheckoutSessionDocument(Document):
+    """A set of line items with their total, and the status of its payment."""
+
+    object: Literal["checkout_session"]
+    id: str
+    merchant_id: str
+    status: CheckoutSession.Status = GIVEN
+    currency: Currency
+    capture: CheckoutSession.Capture
+    line_items: list[LineItem]
+    amount_subtotal: Amount
+    shipping_amount: Amount
+    tax_amount: Amount
+    discount_amount: Amount
+    amount_total: Amount
+    buyer: Buyer
+    shipping_address: Address | None
+    metadata: Metadata
+    expires_at: datetime
+    created_at: datetime
+    order_id: str | None = GIVEN
+    operation: OperationDocument | None = GIVEN
+    buyer_url: Annotated[
+        str | None,
+        "The page where the buyer pays, if the merchant has set that up, and then sees the order."
+        " Its holder acts on this checkout as you, so give it only to the buyer. Null for an"
+        " operator's key, or if the installation has no public URL.",
+    ] = OPTIONAL
+    provider_customers: Annotated[
+        dict[str, str], "Present only if set. Not returned to agents."
+    ] = OPTIONAL
+    complete_attempts: Annotated[
+        list[CompleteAttemptDocument], "Oldest first. Not returned to agents."
+    ] = OPTIONAL
+    version: Annotated[
+        int, "Counts the changes. This and the fields below are present if the store sets prices."
+    ] = OPTIONAL
+    shipping_option: Annotated[str | None, "The id of the option in the total."] = OPTIONAL
+    shipping_options: list[ShippingRateDocument] = OPTIONAL
+    discount_codes: Annotated[list[str], "The codes that were submitted."] = OPTIONAL
+    discounts: list[AppliedDiscountDocument] = OPTIONAL
+    messages: list[CheckoutMessageDocument] = OPTIONAL
+
+
+def checkout_document(
+    checkout: CheckoutSession,
+    *,
+    now: datetime,
+    order_id: str | None = None,
+    operation: Operation | None = None,
+    for_merchant: bool = False,
+) -> dict[str, Any]:
+    """Serialise a checkout session for the API, with its order or operation if any."""
+    document = CheckoutSessionDocument.of(
+        checkout,
+        status=checkout.status_at(now),
+        order_id=order_id,
+        operation=operation_document(operation, for_merchant=for_merchant) if operation else None,
+    )
+    if for_merchant and checkout.provider_customers:
+        document["provider_customers"] = checkout.provider_customers
+    if checkout.pricing is not None:
+        quote, pickups = checkout.pricing["quote"], checkout.pricing.get("pickup_options", ())
+        document |= {
+            "version": checkout.version,
+            "shipping_option": quote["shipping_option"] or None,
+            "shipping_options": [
+                rate | {"pickup": True} if rate["id"] in pickups else rate
+                for rate in quote["shipping_options"]
+            ],
+            "discount_codes": checkout.pricing["discount_codes"],
+            "discounts": quote["discounts"],
+            "messages": checkout.pricing["messages"],
+        }
+    return document
+
+
+class PurchaseDocument(Document):
+    """A checkout session with its order and current state, as shown in the UI."""
+
+    object: Literal["purchase"]
+    merchant_id: str
+    checkout_session_id: str = source("id")
+    status_detail: StatusDetail = GIVEN
+    status_message: Annotated[str, "A description of the state that you can show to the buyer."] = (
+        GIVEN
+    )
+    status_advice: Annotated[str, "The merchant's next step. Do not show it to the buyer."] = (
+        OPTIONAL
+    )
+    order: OrderDocument | None = GIVEN

@@ -1,0 +1,184 @@
+"""API objects for orders and their shipments."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import Annotated, Any, Literal
+
+from orders.base.json_documents import GIVEN, OPTIONAL, SAME_ROW, Document, source
+from orders.core.api_objects.documents import (
+    Address,
+    Amount,
+    Buyer,
+    Currency,
+    LineItem,
+    Livemode,
+    Metadata,
+    StatusDetail,
+)
+from orders.core.order_account import Account, account_of
+from orders.core.shipments import paid_option, shipments_of
+from orders.core.shipping_holds import Code, Hold, shipping_holds
+from orders.models import Order
+
+
+class PaymentDocument(Document):
+    """An order's payment at the provider."""
+
+    handler: str = source("payment_handler")
+    status: Order.Payment = source("payment_status")
+    reference: str = source("payment_reference")
+
+
+class ShippingDocument(Document):
+    """The carrier and tracking number of an order's newest parcel."""
+
+    carrier: str | None
+    tracking_number: str | None
+
+
+class ItemQuantityDocument(Document):
+    """Some units of one of an order's lines."""
+
+    index: Annotated[int, "The line's position in the order's line_items, counted from 0."]
+    quantity: int
+
+
+class ShipmentDocument(Document):
+    """One parcel of an order."""
+
+    id: str
+    line_items: list[ItemQuantityDocument]
+    carrier: str | None
+    tracking_number: str | None
+    tracking_url: Annotated[str | None, "The link that was given, or else a known carrier's."]
+    shipped_at: Annotated[datetime | None, "Null if an earlier release shipped the order."]
+    delivered_at: datetime | None
+    replaces: Annotated[str, "The lost or broken shipment whose units this one repeats."] = OPTIONAL
+
+
+class PaidShippingOptionDocument(Document):
+    """The shipping option that the buyer paid for."""
+
+    id: str
+    name: str
+    description: str
+    pickup: Annotated[bool, "Whether the buyer collects the items."]
+
+
+class ShippingHoldDocument(Document):
+    """A reason not to ship an order."""
+
+    code: Annotated[str, f"One of {', '.join(Code)}. New values may be added."]
+    message: str
+
+
+class OrderDocument(Document):
+    """A purchase whose payment has been authorised or captured."""
+
+    object: Literal["order"]
+    order_id: str = source("id")
+    merchant_id: str
+    checkout_session_id: str = source("checkout_id")
+    status: Order.Status
+    currency: Currency
+    amount_total: Amount
+    amount_captured: Amount
+    amount_refunded: Amount
+    amount_refund_pending: Amount
+    amount_refunded_externally: Amount
+    amount_disputed: Amount
+    amount_refundable: Amount
+    idempotency_key: str
+    generation: int
+    merchant_order_id: str | None
+    payment: PaymentDocument = SAME_ROW
+    line_items: list[LineItem] = GIVEN
+    buyer: Buyer
+    shipping_address: Address | None
+    shipping: ShippingDocument = SAME_ROW
+    metadata: Metadata
+    created_at: datetime
+    updated_at: datetime
+    livemode: Livemode = OPTIONAL
+    # Always rendered, but absent from responses that earlier releases stored.
+    number: Annotated[
+        str, "The number to tell the buyer: merchant_order_id if there is one, or else Sarvex's."
+    ] = OPTIONAL
+    shipments: Annotated[list[ShipmentDocument], "Oldest first."] = OPTIONAL
+    shipping_option: Annotated[
+        PaidShippingOptionDocument | None, "Null unless the store offered shipping options."
+    ] = OPTIONAL
+    shipping_holds: Annotated[
+        list[ShippingHoldDocument],
+        "Empty if nothing is in the way. Agents, and the response that completes a checkout, get"
+        " only those that a buyer may know of.",
+    ] = OPTIONAL
+    fraud_warning: Annotated[
+        str, "Not returned to agents. Check before shipping. Values: review, early_fraud_warning."
+    ] = OPTIONAL
+    mandate_id: Annotated[str, "Present if the order was paid under a mandate."] = OPTIONAL
+    capture_failed: Annotated[
+        bool, "Present if the provider failed the capture later, so the order is not paid."
+    ] = OPTIONAL
+    amount_unassigned: Annotated[
+        int, "Present if money that was refunded or not captured names no items, in minor units."
+    ] = OPTIONAL
+    amount_refunded_offline: Annotated[
+        int, "Present if failed refunds were paid to the buyer another way, in minor units."
+    ] = OPTIONAL
+    status_detail: StatusDetail = OPTIONAL
+    status_message: Annotated[str, "A description of the state that you can show to the buyer."] = (
+        OPTIONAL
+    )
+
+
+def order_document(
+    order: Order, *, holds: list[Hold] | None = None, **given: Any
+) -> dict[str, Any]:
+    """Serialise an order for the API. Without `holds`, it has those that an agent may see."""
+    if holds is None:
+        holds = [hold for hold in shipping_holds(order) if hold.is_public]
+    if order.capture_failed:
+        given["capture_failed"] = True
+    if order.mandate_id:
+        given["mandate_id"] = order.mandate_id
+    if order.amount_refunded_offline:
+        given["amount_refunded_offline"] = order.amount_refunded_offline
+    account = account_of(order)
+    if account.amount_unassigned:
+        given["amount_unassigned"] = account.amount_unassigned
+    option = paid_option(order.checkout)
+    return OrderDocument.of(
+        order,
+        line_items=_order_lines(order, account),
+        livemode=order.livemode,
+        number=order.number,
+        shipments=[
+            {
+                name: value
+                for name, value in parcel.items()
+                if name not in ("source", "despite_refund")
+            }
+            for parcel in shipments_of(order)
+        ],
+        shipping_holds=[{"code": hold.code.value, "message": hold.message} for hold in holds],
+        shipping_option=option and PaidShippingOptionDocument.of(option),
+        **given,
+    )
+
+
+def _order_lines(order: Order, account: Account) -> list[dict[str, Any]]:
+    lines = zip(order.line_items, account.ordered[:-1], account.lines, strict=True)
+    return [
+        item
+        | {
+            "amount_total": paid.total,
+            "amount_tax": paid.tax,
+            "quantity_shipped": units.shipped,
+            "quantity_refunded": units.refunded,
+        }
+        | ({"quantity_released": units.released} if units.released else {})
+        | ({"quantity_returned": units.returned} if units.returned else {})
+        for item, paid, units in lines
+    ]
