@@ -63,6 +63,10 @@ ALIASES: dict[str, str] = {
     "orders.api.mandate_inputs": "orders.api.validation.mandate_inputs",
     "orders.api.mandate_schemas": "orders.api.openapi.mandate_schemas",
     "orders.api.mandates": "orders.api.rest.mandates",
+    "orders.checkouts.complete_free_checkout:complete_free_checkout": (
+        "orders.retired:complete_free_checkout"
+    ),
+    "orders.api.mcp.attempts:complete_once": "orders.retired:complete_once",
     "orders.api.mcp.checkouts:RECENT": "orders.checkouts.repeats:RECENT",
     "orders.api.mcp.checkouts:payment_handlers": "orders.retired:payment_handlers",
     "orders.api.mcp.completion:TOTAL": "orders.retired:TOTAL",

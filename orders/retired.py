@@ -2,20 +2,27 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import asdict
+from datetime import datetime
 from decimal import Decimal
+from types import SimpleNamespace
 from typing import Any
 
 from django.db import connection
 
+from idempotency.responses import Answer, Claim
 from orders.anomalies.current_holds import holds_of
 from orders.api.capacity import slow_request
 from orders.api.mcp import checkout_results
+from orders.api.mcp.attempts import read_checkout_and_attempts, retry_or_start
 from orders.api.mcp.instructions import END, RETRIES, START
 from orders.api.protocols.calls import Call
 from orders.api.protocols.pay import mandate_of
 from orders.api.protocols.shops import shop_of
+from orders.checkouts.complete_free_checkout import place_free_order
+from orders.checkouts.completions import Completion
 from orders.checkouts.offers import QUOTE_TIMEOUT
 from orders.checkouts.pricing import changed_cart
 from orders.checkouts.terms import default_mandate
@@ -47,6 +54,15 @@ FROM orders_checkoutsession WHERE id = %s AND merchant_id = %s
 
 def payment_handlers(merchant_id: str) -> list[dict[str, Any]]:
     return checkout_results.payment_handlers(shop_of(merchant_id))
+
+
+def complete_once(claim: Claim, complete: Callable[[Claim], Answer], *, now: datetime) -> Answer:
+    request: Any = SimpleNamespace(pay=complete, now=now)
+    return retry_or_start(request, claim, read_checkout_and_attempts(claim)[1])
+
+
+def complete_free_checkout(claim: Claim, **fields: Any) -> Answer:
+    return place_free_order(Completion(payment=None, **fields), claim)
 
 
 def named_mandate(call: Call) -> str:

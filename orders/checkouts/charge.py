@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 from dataclasses import asdict, dataclass, field
-from datetime import datetime
 from typing import Any
+
+from django.conf import settings
 
 from idempotency.claims import ClaimedKey, unused_key
 from idempotency.guarded import NeedsLocks
 from idempotency.responses import Claim
 from idempotency.rows import Rows
+from orders.checkouts.completions import Completion
 from orders.checkouts.guest_holds import with_guest_limit
 from orders.checkouts.offers import Offer, new_quoter, read_offer, take_offer, withdraw_quote
 from orders.checkouts.quoter import Quoter
-from orders.checkouts.repeats import AGENT, Purchaser, RepeatedPurchase, keep_email, refuse_repeat
+from orders.checkouts.repeats import RepeatedPurchase, keep_email, refuse_repeat
 from orders.checkouts.saved_payment import BuyerRequired, why_unapproved
 from orders.checkouts.seen_totals import Seen, mark_seen
 from orders.checkouts.terms import refuse_other_total
@@ -79,18 +81,10 @@ class ChargeSnapshot:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Charge:
+class Charge(Completion):
     """A request to pay for an open checkout."""
 
     payment: Payment
-    now: datetime
-    expected_amount_total: int | None = None
-    last_seen: Seen | None = None
-    buyer: dict[str, Any] | None = None
-    purchaser: Purchaser = AGENT
-    base_url: str = ""
-    mandate_id: str = ""
-    requires_mandate: bool = False
     agent_wait: float = 0.0  # seconds until the caller's decline limit allows a new attempt
     quoter: Quoter = field(default_factory=new_quoter)
 
@@ -114,7 +108,7 @@ class Charge:
             planned_order_id=_planned_order_id(turn),
             earlier=None,
             paid_by=None,
-            hand_off_url=new_link(claim, base_url=self.base_url) if self.payment.return_url else "",
+            hand_off_url=self._hand_off_url(claim),
             mandate=found.mandate,
             offer=self._read_offer(checkout, lock=False),
             objection=self._objection(turn, checkout) if self.payment.is_saved else None,
@@ -156,12 +150,16 @@ class Charge:
             planned_order_id=planned_order_id,
             earlier=earlier,
             paid_by=read_checkout(paid_by) if paid_by else None,
-            hand_off_url=new_link(claim, base_url=self.base_url) if self.payment.return_url else "",
+            hand_off_url=self._hand_off_url(claim),
             needs_recovery=needs_recovery,
             mandate=turn.mandate,
             offer=None if needs_recovery else self._read_offer(checkout),
             objection=self._objection(turn, checkout) if self.payment.is_saved else None,
         )
+
+    def _hand_off_url(self, claim: Claim) -> str:
+        base_url = self.base_url or settings.SARVEX_URL
+        return new_link(claim, base_url=base_url) if self.payment.return_url else ""
 
     def _objection(self, turn: Turn, checkout: CheckoutSession) -> Refusal | None:
         actor, mandate = turn.claim.actor, turn.mandate

@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-from datetime import datetime
-from typing import Any
-
 from django.db import IntegrityError
 
 from audit.record import new_mutation_id
@@ -12,9 +9,9 @@ from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from idempotency.rows import write
 from orders.base.constraints import violated_rule
+from orders.checkouts.completions import Completion
 from orders.checkouts.offers import new_quoter, read_offer, take_offer, withdraw_quote
-from orders.checkouts.repeats import AGENT, Purchaser, refuse_repeat
-from orders.checkouts.seen_totals import Seen
+from orders.checkouts.repeats import refuse_repeat
 from orders.checkouts.terms import refuse_other_total
 from orders.core import access, audit_lines, locks
 from orders.core.api_objects.order_documents import order_document
@@ -42,26 +39,17 @@ from orders.payments.effects.new_orders import create_order
 from orders.payments.retries import keys
 
 
-def complete_free_checkout(
-    claim: Claim,
-    *,
-    expected_amount_total: int | None,
-    buyer: dict[str, Any] | None,
-    last_seen: Seen | None = None,
-    purchaser: Purchaser = AGENT,
-    mandate_id: str = "",
-    requires_mandate: bool = False,
-    now: datetime,
-) -> Answer:
+def place_free_order(request: Completion, claim: Claim) -> Answer:
     """Create the order at most once; 200 with the order.
 
     A mandate must allow the items. Nothing is spent, so its limits are not used.
 
     Raises:
         Invalid: the total is not zero, so the request needs a payment.
-        The errors of `complete_checkout`.
+        The errors of `place_order`.
     """
     quoter = new_quoter()
+    buyer, mandate_id, now = request.buyer, request.mandate_id, request.now
 
     def complete(key: ClaimedKey | None) -> keys.Change:
         assert key is not None, "a completion always has a key"
@@ -73,12 +61,15 @@ def complete_free_checkout(
         refuse_unless_open(read_checkout(checkout), actor=claim.actor, now=now)
         refuse_others_cart(checkout, actor=claim.actor)
         refuse_other_total(
-            checkout, actor=claim.actor, expected=expected_amount_total, seen=last_seen
+            checkout,
+            actor=claim.actor,
+            expected=request.expected_amount_total,
+            seen=request.last_seen,
         )
         if paid_by := paid_by_another(checkout):
             refuse_second_payment(checkout, read_checkout(paid_by), actor=claim.actor)
         mandate = locks.mandate(merchant_id=claim.merchant, mandate_id=mandate_id)
-        is_required = requires_mandate or is_enforced(checkout.merchant, claim.actor)
+        is_required = request.requires_mandate or is_enforced(checkout.merchant, claim.actor)
         refuse_without_mandate(mandate_id, mandate, is_required=is_required)
         if mandate:
             usable_mandate(mandate, actor=claim.actor, now=key.told_at)
@@ -86,7 +77,7 @@ def complete_free_checkout(
             refuse_out_of_scope(mandate, spend, currency=checkout.currency, handler="")
         refuse_after_restore(checkout.merchant)
         offer = read_offer(checkout, quoter, buyer=buyer, now=now)
-        refuse_repeat(checkout, purchaser, actor=claim.actor, buyer=buyer, now=now)
+        refuse_repeat(checkout, request.purchaser, actor=claim.actor, buyer=buyer, now=now)
         holds = take_offer(checkout, offer) if offer else []
         checkout.begin()
         checkout.pays_merchant_order = checkout.exclusive_order_id

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
-from functools import partial
 from typing import Any
 
 from django.conf import settings
@@ -20,7 +18,7 @@ from orders.core.api_objects.checkout_documents import checkout_document
 from orders.core.checkouts import with_buyer_url
 from orders.core.responses import CheckoutResponder, created
 from orders.currencies import refusal_for
-from orders.errors import Invalid, Refusal
+from orders.errors import Invalid
 from orders.handlers.registry import amounts_of, configured_handlers
 from orders.models import CheckoutSession
 from orders.models.checkouts import new_checkout_id
@@ -78,20 +76,21 @@ def create_checkout(*, claim: Claim, basket: Basket, base_url: str = "", now: da
         KeyReused: the key was used for a different request.
     """
     refuse_unchargeable(claim.merchant, basket.total, basket.currency)
-    create = partial(_open, claim, basket, base_url=base_url, now=now)
-    is_key_used = claim.key and fetch_row(_READ_KEY, [claim.merchant, claim.key])[0]
-    response = None if is_key_used else insert_at_once(claim, create, now=now)
-    return response or keys.respond_once(claim, lambda _: create(), now=now)
+    if not (claim.key and fetch_row(_READ_KEY, [claim.merchant, claim.key])[0]):
+        change = _open(claim, basket, base_url=base_url, now=now)
+        if response := insert_at_once(claim, change, now=now):
+            return response
+    return keys.respond_once(
+        claim, lambda _: _open(claim, basket, base_url=base_url, now=now), now=now
+    )
 
 
-def insert_at_once(claim: Claim, create: Callable[[], Change], *, now: datetime) -> Answer | None:
+def insert_at_once(claim: Claim, change: Change, *, now: datetime) -> Answer | None:
     """Commit a new checkout, and the response of the claim's unused key, in one statement.
 
-    Returns None if nothing was written, because of an error or because another request took the
-    key first. `keys.respond_once` must then decide.
+    Returns None if another request took the key first. `keys.respond_once` must then decide.
     """
     try:
-        change = create()
         if not claim.key:
             run_write(change.rows)
             return change.answer
@@ -99,7 +98,7 @@ def insert_at_once(claim: Claim, create: Callable[[], Change], *, now: datetime)
         record.first_seen_at = later()
         answered(record, change.answer, change.result_id, settings.SARVEX_REPLAY_WINDOW)
         run_write([record, *change.rows])
-    except (Refusal, IntegrityError):
+    except IntegrityError:
         return None
     return replace(change.answer, final=True, expires_at=record.expires_at)
 

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 from datetime import datetime, timedelta
-from functools import partial
 from typing import Any
 
 from django.conf import settings
@@ -108,8 +108,9 @@ def create_store_checkout(
     if row := fetch_row(_READ, [*parameters_for(store_cart(cart)), claim.merchant, claim.key]):
         merchant = next_object(Merchant, iter(row), defer=_MERCHANT_DEFERRED)
         quoter = _quoter(load_snapshot(row[-1], currency=merchant.currency))
-        if response := insert_at_once(claim, partial(create, merchant, quoter), now=now):
-            return response
+        with suppress(Refusal):  # a duplicate may have succeeded, so decide again under the key
+            if response := insert_at_once(claim, create(merchant, quoter), now=now):
+                return response
     quoter = _quoter()
     return keys.respond_once(
         claim, lambda _: create(Merchant.objects.get(id=claim.merchant), quoter), now=now

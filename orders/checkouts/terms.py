@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import datetime
-from typing import Any
 
 from django.db import InterfaceError, OperationalError, transaction
 from django.db.models import Sum
@@ -14,10 +13,12 @@ from django.db.models import Sum
 from idempotency.responses import Claim
 from idempotency.rows import write
 from idempotency.statements import fetch_row
-from orders.checkouts.repeats import AGENT, Purchaser
+from orders.checkouts.completions import Completion
+from orders.checkouts.saved_payment import read_saved_payment
 from orders.checkouts.seen_totals import Seen, seen_by
 from orders.core import access
 from orders.core.access import Principal
+from orders.core.charge_details import SAVED
 from orders.core.mandate_usage import EXHAUSTED, Usage, read_usages, status_of
 from orders.core.rules.checkout_rules import AmountChanged, refuse_other_amount
 from orders.currencies import format_amount
@@ -44,31 +45,37 @@ class TotalNotSeen(AmountChanged):
     """The checkout has changed since the caller was last given it."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Terms:
-    """The terms of one completion.
+def decide_terms(
+    request: Completion, claim: Claim, principal: Principal, defaults_from: CheckoutSession | None
+) -> Completion:
+    """Return the request with the terms that apply to it. Call it before any lock is taken.
 
-    `expected_amount_total` is the total that the request names. `last_seen` is the checkout as
-    the caller knew it when the request arrived.
+    `defaults_from` is the checkout as the request first read it. With None, as released REST
+    clients expect, a mandate must be named, a buyer replaces the checkout's, and a merchant's key
+    pays the current total.
     """
+    if checkout := defaults_from:
+        request = replace(
+            request,
+            last_seen=request.last_seen or seen_by(checkout, principal.actor) or Seen.of(checkout),
+            mandate_id=request.mandate_id or default_mandate(checkout, principal, now=request.now),
+            buyer=checkout.buyer | request.buyer if request.buyer else None,
+        )
+    if request.payment and request.payment.handler == SAVED:
+        checkout = checkout or access.checkout(principal, claim.subject)
+        return _with_saved_method(request, checkout, actor=principal.actor)
+    if request.payment and request.payment.is_buyers_own:
+        return replace(request, mandate_id="")
+    return request
 
-    expected_amount_total: int | None = None
-    last_seen: Seen | None = None
-    mandate_id: str = ""
-    buyer: dict[str, Any] | None = None
-    purchaser: Purchaser = AGENT
 
-
-def fill_terms(
-    requested: Terms, checkout: CheckoutSession, principal: Principal, *, now: datetime
-) -> Terms:
-    """Fill in the terms that a request leaves out. Call it before any lock is taken."""
-    return replace(
-        requested,
-        last_seen=requested.last_seen or seen_by(checkout, principal.actor) or Seen.of(checkout),
-        mandate_id=requested.mandate_id or default_mandate(checkout, principal, now=now),
-        buyer=checkout.buyer | requested.buyer if requested.buyer else None,
-    )
+def _with_saved_method(request: Completion, checkout: CheckoutSession, *, actor: str) -> Completion:
+    """A saved method pays only under its own mandate, whichever one the request names."""
+    saved = read_saved_payment(checkout, actor)
+    buyer = request.buyer or checkout.buyer
+    if saved.email and not buyer.get("email"):
+        request = replace(request, buyer=buyer | {"email": saved.email})
+    return replace(request, payment=saved.payment, mandate_id=saved.mandate_id)
 
 
 def default_mandate(checkout: CheckoutSession, principal: Principal, *, now: datetime) -> str:

@@ -21,7 +21,7 @@ from orders.api.buyer.mandate_fallback import falls_back_to_mandate
 from orders.api.buyer.open_purchases import OpenPurchase
 from orders.api.buyer.tickets import Ticket, new_ticket
 from orders.api.capacity import slow_request
-from orders.api.protocols.pay import FromPage, pay
+from orders.api.protocols.pay import FromPage, PaymentRequest
 from orders.api.public_url import public_url
 from orders.api.validation.card_data import has_card_data
 from orders.api.validation.checkout_inputs import CompleteInput
@@ -78,7 +78,7 @@ def complete_attempt(
 
     Raises:
         FormUnavailable, TokenRejected, BudgetInvalid, VaultUnavailable, ValidationError, and the
-        errors of `pay`.
+        errors of `place_order`.
     """
     checkout, handler, token = purchase.checkout, attempt.get("handler", ""), attempt.get("token")
     key = sha256(orjson.dumps([attempt["key"], handler, token])).hexdigest()[:32]
@@ -115,16 +115,15 @@ def complete_attempt(
             is_default_address=approval.get("default_address"),
             consent=consent,
         )
-    return pay(
-        request,
-        purchase.principal,
-        purchase.claim(request, "complete_checkout", key),
-        fields,
+    return PaymentRequest(
+        http=request,
+        principal=purchase.principal,
+        fields=fields,
         defaults_from=checkout,
         default_return_url=public_url(request) + ticket.link.path,
         from_page=page,
         now=timezone.now(),
-    )
+    ).pay(purchase.claim(request, "complete_checkout", key))
 
 
 def start_redirect(

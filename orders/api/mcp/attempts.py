@@ -7,9 +7,7 @@ the earlier attempts by their arguments, as requests without a key are.
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import replace
-from datetime import datetime
 
 from django.conf import settings
 
@@ -17,6 +15,7 @@ from idempotency.models import IdempotencyRecord
 from idempotency.responses import Answer, Claim
 from idempotency.statements import fetch_row
 from orders.api.mcp.advice import AdvisedError
+from orders.api.protocols.pay import PaymentRequest
 from orders.core import access
 from orders.core.compiled import column_list, next_object
 from orders.core.rules.checkout_rules import CheckoutInProgress
@@ -55,40 +54,31 @@ Attempts = list[list[str]]
 
 
 def read_checkout_and_attempts(claim: Claim) -> tuple[CheckoutSession, Attempts]:
-    """Return the claim's checkout, and `attempts` for `complete_once`. Raises `NotFound`."""
+    """Return the claim's checkout, and `attempts` for `retry_or_start`. Raises `NotFound`."""
     row = fetch_row(_CHECKOUT_AND_ATTEMPTS, _parameters(claim))
     checkout = next_object(CheckoutSession, iter(row), defer=_DEFERRED) if row else None
     return access.visible_checkout(checkout, actor=claim.actor), row[-1] or []
 
 
-def complete_once(
-    claim: Claim,
-    complete: Callable[[Claim], Answer],
-    *,
-    attempts: Attempts | None = None,
-    now: datetime,
-) -> Answer:
-    """Call `complete` with the claim under the right key, or without one for the core to choose.
+def retry_or_start(request: PaymentRequest, claim: Claim, attempts: Attempts) -> Answer:
+    """Pay under an earlier attempt's key, the caller's, or none for the core to choose one.
 
     Raises:
         AdvisedError: the key was used for another checkout.
-        The errors of `complete`.
+        The errors of `place_order`.
     """
     if not claim.key:
-        return complete(claim)
-    if cached := keys.cached_answer(claim, now=now):
+        return request.pay(claim)
+    if cached := keys.cached_answer(claim, now=request.now):
         return cached
-    if attempts is None:
-        attempts = fetch_row(ATTEMPTS, _parameters(claim))[0] or []
-    key = _key_for(claim, attempts)
-    if key:
+    if key := _key_for(claim, attempts):
         try:
-            return complete(replace(claim, key=key))
+            return request.pay(replace(claim, key=key))
         except CheckoutInProgress:
             pass  # perhaps by the same call under another key
         except keys.KeyReused:
             _refuse_other_checkout(claim)
-    return complete(replace(claim, key=""))
+    return request.pay(replace(claim, key=""))
 
 
 def _parameters(claim: Claim) -> list[str]:

@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-from functools import partial
 from typing import Any
 
 import orjson
 from django.db import InterfaceError, OperationalError
 from rest_framework.exceptions import ValidationError
 
-from idempotency.responses import Answer, Claim
+from idempotency.responses import Answer
 from orders.api.mcp import advice
 from orders.api.mcp.arguments import Arguments, Caller, pop_checkout_id, pop_key
-from orders.api.mcp.attempts import complete_once, read_checkout_and_attempts
+from orders.api.mcp.attempts import read_checkout_and_attempts, retry_or_start
 from orders.api.mcp.budgets import step_after
 from orders.api.mcp.checkout_results import payment_advice, payment_handlers
 from orders.api.mcp.order_details import number_step, with_indexes, with_requests
@@ -26,7 +25,7 @@ from orders.api.protocols.buyer_advice import (
     cause_of,
 )
 from orders.api.protocols.checkouts import unless_lost
-from orders.api.protocols.pay import pay
+from orders.api.protocols.pay import PaymentRequest
 from orders.api.protocols.shops import shop_of
 from orders.api.validation.checkout_inputs import CompleteInput
 from orders.api.validation.inputs import validated
@@ -52,12 +51,47 @@ INCONCLUSIVE = ("service_unavailable", "internal_error", "idempotency_request_in
 def complete_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     checkout_id, key = pop_checkout_id(arguments), pop_key(arguments)
     repeat_of, payment = arguments.pop("repeat_of", None), arguments.get("payment")
-    if not (isinstance(payment, dict) and payment.get("handler") == SAVED):
-        return _complete(caller, checkout_id, arguments, key=key, repeat_of=repeat_of)
-    # A token or mandate does not apply, so it must not make a retry look like a new attempt.
-    arguments = {name: value for name, value in arguments.items() if name != "mandate"}
-    arguments["payment"] = {"handler": SAVED}
-    result = _complete(caller, checkout_id, arguments, key=key, repeat_of=repeat_of)
+    uses_budget = isinstance(payment, dict) and payment.get("handler") == SAVED
+    if uses_budget:
+        # A token or mandate does not apply, so it must not make a retry look like a new attempt.
+        arguments.pop("mandate", None)
+        arguments["payment"] = {"handler": SAVED}
+    try:
+        fields = validated(CompleteInput, arguments)
+    except ValidationError as error:
+        result = _advised_error(caller, checkout_id, _problem(caller, error))
+        return _with_budget_advice(caller, result) if uses_budget else result
+    if repeat_of:  # not a part of the claim, so a retry can leave it out
+        fields["repeat_of"] = str(repeat_of).partition(SEPARATOR)[0]
+    claim = caller.claim("complete_checkout", key=key, checkout_id=checkout_id, body=arguments)
+    call = caller.call()
+    try:
+        with unless_lost(call, checkout_id):
+            checkout, attempts = read_checkout_and_attempts(claim)
+            request = PaymentRequest(
+                http=caller.request,
+                principal=caller.principal,
+                fields=fields,
+                defaults_from=checkout,
+                default_return_url=call.buyer_url(checkout_id),
+                now=caller.now,
+            )
+            response = retry_or_start(request, claim, attempts)
+    except Exception as error:  # noqa: BLE001 (`response_for` logs it)
+        result = _after_error(caller, checkout_id, _problem(caller, error))
+    else:
+        result = _result(caller, checkout_id, response)
+    return _with_budget_advice(caller, result) if uses_budget else result
+
+
+def _problem(caller: Caller, error: Exception) -> dict[str, Any]:
+    if isinstance(error, TotalNotSeen):
+        error = advice.AdvisedError(error.code, error.detail, advice.NEW_TOTAL, **error.members)
+    problem: dict[str, Any] = orjson.loads(response_for(error, caller.request).content)
+    return problem
+
+
+def _with_budget_advice(caller: Caller, result: dict[str, Any]) -> dict[str, Any]:
     if "error" in result and connection_id_of(caller.principal.actor):
         error = result["error"]
         next_step = step_after(error["code"], error["message"])
@@ -66,23 +100,7 @@ def complete_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     return result
 
 
-def _complete(
-    caller: Caller, checkout_id: str, arguments: Arguments, *, key: str, repeat_of: object = None
-) -> dict[str, Any]:
-    try:
-        fields = validated(CompleteInput, arguments)
-    except ValidationError as error:
-        problem = orjson.loads(response_for(error, caller.request).content)
-        return _advised_error(caller, checkout_id, problem)
-    if repeat_of:  # not a part of the claim, so a retry can leave it out
-        fields["repeat_of"] = str(repeat_of).partition(SEPARATOR)[0]
-    claim = caller.claim("complete_checkout", key=key, checkout_id=checkout_id, body=arguments)
-    try:
-        with unless_lost(caller.call(), checkout_id):
-            response = _pay(caller, claim, fields)
-    except Exception as error:  # noqa: BLE001 (`response_for` logs it)
-        problem = orjson.loads(response_for(error, caller.request).content)
-        return _after_error(caller, checkout_id, problem)
+def _result(caller: Caller, checkout_id: str, response: Answer) -> dict[str, Any]:
     document = orjson.loads(response.body)
     if document.get("object") == "order":
         if response.replayed:
@@ -104,25 +122,6 @@ def pending(checkout_id: str, *, next_action: dict[str, Any] | None = None) -> d
         result["action_url"] = next_action["url"]
         result["action_expires_at"] = next_action["expires_at"]
     return result
-
-
-def _pay(caller: Caller, claim: Claim, fields: dict[str, Any]) -> Answer:
-    checkout, attempts = read_checkout_and_attempts(claim)
-    complete = partial(
-        pay,
-        caller.request,
-        caller.principal,
-        fields=fields,
-        defaults_from=checkout,
-        default_return_url=caller.call().buyer_url(claim.subject),
-        now=caller.now,
-    )
-    try:
-        return complete_once(claim, complete, attempts=attempts, now=caller.now)
-    except TotalNotSeen as error:
-        raise advice.AdvisedError(
-            error.code, error.detail, advice.NEW_TOTAL, **error.members
-        ) from error
 
 
 def _earlier_order(caller: Caller, checkout_id: str, order_id: str) -> dict[str, Any]:

@@ -11,7 +11,7 @@ from django.http import HttpRequest, HttpResponse
 from orders.api.bodies import read_body
 from orders.api.mcp_server import jsonrpc, versions
 from orders.api.mcp_server.jsonrpc import Request, RpcError
-from orders.api.mcp_server.servers import Server, ToolCall
+from orders.api.mcp_server.servers import Server, Tool, ToolCall
 from orders.api.public_url import public_url
 
 MAX_BATCH_SIZE = 20
@@ -19,8 +19,13 @@ CAPABILITIES = {"tools": {"listChanged": False}}
 CACHING = {"ttlMs": 60_000, "cacheScope": "private"}
 
 
-def serve(request: HttpRequest, server: Server, subpath: str = "") -> HttpResponse:
-    """Respond to a message or a batch. Every failure is a JSON-RPC error."""
+def serve(
+    request: HttpRequest, server: Server, subpath: str = "", merchant_id: str = ""
+) -> HttpResponse:
+    """Respond to a message or a batch. Every failure is a JSON-RPC error.
+
+    The server's authentication reads the path's `merchant_id` from the request.
+    """
     try:
         _check_request(request, subpath)
         body = read_body(request)
@@ -71,9 +76,13 @@ def _serve_message(request: HttpRequest, server: Server, body: Any) -> HttpRespo
         version = versions.version_of(request, message)
         if message.method != "tools/call":
             return _result_response(message, _describe(request, server, message, version), version)
-        return _call_tool(request, server, message, version)
+        tool, call = _read_call(request, server, message)
+        result = tool.run(call)
+        response = _result_response(message, result.render(), version)
     except Exception as error:  # noqa: BLE001 (`response_for` logs it)
         return _error_response(error, request, jsonrpc.id_of(body))
+    response.refusal = result.error_code  # type: ignore[attr-defined]
+    return response
 
 
 def _describe(
@@ -111,9 +120,7 @@ def _describe(
     )
 
 
-def _call_tool(
-    request: HttpRequest, server: Server, message: Request, version: str
-) -> HttpResponse:
+def _read_call(request: HttpRequest, server: Server, message: Request) -> tuple[Tool, ToolCall]:
     name, arguments = message.params.get("name"), message.params.get("arguments")
     tool = next((tool for tool in server.tools if tool.name == name), None)
     if tool is None or not isinstance(arguments, dict | None):
@@ -122,10 +129,7 @@ def _call_tool(
         text = "`arguments` must be an object." if tool else f"Unknown tool. Use one of: {names}."
         raise RpcError(jsonrpc.INVALID_PARAMS, text)
     client = versions.client_name(message)
-    result = tool.run(ToolCall(request=request, arguments=arguments or {}, client=client))
-    response = _result_response(message, result.render(), version)
-    response.refusal = result.error_code  # type: ignore[attr-defined]
-    return response
+    return tool, ToolCall(request=request, arguments=arguments or {}, client=client)
 
 
 def _result_response(message: Request, result: dict[str, Any], version: str) -> HttpResponse:

@@ -15,7 +15,7 @@ from idempotency.responses import Answer, Claim
 from orders.api.capacity import slow_request
 from orders.api.protocols.calls import Call
 from orders.api.protocols.checkouts import read, translate_late_replay, unless_lost
-from orders.api.protocols.pay import pay
+from orders.api.protocols.pay import PaymentRequest
 from orders.api.protocols.sessions import Session, Status
 from orders.api.validation.checkout_inputs import CompleteInput
 from orders.api.validation.inputs import validated
@@ -58,7 +58,7 @@ def complete(call: Call, checkout_id: str, fields: dict[str, Any]) -> Answer:
     `fields` are the native API's. Buyer fields are added to the checkout's.
 
     Raises:
-        OutcomeUnknown, NotCharged, and the errors of `complete_checkout`.
+        OutcomeUnknown, NotCharged, and the errors of `place_order`.
     """
     claim = call.claim("complete_checkout", checkout_id)
     # Read first: an unknown outcome must be reported even if the database fails meanwhile.
@@ -93,9 +93,16 @@ def _pay_or_reprice(
     call: Call, claim: Claim, checkout: CheckoutSession, fields: dict[str, Any]
 ) -> Answer:
     """Pay, or return the session with its new total: these protocols have no error for that."""
-    fields = validated(CompleteInput, fields)
+    request = PaymentRequest(
+        http=call.request,
+        principal=call.principal,
+        fields=validated(CompleteInput, fields),
+        defaults_from=checkout,
+        default_return_url=call.buyer_url(checkout.id),
+        now=call.now,
+    )
     try:
-        return _pay(call, claim, checkout, fields)
+        return request.pay(claim)
     except AmountChanged as error:
         key = _used_key(claim)
         if key is None or key.answer is not None:
@@ -109,18 +116,6 @@ def _used_key(claim: Claim) -> ClaimedKey | None:
     """Return the key's record, unless it is another request's and has expired."""
     key = read_key(merchant=claim.merchant, key=claim.key, fingerprint=claim.fingerprint)
     return None if key and key.is_past_window and key.fingerprint != claim.fingerprint else key
-
-
-def _pay(call: Call, claim: Claim, checkout: CheckoutSession, fields: dict[str, Any]) -> Answer:
-    return pay(
-        call.request,
-        call.principal,
-        claim,
-        fields,
-        defaults_from=checkout,
-        default_return_url=call.buyer_url(checkout.id),
-        now=call.now,
-    )
 
 
 def _reprice(call: Call, claim: Claim, error: AmountChanged) -> Answer:

@@ -1,4 +1,4 @@
-"""Pass a request to complete a checkout to the core. Every protocol pays through `pay`."""
+"""Pass a request to complete a checkout to the core. Every protocol pays through here."""
 
 from __future__ import annotations
 
@@ -16,12 +16,14 @@ from orders.api.protocols.guest_limits import count_free_order
 from orders.api.public_url import public_url
 from orders.base.actor_names import connection_id_of
 from orders.buyers.saved_methods import activate_pending
-from orders.checkouts.complete_checkout import Payment, complete_for_caller
+from orders.checkouts.complete_checkout import Payment, place_order
+from orders.checkouts.completions import Completion
 from orders.checkouts.repeats import Purchaser
 from orders.checkouts.seen_totals import Seen
-from orders.checkouts.terms import Terms, keep_mandate_on_error
+from orders.checkouts.terms import decide_terms, default_mandate, keep_mandate_on_error
 from orders.core.access import Principal
 from orders.core.charge_details import SAVED
+from orders.core.rules.mandate_rules import MandateRequired
 from orders.errors import Invalid
 from orders.handlers.payment_forms import Browser
 from orders.handlers.registry import known_handlers
@@ -64,52 +66,59 @@ class FromPage:
         )
 
 
-def pay(
-    request: HttpRequest,
-    principal: Principal,
-    claim: Claim,
-    fields: Mapping[str, Any],
-    *,
-    defaults_from: CheckoutSession | None,
-    default_return_url: str = "",
-    respond_async: bool = False,
-    from_page: FromPage | None = None,
-    now: datetime,
-) -> Answer:
-    """Complete the claim's checkout with a validated `CompleteInput`.
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PaymentRequest:
+    """An HTTP request to complete a checkout."""
 
-    `defaults_from` and the errors are those of `complete_for_caller`. Without a return URL, a
-    payment that needs the buyer's authentication fails.
-    """
-    payment = payment_of(fields)
-    if payment and default_return_url and not payment.return_url:
-        payment = replace(payment, return_url=default_return_url)
-    if payment and from_page:
-        payment = from_page.applied_to(payment)
-    requested = Terms(
-        last_seen=from_page.seen if from_page else None,
-        expected_amount_total=fields.get("expected_amount_total"),
-        mandate_id="" if from_page else mandate_of(request, fields),
-        buyer=fields.get("buyer"),
-        purchaser=Purchaser(
-            repeat_of=fields.get("repeat_of") or request.META.get("HTTP_SARVEX_REPEAT_OF", ""),
-            is_on_page=from_page is not None,
-            account_id=from_page.account_id if from_page else "",
-        ),
-    )
-    count_free_order(request, principal, defaults_from, requested.expected_amount_total)
-    with keep_mandate_on_error(claim, requested.mandate_id), slow_request(claim.merchant, claim):
-        if payment and payment.handler == SAVED:
-            activate_pending(connection_id_of(principal.actor))
-        return complete_for_caller(
-            principal=principal,
-            claim=claim,
-            payment=payment,
-            requested=requested,
-            defaults_from=defaults_from,
-            base_url=public_url(request) if payment and payment.return_url else "",
-            respond_async=respond_async,
-            now=now,
+    http: HttpRequest
+    principal: Principal
+    fields: Mapping[str, Any]  # a validated `CompleteInput`
+    now: datetime
+    defaults_from: CheckoutSession | None = None  # see `decide_terms`
+    default_return_url: str = ""  # without one, a payment that needs authentication fails
+    respond_async: bool = False
+    from_page: FromPage | None = None
+
+    def pay(self, claim: Claim) -> Answer:
+        """Apply the caller's limits and terms, and place the order. Raises as `place_order`."""
+        request, principal, checkout = self._completion(), self.principal, self.defaults_from
+        count_free_order(self.http, principal, checkout, request.expected_amount_total)
+        with keep_mandate_on_error(claim, request.mandate_id), slow_request(claim.merchant, claim):
+            if request.payment and request.payment.handler == SAVED:
+                activate_pending(connection_id_of(principal.actor))
+            if request.payment and request.payment.return_url:
+                request = replace(request, base_url=public_url(self.http))
+            request = decide_terms(request, claim, principal, checkout)
+            try:
+                return place_order(request, claim)
+            except MandateRequired:
+                if checkout is None or principal.requires_mandate:
+                    raise
+                # The requirement is newer than the cached API key. Nothing was begun.
+                principal = replace(principal, requires_mandate=True)
+                if not (mandate_id := default_mandate(checkout, principal, now=self.now)):
+                    raise
+            return place_order(replace(request, mandate_id=mandate_id), claim)
+
+    def _completion(self) -> Completion:
+        fields, page, payment = self.fields, self.from_page, payment_of(self.fields)
+        if payment and self.default_return_url and not payment.return_url:
+            payment = replace(payment, return_url=self.default_return_url)
+        repeat_of = fields.get("repeat_of") or self.http.META.get("HTTP_SARVEX_REPEAT_OF", "")
+        return Completion(
+            payment=page.applied_to(payment) if payment and page else payment,
+            last_seen=page.seen if page else None,
+            expected_amount_total=fields.get("expected_amount_total"),
+            mandate_id="" if page else mandate_of(self.http, fields),
+            requires_mandate=self.principal.requires_mandate,
+            buyer=fields.get("buyer"),
+            purchaser=Purchaser(
+                repeat_of=repeat_of,
+                is_on_page=page is not None,
+                account_id=page.account_id if page else "",
+            ),
+            respond_async=self.respond_async,
+            now=self.now,
         )
 
 

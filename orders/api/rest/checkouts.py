@@ -22,7 +22,7 @@ from orders.api.idempotent import claim_from, key_of, prefers_async, reply, requ
 from orders.api.openapi import schemas
 from orders.api.problems import response_for
 from orders.api.protocols.buyer_advice import buyer_advice, cause_of
-from orders.api.protocols.pay import pay
+from orders.api.protocols.pay import PaymentRequest
 from orders.api.public_url import optional_public_url
 from orders.api.rest.endpoints import DirectEndpoint
 from orders.api.validation.cart_inputs import (
@@ -177,15 +177,13 @@ class CompleteCheckout(DirectEndpoint):
             return reply(cached, key=key)
         fields = validated(CompleteInput, body)
         respond_async = prefers_async(request._request)
-        result = pay(
-            request._request,
-            principal,
-            claim,
-            fields,
-            defaults_from=None,
+        result = PaymentRequest(
+            http=request._request,
+            principal=principal,
+            fields=fields,
             respond_async=respond_async,
             now=now,
-        )
+        ).pay(claim)
         return reply(result, key=key or alias, respond_async=respond_async)
 
 

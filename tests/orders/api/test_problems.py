@@ -10,7 +10,8 @@ from django.db import OperationalError
 from django.test import Client
 
 from idempotency import replay_cache
-from orders.api.rest import checkouts, orders
+from orders.api.protocols.pay import PaymentRequest
+from orders.api.rest import orders
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.problems import PAY, problem
 from tests.shop import BASKET, Shop, new_key
@@ -191,7 +192,7 @@ class TestInternalError:
     ) -> None:
         monkeypatch.setattr(settings, "DEBUG", debug)
         monkeypatch.setattr(orders, "page", _raise)
-        monkeypatch.setattr(checkouts, "pay", _raise)
+        monkeypatch.setattr(PaymentRequest, "pay", _raise)
         monkeypatch.setattr(replay_cache, "is_up", _raise)
 
         responses = [
@@ -210,7 +211,7 @@ class TestInternalError:
     ) -> None:
         checkout, key = acme.checkout(), new_key()
         with monkeypatch.context() as broken:
-            broken.setattr(checkouts, "pay", _raise)
+            broken.setattr(PaymentRequest, "pay", _raise)
             problem(acme.complete(checkout, key), "internal_error")
 
         assert acme.complete(checkout, key).status == 200

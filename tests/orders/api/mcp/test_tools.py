@@ -256,7 +256,9 @@ class TestRetries:
         assert model.status("key")["checkout_id"] == checkout
         assert model.complete(again["id"], "another key")["status"] == "completed"
 
-    @pytest.mark.parametrize("failing", ["authentication.principal_of", "completion.complete_once"])
+    @pytest.mark.parametrize(
+        "failing", ["authentication.principal_of", "completion.retry_or_start"]
+    )
     def test_during_a_database_outage_are_pending(self, model, monkeypatch, failing):
         def fail(*args, **kwargs):
             raise OperationalError

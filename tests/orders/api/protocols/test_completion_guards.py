@@ -7,6 +7,7 @@ from django.db.models.functions import Now
 
 from idempotency import request_log
 from orders.api.protocols import caches, completion
+from orders.api.protocols.pay import PaymentRequest
 from orders.api.ucp.operations import KEY_WINDOW
 from orders.checkouts.offers import PriceChanged
 from orders.models import AgentSettings, Operation, Product
@@ -39,14 +40,14 @@ def codes(response):
 
 def before_next_payment(monkeypatch, action):
     """Run `action` after the next completion has read its checkout."""
-    pay = completion._pay
+    pay = PaymentRequest.pay
 
     def act_then_pay(*arguments):
-        monkeypatch.setattr(completion, "_pay", pay)
+        monkeypatch.setattr(PaymentRequest, "pay", pay)
         action()
         return pay(*arguments)
 
-    monkeypatch.setattr(completion, "_pay", act_then_pay)
+    monkeypatch.setattr(PaymentRequest, "pay", act_then_pay)
 
 
 class TestAPriceThatTheAgentHasNotSeen:
@@ -84,14 +85,14 @@ class TestAPriceThatTheAgentHasNotSeen:
 @pytest.mark.parametrize(("behaviour", "status"), [("succeed", 200), ("drop_after", 409)])
 def test_a_new_price_does_not_hide_a_duplicate_that_paid(shop, monkeypatch, behaviour, status):
     acp, token = Acp(shop), shop.token(behaviour, amount=3000)
-    session_id, pay = acp.open(), completion._pay
+    session_id, pay = acp.open(), PaymentRequest.pay
 
     def lose_the_race(*arguments):
-        monkeypatch.setattr(completion, "_pay", pay)
+        monkeypatch.setattr(PaymentRequest, "pay", pay)
         acp.complete(session_id, token, key="k")
         raise PriceChanged("The total has changed.")
 
-    monkeypatch.setattr(completion, "_pay", lose_the_race)
+    monkeypatch.setattr(PaymentRequest, "pay", lose_the_race)
     response = acp.complete(session_id, token, key="k")
 
     document = response.json()
