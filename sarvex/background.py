@@ -37,7 +37,7 @@ SHARED_MODULES = (
 )
 
 
-def background(arguments: list[str]) -> None:
+def background_parser() -> ArgumentParser:
     parser = ArgumentParser(
         prog="sarvex background",
         description="Run the workers, the webhook sender and the scheduler as one service.",
@@ -50,10 +50,15 @@ def background(arguments: list[str]) -> None:
         default=2,
         help="worker threads for each of the two queues; default: %(default)s",
     )
+    return parser
+
+
+def background(arguments: list[str]) -> None:
+    parser = background_parser()
     options = parser.parse_args(arguments)
     if options.concurrency < 1:
         parser.error("--concurrency must be at least 1")
-    processes._load_settings("DATABASE_URL", "REDIS_URL")
+    processes.load_settings("DATABASE_URL", "REDIS_URL")
     _load_application()
     parts = {
         "urgent": partial(_work, "urgent", queue="celery", threads=options.concurrency),

@@ -51,7 +51,7 @@ class Scheduler(PersistentScheduler):
         for entry in self.schedule.values():
             if entry.last_run_at and entry.last_run_at > now:
                 entry.last_run_at = now
-                self._heap = None  # makes Celery recompute the next run times
+                self.populate_heap()  # recomputes the next run times
         pause = super().tick(*args, **kwargs)
         heartbeats.note(heartbeats.BEAT)
         return pause

@@ -30,7 +30,7 @@ from django.middleware.security import SecurityMiddleware
 from django_otp.middleware import OTPMiddleware
 from whitenoise.middleware import WhiteNoiseMiddleware
 
-from orders.api.bodies import read_raw
+from orders.api.bodies import read_raw, set_body
 from orders.api.idempotent import key_to_echo
 from orders.api.problems import response_for
 from orders.errors import Refusal
@@ -210,8 +210,8 @@ class PeopleForms:
 
 def _read_pasted_file(request: HttpRequest, size: int) -> None:
     """Read the body for Django, whose own limit is the same for every URL."""
-    request._body = request.read(size)
-    if len(request._body) < size:
+    set_body(request, request.read(size))
+    if len(request.body) < size:
         raise BadRequest("the form is incomplete")
 
 

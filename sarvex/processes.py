@@ -19,7 +19,7 @@ from sarvex.installation import IMPORT_ROOT
 WEB_SHUTDOWN_TIMEOUT = 40  # seconds for the current requests to finish
 
 
-def web(arguments: list[str]) -> None:
+def web_parser() -> ArgumentParser:
     parser = _parser("web", "Serve the API, the order pages and the back office.", "granian")
     parser.add_argument(
         "--host", default="127.0.0.1", help="IP address to listen on; default: %(default)s"
@@ -31,10 +31,15 @@ def web(arguments: list[str]) -> None:
     parser.add_argument(
         "--share-port", action="store_true", help="start even if another server has the port"
     )
+    return parser
+
+
+def web(arguments: list[str]) -> None:
+    parser = web_parser()
     options, extra = parser.parse_known_args(arguments)
     if options.port is not None and not 1 <= options.port <= 65535:
         parser.error("--port must be from 1 to 65535")
-    _load_settings("DATABASE_URL")
+    load_settings("DATABASE_URL")
     from sarvex.checks import variables_are_spelt_correctly
 
     for warning in variables_are_spelt_correctly(None):  # the web server runs no system checks
@@ -63,7 +68,7 @@ def web(arguments: list[str]) -> None:
         os.execv(sys.executable, command)  # noqa: S606 no shell is wanted
 
 
-def worker(arguments: list[str]) -> None:
+def worker_parser() -> ArgumentParser:
     parser = _parser("worker", "Run background tasks.", "celery worker")
     parser.add_argument(
         "-Q", "--queues", help="queues to serve: celery (urgent tasks) or long; default: both"
@@ -71,8 +76,13 @@ def worker(arguments: list[str]) -> None:
     parser.add_argument(
         "-c", "--concurrency", type=int, default=2, help="number of processes; default: %(default)s"
     )
+    return parser
+
+
+def worker(arguments: list[str]) -> None:
+    parser = worker_parser()
     options, extra = parser.parse_known_args(arguments)
-    _load_settings("DATABASE_URL", "REDIS_URL")
+    load_settings("DATABASE_URL", "REDIS_URL")
     known = list(settings.CELERY_TASK_QUEUES)
     queues = [name.strip() for name in options.queues.split(",")] if options.queues else known
     # Celery would create a misspelt queue, and leave the real one unserved.
@@ -87,11 +97,13 @@ def worker(arguments: list[str]) -> None:
     )
 
 
+def beat_parser() -> ArgumentParser:
+    return _parser("beat", "Schedule periodic tasks.", "celery beat")
+
+
 def beat(arguments: list[str]) -> None:
-    _, extra = _parser("beat", "Schedule periodic tasks.", "celery beat").parse_known_args(
-        arguments
-    )
-    _load_settings("REDIS_URL")
+    _, extra = beat_parser().parse_known_args(arguments)
+    load_settings("REDIS_URL")
     _celery("beat", f"--schedule={settings.SARVEX_HOME / 'celerybeat-schedule'}", *extra)
 
 
@@ -104,7 +116,7 @@ def _parser(name: str, description: str, program: str) -> ArgumentParser:
     )
 
 
-def _load_settings(*server_urls: str) -> None:
+def load_settings(*server_urls: str) -> None:
     """Exit with one line if a setting is invalid, or a server is neither named nor embedded."""
     collect_less_often()
     os.environ.setdefault("DJANGO_SETTINGS_MODULE", "sarvex.settings")

@@ -7,7 +7,7 @@ from functools import partial, wraps
 from typing import Any
 
 from django.contrib import messages
-from django.contrib.admin import AdminSite
+from django.contrib.admin import AdminSite, ModelAdmin
 from django.contrib.auth.views import PasswordChangeView
 from django.core.exceptions import PermissionDenied
 from django.db import transaction
@@ -72,13 +72,16 @@ class BackOffice(AdminSite):
             is_allowed = request.__dict__["may_enter_back_office"] = may_enter(request.user)
         return bool(is_allowed)
 
+    def _model_admins(self) -> list[ModelAdmin[Any]]:
+        return list(self._registry.values())
+
     def get_urls(self) -> list[URLPattern | URLResolver]:
         protected = [
             path(route, self.admin_view(view), name=name) for route, name, view in self.pages
         ]
         lists = [
-            path(f"{model._meta.app_label}/{model._meta.model_name}/", include(admin.urls))
-            for model, admin in self._registry.items()
+            path(f"{admin.opts.app_label}/{admin.opts.model_name}/", include(admin.urls))
+            for admin in self._model_admins()
         ]
         return [
             *shared_paths(self.for_viewers, base="purchases/", end="/"),
@@ -169,7 +172,7 @@ class BackOffice(AdminSite):
         """Return the menu items that the user may see, the most used first."""
         lists = [
             MenuItem(admin.title, reverse(f"admin:{admin.list_name}"))
-            for admin in self._registry.values()
+            for admin in self._model_admins()
             if isinstance(admin, Looking) and admin.has_view_permission(request)
         ]
         # The purchase list replaces the model's "Orders" item.

@@ -18,6 +18,7 @@ from rest_framework.request import Request
 from idempotency.refresh_lock import refreshing
 from idempotency.write_buffer import LaterWriter
 from orders.api import rate_limits
+from orders.api.problems import django_request
 from orders.api.signatures.errors import UnknownKey
 from orders.api.signatures.verify import verify_request
 from orders.base.public_keys import PublicKey, from_jwk
@@ -58,7 +59,7 @@ class ApiKeyAuthentication(BaseAuthentication):
 
     def authenticate(self, request: Request) -> tuple[Principal, None]:
         """Return the caller's principal. Raises `Unauthenticated`, `RateLimited`."""
-        return principal_of(request._request), None
+        return principal_of(django_request(request)), None
 
     def authenticate_header(self, request: Request) -> str:
         """Return the `WWW-Authenticate` value for DRF's own 401 responses."""

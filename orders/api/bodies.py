@@ -102,6 +102,11 @@ def parse(raw: bytes) -> Any:
     return value
 
 
+def set_body(request: HttpRequest, body: bytes) -> None:
+    """Set `request.body`, for which Django has no setter."""
+    request._body = body  # noqa: SLF001
+
+
 def read_raw(request: HttpRequest) -> bytes:
     """Return the complete body, of at most 256 KiB.
 

@@ -11,6 +11,7 @@ from django.db import InterfaceError, OperationalError
 from django.http import Http404, HttpRequest, HttpResponse, UnreadablePostError
 from django.http.multipartparser import MultiPartParserError
 from rest_framework import exceptions
+from rest_framework.request import Request
 
 from orders.errors import PROBLEM_TYPE, REFUSALS, Refusal, problem
 
@@ -31,6 +32,11 @@ CODE_OF_STATUS = {
 }
 
 
+def django_request(request: Request) -> HttpRequest:
+    """Return the request that the middleware sees. DRF's wrapper forwards reads, but not writes."""
+    return request._request  # noqa: SLF001
+
+
 def request_id_of(request: HttpRequest) -> str:
     """Return the request id that the outermost middleware has set."""
     return getattr(request, "request_id", "")
@@ -38,7 +44,7 @@ def request_id_of(request: HttpRequest) -> str:
 
 def problem_response(error: Exception, context: dict[str, Any]) -> HttpResponse:
     """The exception handler for Django REST framework."""
-    return response_for(error, context["request"]._request)
+    return response_for(error, django_request(context["request"]))
 
 
 def response_for(error: Exception, request: HttpRequest) -> HttpResponse:

@@ -160,7 +160,7 @@ def _begin_page(max_pages: int | None, canvas: Canvas, document: Any) -> None:
 
 def _declare_archival(canvas: Any) -> None:
     """Add the metadata and colour profile that PDF/A requires. reportlab has no API for either."""
-    name, dictionary, pdf = pdfdoc.PDFName, pdfdoc.PDFDictionary, canvas._doc
+    name, dictionary, pdf = pdfdoc.PDFName, pdfdoc.PDFDictionary, canvas._doc  # noqa: SLF001
     profile = ImageCms.ImageCmsProfile(ImageCms.createProfile("sRGB")).tobytes()
     intent = {
         "Type": name("OutputIntent"),

@@ -74,9 +74,9 @@ class Connection(psycopg.Connection[Any]):
             connection.close()
             raise
         if setting:
-            connection._session_timeout = seconds = _seconds(setting)
+            connection._session_timeout = seconds = _seconds(setting)  # noqa: SLF001
             if DEFAULT_STATEMENT_TIMEOUT < seconds < math.inf:
-                connection._extension = seconds - DEFAULT_STATEMENT_TIMEOUT
+                connection._extension = seconds - DEFAULT_STATEMENT_TIMEOUT  # noqa: SLF001
         connection.idle_since = time.monotonic()
         return connection
 

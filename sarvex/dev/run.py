@@ -41,8 +41,7 @@ def main() -> None:
     run_stack(sys.argv[1:], prog="python -m sarvex.dev.run")
 
 
-def run_stack(argv: list[str], *, prog: str) -> None:
-    """Run the stack until a signal stops it; exit 1 with one line if it cannot continue."""
+def run_parser(prog: str) -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         prog=prog,
         description="Start Sarvex with its own PostgreSQL, Valkey and provider simulators.",
@@ -56,7 +55,12 @@ def run_stack(argv: list[str], *, prog: str) -> None:
         help="also run the provider and spending demos, and print an MCP client configuration,"
         " the WooCommerce shop's keys and incoming webhooks",
     )
-    arguments = parser.parse_args(argv)
+    return parser
+
+
+def run_stack(argv: list[str], *, prog: str) -> None:
+    """Run the stack until a signal stops it; exit 1 with one line if it cannot continue."""
+    arguments = run_parser(prog).parse_args(argv)
     ending, impatient = threading.Event(), threading.Event()
     hangup = () if signal.getsignal(signal.SIGHUP) == signal.SIG_IGN else (signal.SIGHUP,)  # nohup
     # The first signal starts a graceful shutdown, and the second forces it.

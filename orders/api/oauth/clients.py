@@ -119,7 +119,7 @@ class GuardedFetcher:
 
     def fetch(self, client_id: str) -> tuple[dict[str, Any], int]:
         """Return the metadata and the seconds to keep it. Raises `CIMDError`."""
-        cimd._validate_client_id_url(client_id)
+        cimd._validate_client_id_url(client_id)  # noqa: SLF001
         connection.close()  # no database connection waits for a slow host
         try:
             response = guarded_http.request(
@@ -137,4 +137,4 @@ class GuardedFetcher:
             raise cimd.CIMDError(f"The client ID returned HTTP {response.status}.")
         metadata = read_metadata(response.body)
         make_room_for_client()
-        return metadata, cimd._effective_max_age(response.headers.get("Cache-Control"))
+        return metadata, cimd._effective_max_age(response.headers.get("Cache-Control"))  # noqa: SLF001

@@ -16,7 +16,7 @@ from oauth2_provider.oauth2_backends import get_oauthlib_core
 from oauth2_provider.views import dynamic_client_registration as registration
 from oauthlib.oauth2 import OAuth2Error
 
-from orders.api.bodies import read_raw
+from orders.api.bodies import read_raw, set_body
 from orders.api.oauth import clients, resources
 from orders.api.oauth.parameters import InvalidParameter, known_parameters, lacks_https
 from orders.api.protocols.shops import merchant_of_host, merchant_of_public_url, shop_of
@@ -127,7 +127,8 @@ def register(request: HttpRequest) -> HttpResponse:
     except clients.InvalidMetadata as error:
         return _error(error.code, str(error))
     make_room_for_client()
-    request._body, request.user = orjson.dumps(metadata), AnonymousUser()
+    set_body(request, orjson.dumps(metadata))
+    request.user = AnonymousUser()
     response = registration.DynamicClientRegistrationView.as_view()(request)
     if response.status_code != 201:
         return response

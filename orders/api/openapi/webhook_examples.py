@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from datetime import timedelta
+from types import SimpleNamespace
 
 import orjson
 
@@ -88,15 +89,14 @@ _delivery = WebhookDelivery(
     created_at=AT + timedelta(seconds=5),
     delivered_at=AT + timedelta(seconds=6),
 )
-_delivery._prefetched_objects_cache = {  # type: ignore[attr-defined]
-    "log": [
-        WebhookAttempt(
-            attempted_at=AT + timedelta(seconds=6),
-            duration_ms=87,
-            request_headers={"webhook-id": _event.event_id},
-            response_status=200,
-            response_body="ok",
-        )
-    ]
-}
-WEBHOOK_DELIVERY = WebhookDeliveryDocument.of(_delivery)
+_attempt = WebhookAttempt(
+    attempted_at=AT + timedelta(seconds=6),
+    duration_ms=87,
+    request_headers={"webhook-id": _event.event_id},
+    response_status=200,
+    response_body="ok",
+)
+_log = SimpleNamespace(all=lambda: [_attempt])  # the model's would query the database
+WEBHOOK_DELIVERY = WebhookDeliveryDocument.of(
+    SimpleNamespace(**vars(_delivery), event=_event, log=_log)
+)

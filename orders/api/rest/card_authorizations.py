@@ -15,7 +15,7 @@ from rest_framework.views import APIView
 
 from orders.api.bodies import read_raw
 from orders.api.openapi import card_schemas as schemas
-from orders.api.problems import request_id_of
+from orders.api.problems import django_request, request_id_of
 from orders.base.client_address import client_address
 from orders.cards.authorize import APPROVED, authorize
 from orders.errors import Invalid
@@ -44,13 +44,13 @@ class DecideAuthorization(APIView):
         """Decides a provider's real-time request against the card's mandate. Any doubt declines."""
         if handler not in settings.CARD_ISSUERS:
             raise Http404
-        began, raw = time.perf_counter(), read_raw(request._request)
+        began, raw = time.perf_counter(), read_raw(django_request(request))
         try:
-            code = _decide(request._request, raw, handler, merchant_id)
+            code = _decide(django_request(request), raw, handler, merchant_id)
         except Http404:
             raise
         except ForgedEvent as error:
-            address = client_address(request._request)
+            address = client_address(django_request(request))
             log.warning("event_refused", merchant=merchant_id, reason=error.reason, address=address)
             raise Invalid(str(error)) from error
         except UnreadableRequest as error:

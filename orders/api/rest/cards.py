@@ -63,7 +63,7 @@ class CardEndpoint(Endpoint):
 
     def claim(self, route: str, body: Any, card_id: str = "") -> Claim:
         """Return the request's claim on its key, which is required."""
-        request, ids = self.request._request, {"card_id": card_id} if card_id else {}
+        request, ids = self.http_request, {"card_id": card_id} if card_id else {}
         key = required_key(request)
         return claim_from(
             request, self.principal, key=key, route=route, subject=card_id, path=ids, body=body
@@ -101,7 +101,7 @@ class Cards(CardEndpoint):
                 mandate_id=fields["mandate"],
                 cardholder=fields["cardholder"],
                 handler=fields["handler"],
-                confirmation=confirmation_from(request._request, action=action, body=body),
+                confirmation=confirmation_from(self.http_request, action=action, body=body),
                 now=timezone.now(),
             )
         return reply(response, key=claim.key)
@@ -173,7 +173,7 @@ class UnfreezeCard(CardEndpoint):
         validated(NothingInput, body)
         claim = self.claim(action, body, card_id)
         confirmation = confirmation_from(
-            request._request, action=action, subject=card_id, body=body
+            self.http_request, action=action, subject=card_id, body=body
         )
         with slow_request(merchant_id, claim):
             response = unfreeze_card(

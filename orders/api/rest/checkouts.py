@@ -54,7 +54,7 @@ class CreateCheckout(DirectEndpoint):
     @extend_schema(**schemas.CREATE_CHECKOUT)
     def post(self, request: Request) -> HttpResponse:
         """Creates a checkout session with the merchant's prices, or with its store's."""
-        body, now, key = self.body, timezone.now(), key_of(request._request)
+        body, now, key = self.body, timezone.now(), key_of(self.http_request)
         is_agent = self.principal.is_agent
         if is_agent and sets_prices(body):
             raise Forbidden(
@@ -66,7 +66,7 @@ class CreateCheckout(DirectEndpoint):
         if is_agent and (names := merchant_only_fields(fields)):
             raise Forbidden(f"Only an API key with the merchant role can set {', '.join(names)}.")
         claim = claim_from(
-            request._request,
+            self.http_request,
             self.principal,
             key=key,
             route="create_checkout",
@@ -74,7 +74,7 @@ class CreateCheckout(DirectEndpoint):
             path={},
             body=body,
         )
-        base_url = optional_public_url(request._request)
+        base_url = optional_public_url(self.http_request)
         if is_store_priced:
             with slow_request(claim.merchant):
                 result = create_store_checkout(
@@ -99,16 +99,16 @@ class ReadCheckout(DirectEndpoint):
             request_log.flush_and_wait()
         read = checkout_as_seen_by if request.method == "HEAD" else show_checkout
         document = read(self.principal, checkout_id, now=timezone.now())
-        base_url = optional_public_url(request._request)
+        base_url = optional_public_url(self.http_request)
         return Response(with_buyer_url(document, actor=self.principal.actor, base_url=base_url))
 
     @extend_schema(**schemas.UPDATE_CHECKOUT)
     def post(self, request: Request, checkout_id: str) -> HttpResponse:
         """Changes an open checkout session that the store prices, and prices it again."""
-        body, now, key = self.body, timezone.now(), key_of(request._request)
+        body, now, key = self.body, timezone.now(), key_of(self.http_request)
         changes = validated(CheckoutUpdateInput, body)
         claim = claim_from(
-            request._request,
+            self.http_request,
             self.principal,
             key=key,
             route="update_checkout",
@@ -116,7 +116,7 @@ class ReadCheckout(DirectEndpoint):
             path={"checkout_id": checkout_id},
             body=body,
         )
-        base_url = optional_public_url(request._request)
+        base_url = optional_public_url(self.http_request)
         with slow_request(claim.merchant):
             result = update_checkout(claim=claim, changes=changes, base_url=base_url, now=now)
         return _checkout_reply(result, claim, base_url=base_url)
@@ -133,7 +133,7 @@ class CompleteCheckout(DirectEndpoint):
         try:
             response = self._complete(request, checkout_id)
         except (Invalid, ValidationError, MandateError, RepeatedPurchase) as error:
-            response = response_for(error, request._request)
+            response = response_for(error, self.http_request)
         # Like any replay, that of a decline must need no SQL.
         if response.status_code >= HTTPStatus.BAD_REQUEST and "Idempotent-Replayed" not in response:
             self._add_buyer_advice(response, checkout_id)
@@ -143,7 +143,7 @@ class CompleteCheckout(DirectEndpoint):
         problem = orjson.loads(response.content)
         cause = cause_of(problem["code"], problem.get("errors", ()))
         advice = buyer_advice(
-            self.request._request, self.principal, checkout_id, cause=cause, short=True
+            self.http_request, self.principal, checkout_id, cause=cause, short=True
         )
         if advice and advice.can_pay:
             response.headers["Link"] = f'<{advice.url}>; rel="payment"'
@@ -154,10 +154,10 @@ class CompleteCheckout(DirectEndpoint):
     def _complete(self, request: Request, checkout_id: str) -> HttpResponse:
         body, now, principal = self.body, timezone.now(), self.principal
         read_key = required_key if principal.idempotency_required else key_of
-        key = read_key(request._request)
+        key = read_key(self.http_request)
         try:
             claim = claim_from(
-                request._request,
+                self.http_request,
                 principal,
                 key=key,
                 route="complete_checkout",
@@ -176,9 +176,9 @@ class CompleteCheckout(DirectEndpoint):
         if cached is not None:
             return reply(cached, key=key)
         fields = validated(CompleteInput, body)
-        respond_async = prefers_async(request._request)
+        respond_async = prefers_async(self.http_request)
         result = PaymentRequest(
-            http=request._request,
+            http=self.http_request,
             principal=principal,
             fields=fields,
             respond_async=respond_async,
@@ -195,10 +195,10 @@ class CancelCheckout(DirectEndpoint):
     @extend_schema(**schemas.CANCEL_CHECKOUT)
     def post(self, request: Request, checkout_id: str) -> HttpResponse:
         """Cancels an open checkout session. A canceled session cannot be completed."""
-        body, now, key = self.optional_body, timezone.now(), key_of(request._request)
+        body, now, key = self.optional_body, timezone.now(), key_of(self.http_request)
         validated(NothingInput, body)
         claim = claim_from(
-            request._request,
+            self.http_request,
             self.principal,
             key=key,
             route="cancel_checkout",
@@ -206,7 +206,7 @@ class CancelCheckout(DirectEndpoint):
             path={"checkout_id": checkout_id},
             body=body,
         )
-        base_url = optional_public_url(request._request)
+        base_url = optional_public_url(self.http_request)
         result = cancel_checkout(claim=claim, base_url=base_url, now=now)
         return _checkout_reply(result, claim, base_url=base_url)
 

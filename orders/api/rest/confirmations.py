@@ -53,10 +53,10 @@ class ConfirmationIntents(Endpoint):
         Once they have approved it, send that request within ten minutes, with the intent's id in
         the `Confirmation-Intent-ID` header.
         """
-        body, key, now = self.body, required_key(request._request), timezone.now()
+        body, key, now = self.body, required_key(self.http_request), timezone.now()
         confirmation = Confirmation(**validated(ConfirmationIntentInput, body))
         claim = claim_from(
-            request._request,
+            self.http_request,
             self.principal,
             key=key,
             route="create_confirmation",

@@ -14,6 +14,7 @@ from rest_framework.views import APIView
 from orders.api.authentication import Forbidden, principal_of
 from orders.api.bodies import read_body, read_optional_body
 from orders.api.lost import lost_in_restore
+from orders.api.problems import django_request
 from orders.core.access import Principal
 from orders.core.rules.restore_rules import refuse_after_restore
 from orders.errors import Invalid, NotFound
@@ -89,12 +90,16 @@ class Endpoint(APIView):
 
         DRF's `request.data` would treat a chunked body as empty.
         """
-        return read_body(self.request._request)
+        return read_body(self.http_request)
 
     @cached_property
     def optional_body(self) -> Any:
         """Like `body`, but an empty object if the request has no body."""
-        return read_optional_body(self.request._request)
+        return read_optional_body(self.http_request)
+
+    @property
+    def http_request(self) -> HttpRequest:
+        return django_request(self.request)
 
     @property
     def principal(self) -> Principal:

@@ -29,7 +29,7 @@ class ReadIdempotencyKey(Endpoint):
             raise NotFound("No request with this idempotency key has been processed.")
         request_log.flush_and_wait()
         # Trailing slashes are part of a key, although other routes ignore them.
-        path = request._request.path
+        path = self.http_request.path
         as_sent = key + "/" * (len(path) - len(path.rstrip("/")))
         try:
             return Response(key_as_seen_by(self.principal, as_sent))

@@ -37,7 +37,7 @@ def _claim_change(
     view: Endpoint, route: str, mandate_id: str, *, key: str, body: dict[str, Any]
 ) -> tuple[Claim, Confirmation]:
     """Return the claim and the confirmation of a request that changes a mandate."""
-    request = view.request._request
+    request = view.http_request
     claim = claim_from(
         request,
         view.principal,
@@ -73,12 +73,12 @@ class Mandates(Endpoint):
     @extend_schema(**schemas.CREATE_MANDATE)
     def post(self, request: Request, merchant_id: str) -> HttpResponse:
         """Creates a mandate. Its limits can change later; to change other terms, replace it."""
-        body, key, action = self.body, required_key(request._request), "create_mandate"
+        body, key, action = self.body, required_key(self.http_request), "create_mandate"
         terms = terms_from(body)
         claim = claim_from(
-            request._request, self.principal, key=key, route=action, subject="", path={}, body=body
+            self.http_request, self.principal, key=key, route=action, subject="", path={}, body=body
         )
-        confirmation = confirmation_from(request._request, action=action, body=body)
+        confirmation = confirmation_from(self.http_request, action=action, body=body)
         now = timezone.now()
         return reply(
             create_mandate(claim=claim, terms=terms, confirmation=confirmation, now=now), key=key
@@ -102,7 +102,7 @@ class ReadMandate(Endpoint):
 
         Raising or removing a limit needs a confirmation if the merchant requires them.
         """
-        body, key = self.body, required_key(request._request)
+        body, key = self.body, required_key(self.http_request)
         limits = limits_from(body)
         claim, confirmation = _claim_change(self, CHANGE_MANDATE, mandate_id, key=key, body=body)
         response = change_limits(
@@ -139,7 +139,7 @@ class ChangeMandate(Endpoint):
     def post(self, request: Request, merchant_id: str, mandate_id: str) -> HttpResponse:
         body, key, route = (
             self.optional_body,
-            required_key(request._request),
+            required_key(self.http_request),
             f"{self.change}_mandate",
         )
         validated(NothingInput, body)

@@ -18,7 +18,7 @@ UNUSED = Answer(status=0, body=b"")
 
 def claim_of(view: Endpoint, route: str, body: Any) -> Claim:
     """Return the request's claim on its key. The key is "" if the request has none."""
-    request = view.request._request
+    request = view.http_request
     return claim_from(
         request,
         view.principal,

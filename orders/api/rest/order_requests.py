@@ -44,7 +44,7 @@ def _claim(view: Endpoint, route: str, *, key: str, body: Any) -> Claim:
     """Return the claim for an order that the caller may read. Raises `NotFound`."""
     order = access.order(view.principal, view.kwargs["order_id"])
     return claim_from(
-        view.request._request,
+        view.http_request,
         view.principal,
         key=key,
         route=route,
@@ -56,7 +56,7 @@ def _claim(view: Endpoint, route: str, *, key: str, body: Any) -> Claim:
 
 def _decide(view: Endpoint, route: str, action: Callable[..., Answer]) -> HttpResponse:
     """Apply a decision whose only option is a message to the buyer."""
-    body, key = view.body, key_of(view.request._request)
+    body, key = view.body, key_of(view.http_request)
     message = validated(DeclineRequestInput, body).get("message", "")
     response = action(
         claim=_claim(view, route, key=key, body=body),
@@ -89,7 +89,7 @@ class OrderRequests(Endpoint):
         Nothing changes until the merchant accepts. The buyer must first confirm an address that
         they have not approved.
         """
-        body, key = self.body, required_key(request._request)
+        body, key = self.body, required_key(self.http_request)
         fields = validated(OrderRequestInput, body)
         new = NewRequest(
             type=fields["type"],
@@ -123,7 +123,7 @@ class AcceptRequest(Endpoint):
         A request has one refund, under any idempotency key or none. A later call returns its
         result, or sends it if it had not reached the provider.
         """
-        body, key = self.body, key_of(request._request)
+        body, key = self.body, key_of(self.http_request)
         fields = validated(AcceptRequestInput, body)
         decision = Decision(
             options=Options(

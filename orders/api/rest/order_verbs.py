@@ -68,12 +68,12 @@ class OrderVerb(DirectEndpoint):
 
     def post(self, request: Request, merchant_id: str, order_id: str) -> HttpResponse:
         """Run the action, or replay the cached response for a retry."""
-        is_omitted = not self.requires_body and announces_no_body(request._request)
+        is_omitted = not self.requires_body and announces_no_body(self.http_request)
         body, now = {} if is_omitted else self.body, timezone.now()
-        key = required_key(request._request)
+        key = required_key(self.http_request)
         try:
             claim = claim_from(
-                request._request,
+                self.http_request,
                 self.principal,
                 key=key,
                 route=self.route,
@@ -89,7 +89,7 @@ class OrderVerb(DirectEndpoint):
             return reply(cached, key=key)
         fields = validated(self.form, body)
         order = access.order(self.principal, order_id)
-        respond_async = self.may_be_async and prefers_async(request._request)
+        respond_async = self.may_be_async and prefers_async(self.http_request)
         action_request = VerbRequest(
             claim=claim, order=order, fields=fields, respond_async=respond_async, now=now
         )

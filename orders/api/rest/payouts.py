@@ -27,6 +27,7 @@ from orders.api.idempotent import (
 )
 from orders.api.openapi import payout_schemas as schemas
 from orders.api.path_ids import M
+from orders.api.problems import django_request
 from orders.api.rest.endpoints import DirectEndpoint, Endpoint
 from orders.api.rest.orders import one_of
 from orders.api.validation.inputs import validated
@@ -52,7 +53,7 @@ class _KeyedEndpoint(Endpoint):
     def claim(self, key: str, route: str, body: Any, **subject: str) -> Claim:
         """Return the request's claim. `subject` is the id in its path, if it has one."""
         return claim_from(
-            self.request._request,
+            self.http_request,
             self.principal,
             key=key,
             route=route,
@@ -84,7 +85,7 @@ class Beneficiaries(_KeyedEndpoint):
 
         Without a `destination`, creates its account at Stripe and returns an `onboarding_url`.
         """
-        body, key, route = self.body, required_key(request._request), create_beneficiary.ROUTE
+        body, key, route = self.body, required_key(self.http_request), create_beneficiary.ROUTE
         details = beneficiary_details(body)
         return_url = "" if details.destination else _return_url(request, body)
         claim = self.claim(key, route, body)
@@ -92,7 +93,7 @@ class Beneficiaries(_KeyedEndpoint):
             response = create_beneficiary.create_beneficiary(
                 claim=claim,
                 details=details,
-                confirmation=confirmation_from(request._request, action=route, body=body),
+                confirmation=confirmation_from(self.http_request, action=route, body=body),
                 now=timezone.now(),
             )
             if not details.destination:
@@ -125,12 +126,12 @@ class CreateOnboardingLink(_KeyedEndpoint):
     @extend_schema(**schemas.CREATE_ONBOARDING_LINK)
     def post(self, request: Request, merchant_id: str, beneficiary_id: str) -> HttpResponse:
         """Returns a new single-use link, also on a retry. Show it only to the recipient."""
-        body, key = self.optional_body, required_key(request._request)
+        body, key = self.optional_body, required_key(self.http_request)
         validated(OnboardingLinkInput, body)
         return_url = _return_url(request, body)
         claim = self.claim(key, onboarding_links.ROUTE, body, beneficiary_id=beneficiary_id)
         confirmation = confirmation_from(
-            request._request, action=onboarding_links.ROUTE, subject=beneficiary_id, body=body
+            self.http_request, action=onboarding_links.ROUTE, subject=beneficiary_id, body=body
         )
         with slow_request(merchant_id):
             response = onboarding_links.create_onboarding_link(
@@ -147,12 +148,12 @@ class ExecuteMandate(_KeyedEndpoint, DirectEndpoint):
     @extend_schema(**schemas.EXECUTE_MANDATE)
     def post(self, request: Request, merchant_id: str, mandate_id: str) -> HttpResponse:
         """Pays one of the mandate's beneficiaries, at most once for each `reference`."""
-        body, key, now = self.body, required_key(request._request), timezone.now()
+        body, key, now = self.body, required_key(self.http_request), timezone.now()
         fields = validated(ExecutionInput, body)
         claim = self.claim(key, execute_mandate.ROUTE, body, mandate_id=mandate_id)
         if cached := keys.cached_answer(claim, now=now):
             return reply(cached, key=key)
-        respond_async = prefers_async(request._request)
+        respond_async = prefers_async(self.http_request)
         with slow_request(merchant_id, claim):
             response = execute_mandate.execute_mandate(
                 claim=claim,
@@ -198,7 +199,7 @@ class ReadPayout(Endpoint):
 
 def _return_url(request: Request, body: dict[str, str]) -> str:
     given = iri_to_uri(body.get("return_url", ""))
-    return given or onboarding_links.default_return_url(request._request)
+    return given or onboarding_links.default_return_url(django_request(request))
 
 
 @require_safe

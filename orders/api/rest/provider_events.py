@@ -15,7 +15,7 @@ from rest_framework.views import APIView
 from orders.api.bodies import read_raw
 from orders.api.capacity import providers_event
 from orders.api.openapi import schemas
-from orders.api.problems import request_id_of
+from orders.api.problems import django_request, request_id_of
 from orders.base.client_address import client_address
 from orders.core.api_objects.provider_documents import ProviderEventReceivedDocument
 from orders.errors import Invalid, ServiceUnavailable
@@ -38,7 +38,7 @@ class ReceiveProviderEvent(APIView):
         merchant = Merchant.objects.filter(id=merchant_id).first()
         if merchant is None or handler not in known_handlers():
             raise Http404
-        now, raw = timezone.now(), read_raw(request._request)
+        now, raw = timezone.now(), read_raw(django_request(request))
         url = f"{settings.SARVEX_URL.rstrip('/')}{request.get_full_path()}"
         event_request = EventRequest(raw=raw, headers=request.headers, url=url, now=now)
         connection.close()  # a handler may ask the provider for a certificate
@@ -52,7 +52,7 @@ class ReceiveProviderEvent(APIView):
                 "event_refused",
                 merchant=merchant.id,
                 reason=error.reason,
-                address=client_address(request._request),
+                address=client_address(django_request(request)),
             )
             raise Invalid(str(error)) from error
         with providers_event(merchant.id) as has_room:
@@ -60,7 +60,7 @@ class ReceiveProviderEvent(APIView):
                 merchant=merchant,
                 handler=handler,
                 notices=notices,
-                request_id=request_id_of(request._request),
+                request_id=request_id_of(django_request(request)),
                 now=now,
                 has_room=has_room,
             )

@@ -57,7 +57,7 @@ class Rounding:
             for other in (unit, *(Decimal(1).scaleb(-decimals) for decimals in range(5)))
             for at_subtotal in (False, True)
         ]
-        return next((rules for rules in candidates if rules._explains(record)), candidates[0])
+        return next((rules for rules in candidates if rules.explains(record)), candidates[0])
 
     def round(self, amount: Decimal) -> Decimal:
         return (amount / self.unit).quantize(1, ROUND_HALF_UP) * self.unit
@@ -120,7 +120,7 @@ class Rounding:
         mode = ROUND_HALF_DOWN if self.prices_include_tax else ROUND_HALF_UP
         return (tax / self.unit).quantize(1, mode) * self.unit
 
-    def _explains(self, record: Record) -> bool:
+    def explains(self, record: Record) -> bool:
         lines = [(kind, line) for kind in (ITEMS, SHIPPING, FEES) for line in record[kind]]
         shares = [
             self._gross_and_tax(kind, decimal(line["total"]), _taxes(line)) for kind, line in lines

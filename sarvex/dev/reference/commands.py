@@ -7,28 +7,25 @@ from __future__ import annotations
 
 import re
 from argparse import SUPPRESS, Action, ArgumentParser
-from collections.abc import Callable, Iterator
-from contextlib import suppress
-from functools import partial
-from unittest.mock import patch
+from collections.abc import Iterator
 
 from django.core.management import BaseCommand, get_commands, load_command_class
 
 from sarvex import processes
-from sarvex.background import background
+from sarvex.background import background_parser
 from sarvex.cli import HELP
 from sarvex.dev.reference.markdown import code_list, heading_link, notes, prose, table
-from sarvex.dev.run import run_stack
-from sarvex.management.setup.init import init
+from sarvex.dev.run import run_parser
+from sarvex.management.setup.init import init_parser
 
-# These are not management commands, and build their parsers only when they run.
-ENTRY_POINTS: dict[str, Callable[[list[str]], None]] = {
-    "run": partial(run_stack, prog="sarvex run"),
-    "init": init,
-    "web": processes.web,
-    "background": background,
-    "worker": processes.worker,
-    "beat": processes.beat,
+# These are not management commands.
+PARSERS = {
+    "run": run_parser("sarvex run"),
+    "init": init_parser(),
+    "web": processes.web_parser(),
+    "background": background_parser(),
+    "worker": processes.worker_parser(),
+    "beat": processes.beat_parser(),
 }
 ALIASES = {"webhooks": "deliver_webhooks"}
 EXTENDS_DJANGO = ("check", "migrate")
@@ -66,22 +63,19 @@ def _command(name: str) -> Iterator[str]:
 
 
 def _parser(name: str) -> ArgumentParser:
-    if name not in ENTRY_POINTS:
-        return load_command_class(get_commands()[name], name).create_parser("sarvex", name)
-    with patch.object(ArgumentParser, "print_help", autospec=True) as print_help:
-        with suppress(SystemExit):
-            ENTRY_POINTS[name](["--help"])
-        return print_help.call_args.args[0]
+    if name in PARSERS:
+        return PARSERS[name]
+    return load_command_class(get_commands()[name], name).create_parser("sarvex", name)
 
 
 def _own_actions(name: str, parser: ArgumentParser) -> list[Action]:
     """Omit hidden arguments and Django's. argparse has no public list of a parser's arguments."""
     base = load_command_class("django.core", name) if name in EXTENDS_DJANGO else BaseCommand()
-    inherited = {action.dest for action in base.create_parser("sarvex", name)._actions}
+    inherited = {action.dest for action in base.create_parser("sarvex", name)._actions}  # noqa: SLF001
     inherited.add("skip_checks")
     return [
         action
-        for action in parser._actions
+        for action in parser._actions  # noqa: SLF001
         if action.dest not in inherited and action.help != SUPPRESS
     ]
 

@@ -52,7 +52,7 @@ Sarvex is set up. Next:
 
 
 def init(arguments: list[str]) -> None:
-    options = _parser().parse_args(arguments)
+    options = init_parser().parse_args(arguments)
     try:
         _set_up(options, working_folder())
     except (CommandError, ImproperlyConfigured) as error:
@@ -215,7 +215,7 @@ def _role_url(admin_url: str, role: str) -> str:
     return parts._replace(netloc=f"{account}@{server}", query="&".join(query)).geturl()
 
 
-def _parser() -> ArgumentParser:
+def init_parser() -> ArgumentParser:
     parser = ArgumentParser(
         prog="sarvex init",
         description=(
