@@ -15,7 +15,7 @@ from django.db.models import QuerySet
 from orders.buyers.consents import activate, vault_of
 from orders.clock import Stopwatch, database_now
 from orders.core.compiled import Statement, first_row
-from orders.handlers.modes import provider_mode
+from orders.handlers.modes import is_in_current_mode
 from orders.handlers.vaults import SavedMethod, SavingCharge, Vault, VaultUnavailable
 from orders.models import Consent, Operation
 from orders.payments.settle import pause_before_look
@@ -114,7 +114,7 @@ def _unfinished_charges(consent: Consent) -> QuerySet[Operation]:
 
 def _vault(consent: Consent) -> Vault:
     merchant = consent.checkout.merchant
-    if provider_mode(consent.handler, merchant) != consent.livemode:
+    if not is_in_current_mode(consent, merchant):
         # The other mode's account would report the method as gone.
         raise VaultUnavailable("The provider's credentials are for another mode.")
     vault = vault_of(consent.handler, merchant)

@@ -17,7 +17,7 @@ from orders.core.charge_details import SAVED, Payment
 from orders.core.compiled import Statement, first_row, next_object
 from orders.core.connection_buyers import buyer_id_of
 from orders.core.rules.mandate_rules import MandateError
-from orders.handlers.modes import provider_mode
+from orders.handlers.modes import is_in_current_mode
 from orders.handlers.registry import default_method_of
 from orders.models import CheckoutSession, Consent, Mandate
 from orders.models.address_books import address_id_of
@@ -97,7 +97,7 @@ def why_unapproved(
         pending = _current(connection_id_of(actor)).filter(mandate=None, currency=checkout.currency)
         is_pending = any(row.has_fresh_charge() for row in pending)
         return PENDING if is_pending else CHANGED if consent_id else NO_BUDGET
-    if provider_mode(approval.consent.handler, checkout.merchant) != approval.consent.livemode:
+    if not is_in_current_mode(approval.consent, checkout.merchant):
         return CHANGED
     return why_undeliverable(checkout, approval, actor=actor, buyer=buyer)
 

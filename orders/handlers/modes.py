@@ -9,7 +9,7 @@ import structlog
 from orders.handlers.base import Handler
 from orders.handlers.defaults import implements
 from orders.handlers.registry import configured_handlers, handler_for
-from orders.models import Merchant, ProviderCredential
+from orders.models import Consent, Merchant, ProviderCredential
 
 log = structlog.get_logger(__name__)
 
@@ -35,6 +35,11 @@ def provider_mode(name: str, merchant: Merchant) -> bool | None:
         # A faulty third-party handler must not take down every page.
         log.exception("handler_mode_unknown", merchant=merchant.id, handler=name)
         return None
+
+
+def is_in_current_mode(consent: Consent, merchant: Merchant) -> bool:
+    """Whether the provider is still in the mode, test or live, that saved the consent's method."""
+    return provider_mode(consent.handler, merchant) == consent.livemode
 
 
 def with_credentials(merchant: Merchant) -> Merchant:

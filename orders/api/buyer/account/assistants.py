@@ -14,7 +14,7 @@ from orders.core.budget_pauses import LIFTED_BY_BUYER, can_lift, explain_pauses
 from orders.core.mandate_usage import Usage, amount_left, read_usages
 from orders.core.operation_messages import saved_method_name
 from orders.currencies import format_amount
-from orders.handlers.modes import provider_mode
+from orders.handlers.modes import is_in_current_mode
 from orders.mandates.change_mandate import RECENT
 from orders.models import Buyer, Connection, Consent, Mandate, Merchant, Operation
 
@@ -101,7 +101,7 @@ def _budget(mandate: Mandate, consent: Consent, usage: Usage, merchant: Merchant
     return Budget(
         mandate=mandate,
         method=saved_method_name(consent.payment_method),
-        is_usable=provider_mode(consent.handler, merchant) == consent.livemode,
+        is_usable=is_in_current_mode(consent, merchant),
         is_paused=mandate.status == Mandate.Status.SUSPENDED,
         why_paused=explain_pauses(mandate),
         can_resume=can_lift(mandate, LIFTED_BY_BUYER),
