@@ -24,21 +24,22 @@ from orders.core.rules.checkout_rules import AmountChanged, refuse_other_amount
 from orders.currencies import format_amount
 from orders.errors import NotFound, Refusal, ServiceUnavailable
 from orders.models import CheckoutSession, Mandate, Operation
+from orders.models.mandates import UNENDED_SQL
 from orders.payments.retries.keys import KeyReused, RequestInProgress
 
 # The mandate of the caller's last attempt, which 0.3.0 kept only on the operation, and the caller's
 # current mandates.
-_MANDATES = """
+_MANDATES = f"""
 SELECT (
     SELECT mandate_id FROM orders_operation
     WHERE checkout_id = $4 AND actor = $3 AND mandate_id IS NOT NULL
     ORDER BY created_at DESC LIMIT 1
 ), ARRAY(
     SELECT id::text FROM orders_mandate
-    WHERE merchant_id = $1 AND agent = $2 AND currency = $5 AND status IN ('active', 'suspended')
-    AND (expires_at IS NULL OR expires_at > $6) AND (not_before IS NULL OR not_before <= $6)
+    WHERE merchant_id = $1 AND agent = $2 AND currency = $5 AND {UNENDED_SQL % "$6"}
+    AND (not_before IS NULL OR not_before <= $6)
 )
-"""
+"""  # noqa: S608 (a constant)
 
 
 class TotalNotSeen(AmountChanged):

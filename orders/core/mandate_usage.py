@@ -17,10 +17,10 @@ from django.db import connection
 
 from idempotency.guarded import Check
 from orders.models import Mandate, MandateDay
+from orders.models.mandates import EXPIRED, SCHEDULED
 
 PER_PURCHASE, TOTAL, PURCHASES = "max_per_purchase", "max_total", "max_purchases"
-# Statuses that are derived, not stored.
-SCHEDULED, EXPIRED, EXHAUSTED = "scheduled", "expired", "exhausted"
+EXHAUSTED = "exhausted"
 STATUSES = (*Mandate.Status.values, SCHEDULED, EXPIRED, EXHAUSTED)
 DAY = timedelta(days=1)
 
@@ -195,13 +195,7 @@ def amount_left(mandate: Mandate, usage: Usage) -> int | None:
 
 def status_of(mandate: Mandate, usage: Usage) -> str:
     """Return the status shown in the API and the UI: one of `STATUSES`."""
-    if mandate.status == Mandate.Status.REVOKED:
-        return str(mandate.status)
-    if mandate.expires_at and mandate.expires_at <= usage.at:
-        return EXPIRED
-    if mandate.status == Mandate.Status.SUSPENDED:
-        return str(mandate.status)
-    if mandate.not_before and usage.at < mandate.not_before:
-        return SCHEDULED
+    if (status := mandate.status_at(usage.at)) != Mandate.Status.ACTIVE:
+        return status
     lifetime = (limit for limit in limits_of(mandate, usage) if limit.type in (TOTAL, PURCHASES))
-    return str(mandate.status) if all(limit.left for limit in lifetime) else EXHAUSTED
+    return status if all(limit.left for limit in lifetime) else EXHAUSTED

@@ -104,7 +104,7 @@ def why_ended(mandate: Mandate, *, now: datetime) -> str:
     """Return why the mandate can never be used again, or an empty string."""
     if mandate.status == Mandate.Status.REVOKED:
         return "The mandate was revoked."
-    return "The mandate has expired." if mandate.expires_at and mandate.expires_at <= now else ""
+    return "The mandate has expired." if mandate.has_expired(now) else ""
 
 
 def _confirm(

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from datetime import datetime
+
 import uuid6
 from django.db import models
 from django.db.models import F, Q
+from django.db.models.expressions import RawSQL
 from django_fsm import ConcurrentTransitionMixin, FSMField, transition
 
 from orders.models.merchants import Merchant
@@ -20,6 +23,10 @@ LIMITS = (
 APPROVAL_ABOVE = "approval_above"
 CHANGEABLE = (*LIMITS, APPROVAL_ABOVE)
 
+SCHEDULED, EXPIRED = "scheduled", "expired"
+# The opposite of `Mandate.has_ended`, for queries that must not load every expired mandate.
+UNENDED_SQL = "status <> 'revoked' AND (expires_at IS NULL OR expires_at > %s)"
+
 
 def new_mandate_id() -> str:
     """Return an id that sorts by creation time."""
@@ -34,7 +41,7 @@ class Mandate(ConcurrentTransitionMixin, models.Model):
     """
 
     class Status(models.TextChoices):
-        """The stored statuses. `orders.core.mandate_usage` derives the others."""
+        """The stored statuses. `status_at` and `mandate_usage.status_of` derive the others."""
 
         ACTIVE = "active"
         SUSPENDED = "suspended"
@@ -110,6 +117,27 @@ class Mandate(ConcurrentTransitionMixin, models.Model):
     @property
     def is_revoked(self) -> bool:
         return bool(self.status == self.Status.REVOKED)
+
+    def has_expired(self, now: datetime) -> bool:
+        return self.expires_at is not None and self.expires_at <= now
+
+    def has_started(self, now: datetime) -> bool:
+        return self.not_before is None or self.not_before <= now
+
+    def has_ended(self, now: datetime) -> bool:
+        return self.is_revoked or self.has_expired(now)
+
+    def status_at(self, now: datetime) -> str:
+        """Return the status at `now`, whatever the usage. Only `active` allows spending."""
+        if self.has_expired(now) and not self.is_revoked:
+            return EXPIRED
+        is_scheduled = not self.has_started(now) and self.status == self.Status.ACTIVE
+        return SCHEDULED if is_scheduled else str(self.status)
+
+    @classmethod
+    def unended(cls, merchant_id: str, now: datetime) -> models.QuerySet[Mandate]:
+        is_unended = RawSQL(UNENDED_SQL, [now], models.BooleanField())  # noqa: S611 (a constant)
+        return cls.objects.filter(is_unended, merchant=merchant_id)
 
     @transition(field=status, source=Status.ACTIVE, target=Status.SUSPENDED)
     def suspend(self) -> None:

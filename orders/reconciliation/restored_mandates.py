@@ -6,7 +6,6 @@ No provider knows of a lost revocation, so only the merchant can confirm that a 
 from __future__ import annotations
 
 from django.db import transaction
-from django.db.models import QuerySet
 
 from idempotency.rows import write
 from orders.buyers.budgets import claim_of, lock_budgets
@@ -33,7 +32,7 @@ def suspend_mandates(merchant: Merchant, *, actor: str) -> None:
     consents.filter(mandate=None, ended_at=None).update(ended_at=now)
     approvals = merchant.confirmation_intents.filter(status=ConfirmationIntent.Status.APPROVED)
     approvals.filter(expires_at__gt=now).update(expires_at=now)
-    for mandate_id in _unended(merchant).values_list("id", flat=True):
+    for mandate_id in Mandate.unended(merchant.id, now).order_by("id").values_list("id", flat=True):
         with muted(), transaction.atomic(durable=True):
             [mandate] = lock_budgets(Mandate.objects.filter(id=mandate_id))
             pauses = {UNCOUNTED} if merchant.restored_since else set()
@@ -62,7 +61,7 @@ def review_mandates(merchant: Merchant, *, suspend: bool, actor: str) -> list[Di
     """Return a line for each mandate that has not ended, after suspending it if asked to."""
     if suspend:
         suspend_mandates(merchant, actor=actor)
-    mandates = list(_unended(merchant))
+    mandates = list(Mandate.unended(merchant.id, database_now()).order_by("id"))
     usages = read_usages([mandate.id for mandate in mandates], now=database_now())
     lines = []
     for mandate in mandates:
@@ -94,8 +93,3 @@ def uncounted_payments(merchant: Merchant) -> list[Difference]:
             detail = f"No mandate counts {format_amount(orphan.amount, orphan.currency)}: {cause}."
             lines.append(Difference(kind=NOT_COUNTED, reference=str(orphan), detail=detail))
     return lines
-
-
-def _unended(merchant: Merchant) -> QuerySet[Mandate]:
-    mandates = merchant.mandates.exclude(status=Mandate.Status.REVOKED)
-    return mandates.exclude(expires_at__lte=database_now()).order_by("id")

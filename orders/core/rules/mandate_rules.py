@@ -12,6 +12,7 @@ from orders.core.mandate_usage import PER_PURCHASE, PURCHASES, Limit, Usage, lim
 from orders.currencies import format_amount
 from orders.errors import Refusal
 from orders.models import Mandate
+from orders.models.mandates import EXPIRED, SCHEDULED
 
 ASK = "Do not retry, split the payment or pay another way. Ask the person you are acting for."
 PERIODS = {
@@ -117,14 +118,15 @@ def may_use(mandate: Mandate, actor: str) -> bool:
 
 def why_unusable(mandate: Mandate, *, now: datetime) -> MandateError | None:
     """Return the error that blocks all new spending under the mandate, or None."""
-    if mandate.status == Mandate.Status.REVOKED:
+    status = mandate.status_at(now)
+    if status == Mandate.Status.REVOKED:
         return MandateRevoked("The mandate was revoked.", mandate_id=mandate.id)
-    if mandate.expires_at and mandate.expires_at <= now:
+    if status == EXPIRED:
         reason = f"The mandate expired at {time_text(mandate.expires_at)}."
         return MandateExpired(reason, mandate_id=mandate.id)
-    if mandate.status == Mandate.Status.SUSPENDED:
+    if status == Mandate.Status.SUSPENDED:
         return MandateSuspended("The mandate is suspended.", mandate_id=mandate.id)
-    if mandate.not_before and now < mandate.not_before:
+    if status == SCHEDULED:
         reason = f"The mandate starts at {time_text(mandate.not_before)}."
         return MandateNotStarted(reason, mandate_id=mandate.id)
     return None

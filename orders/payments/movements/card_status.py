@@ -147,7 +147,7 @@ def _is_automatic_freeze(card: Card, *, now: datetime) -> bool:
     if card.target != Target.FROZEN or card.frozen_reason == as_saved(card).frozen_reason:
         return False
     if card.frozen_reason == Reason.MANDATE:
-        return card.mandate.expires_at is not None and card.mandate.expires_at <= now
+        return card.mandate.has_expired(now)
     return card.frozen_reason != Reason.REQUESTED
 
 

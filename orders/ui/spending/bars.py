@@ -5,15 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from datetime import datetime
 
-from orders.core.mandate_usage import (
-    EXPIRED,
-    PER_PURCHASE,
-    PURCHASES,
-    Limit,
-    Usage,
-    limits_of,
-    status_of,
-)
+from orders.core.mandate_usage import PER_PURCHASE, PURCHASES, Limit, Usage, limits_of
 from orders.core.rules.mandate_rules import PERIODS
 from orders.currencies import format_amount
 from orders.models import Mandate
@@ -66,7 +58,7 @@ def _bar(mandate: Mandate, usage: Usage, limit: Limit) -> Bar:
     is_count = limit.type == PURCHASES
     used = limit.spent + limit.held
     scale, over = max(limit.limit, used), max(used - limit.limit, 0)
-    has_ended = status_of(mandate, usage) in (Mandate.Status.REVOKED, EXPIRED)
+    has_ended = mandate.has_ended(usage.at)
 
     def text(value: int) -> str:
         return f"{value:,}" if is_count else format_amount(value, mandate.currency)

@@ -85,8 +85,7 @@ def _stricter_limits(card: Card) -> list[str]:
 
 
 def _frozen_because(card: Card) -> str:
-    expires_at = card.mandate.expires_at
-    if card.frozen_reason == Reason.MANDATE and expires_at and expires_at <= timezone.now():
+    if card.frozen_reason == Reason.MANDATE and card.mandate.has_expired(timezone.now()):
         return "Its mandate has expired."
     return FROZEN_BECAUSE.get(card.frozen_reason, "")
 

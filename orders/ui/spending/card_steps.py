@@ -31,10 +31,8 @@ def allows_cards(mandate: Mandate) -> bool:
 
 
 def _mandates(merchant_id: str) -> list[Mandate]:
-    active = Mandate.objects.filter(merchant=merchant_id, status=Mandate.Status.ACTIVE, owner=None)
-    return list(
-        filter(allows_cards, active.exclude(expires_at__lte=timezone.now()).order_by("-id"))
-    )
+    mandates = Mandate.unended(merchant_id, timezone.now()).filter(owner=None)
+    return list(filter(allows_cards, mandates.order_by("-id")))
 
 
 class CardForm(StepForm):

@@ -221,7 +221,7 @@ def form_values(mandate: Mandate, viewer: Viewer) -> dict[str, Any]:
     """Return a mandate's terms as the form shows them. A start that has passed is left out."""
     names = set(MandateForm.base_fields) - {"intent", "seen", "enforce"}
     values = {name: getattr(mandate, name) for name in names} | limit_values(mandate)
-    if mandate.not_before and mandate.not_before <= timezone.now():
+    if mandate.has_started(timezone.now()):
         values["not_before"] = None
     for name in ("not_before", "expires_at"):
         values[name] = (

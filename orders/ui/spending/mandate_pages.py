@@ -9,7 +9,7 @@ from django.views.decorators.http import require_safe
 
 from orders.clock import database_now
 from orders.core.budget_pauses import explain_pauses
-from orders.core.mandate_usage import EXPIRED, read_usage, read_usages, status_of
+from orders.core.mandate_usage import read_usage, read_usages, status_of
 from orders.errors import NotFound
 from orders.models import Mandate
 from orders.ui.purchases.consents import consents_of_mandate
@@ -64,7 +64,7 @@ def mandate_page(request: HttpRequest, viewer: Viewer, mandate_id: str) -> HttpR
         offers=offers(viewer, mandate, MANDATE_STEPS),
         limits=mandate_terms.limit_facts(mandate),
         scope=mandate_terms.scope_facts(mandate, viewer),
-        lacks_key=not has_agent and status not in (Mandate.Status.REVOKED, EXPIRED),
+        lacks_key=not has_agent and not mandate.has_ended(usage.at),
         **mandate_terms.enforcement_gaps(mandate),
         page=page,
         rows=[reservation_row(reservation) for reservation in page.rows],

@@ -289,7 +289,7 @@ class ResumeMandate(MandateStep):
     def obstacles(self) -> list[str]:
         if reason := why_only_buyer_resumes(self.row):
             return [reason]
-        if self.row.expires_at and self.row.expires_at <= timezone.now():
+        if self.row.has_expired(timezone.now()):
             return ["The mandate has expired. Create a new one."]
         is_active = self.row.status == Status.ACTIVE
         return ["The mandate is not suspended."] if is_active else super().obstacles()
