@@ -16,7 +16,7 @@ from rest_framework import serializers
 from idempotency.claims import read_key
 from idempotency.responses import Answer, Claim
 from orders.api.buyer.budget_box import is_signed_in, read_limit
-from orders.api.buyer.buy_again import account_of, confirm_repeat
+from orders.api.buyer.buy_again import confirm_repeat
 from orders.api.buyer.mandate_fallback import falls_back_to_mandate
 from orders.api.buyer.open_purchases import OpenPurchase
 from orders.api.buyer.tickets import Ticket, new_ticket
@@ -84,9 +84,9 @@ def complete_attempt(
     key = sha256(orjson.dumps([attempt["key"], handler, token])).hexdigest()[:32]
     page = FromPage(seen=_confirm_total(purchase, attempt), browser=_browser(request, purchase))
     fields: dict[str, Any] = {"buyer": {"email": purchase.fixed_email or attempt["email"]}}
-    confirm_repeat(request, purchase, attempt)
+    confirm_repeat(purchase, attempt)
     fields["repeat_of"] = attempt.get("repeat_of", "")
-    account_id = (attempt.get(APPROVAL) or {}).get("account") or account_of(request, purchase)
+    account_id = (attempt.get(APPROVAL) or {}).get("account") or purchase.account_id
     page = replace(page, account_id=account_id)
     if checkout.amount_total:
         if (form := purchase.forms.get(handler)) is None:
@@ -135,13 +135,13 @@ def start_redirect(
 ) -> str:
     """Create a payment for the buyer to approve, store its token, and return the provider's URL."""
     _confirm_total(purchase, attempt)
-    confirm_repeat(request, purchase, attempt)
+    confirm_repeat(purchase, attempt)
     refuse_declined_address(purchase.checkout.merchant_id, client_address(request) or "")
     ticket = new_ticket(ticket.link, now=timezone.now())
     url, email = public_url(request) + ticket.path, attempt["email"]
     # Decided now, because the provider's app can send the buyer back in another browser.
     approval = _approval(request, purchase, attempt, key=ticket.id)
-    approval["account"] = account_of(request, purchase)
+    approval["account"] = purchase.account_id
     visit = purchase.visit(ticket, email=email, saves_method=bool(approval["consent"]))
     if visit.saves_method:
         visit = replace(visit, customer=Consent.objects.get(id=approval["consent"]).customer)
@@ -177,10 +177,10 @@ def _approval(
     request: HttpRequest, purchase: OpenPurchase, attempt: dict[str, Any], *, key: str
 ) -> dict[str, Any]:
     """Return whether the assistant's buyer is signed in, and the id of any consent they give."""
-    signed_in = is_signed_in(request, purchase, attempt)
+    signed_in = is_signed_in(purchase, attempt)
     is_default = attempt.get("default_address")
     if not signed_in:  # on any other link, a choice marks the address as approved
-        is_default = bool(is_default) if account_of(request, purchase) else None
+        is_default = bool(is_default) if purchase.account_id else None
     approval = {"signed_in": signed_in, "default_address": is_default}
     if "budget" not in attempt or purchase.connection is None:
         return approval | {"consent": ""}

@@ -8,8 +8,6 @@ from __future__ import annotations
 from itertools import count
 from typing import Any
 
-from django.http import HttpRequest
-
 from orders.api.buyer.account import sessions
 from orders.api.buyer.budget_summaries import summaries_of
 from orders.api.buyer.open_purchases import OpenPurchase
@@ -32,14 +30,12 @@ class BudgetInvalid(Exception):
     """The message is shown to the buyer."""
 
 
-def budget_context(
-    request: HttpRequest, purchase: OpenPurchase, ticket: Ticket, handler: str
-) -> dict[str, Any]:
+def budget_context(purchase: OpenPurchase, ticket: Ticket, handler: str) -> dict[str, Any]:
     connection, checkout = purchase.connection, purchase.checkout
     if connection is None:
         return {}
     context = {"assistant": connection.label, "can_save": _can_save(purchase, handler)}
-    if not _is_owner(request, purchase):
+    if connection.buyer != purchase.buyer:
         url = sessions.sign_in_url(checkout.merchant_id, next_path=ticket.path)
         return context | {"sign_in_url": url}
     # On a guest's link, the token also names the assistant: the buyer may connect another.
@@ -54,7 +50,7 @@ def budget_context(
     }
 
 
-def is_signed_in(request: HttpRequest, purchase: OpenPurchase, attempt: dict[str, Any]) -> bool:
+def is_signed_in(purchase: OpenPurchase, attempt: dict[str, Any]) -> bool:
     """Whether the assistant's buyer sent the attempt, from a page that knew who they are.
 
     Raises:
@@ -65,7 +61,7 @@ def is_signed_in(request: HttpRequest, purchase: OpenPurchase, attempt: dict[str
         return False
     if not (
         connection
-        and _is_owner(request, purchase)
+        and connection.buyer == purchase.buyer
         and sessions.is_form_token(connection.buyer, token.removesuffix(connection.id))
     ):
         raise BudgetInvalid(SIGN_IN_AGAIN)
@@ -108,11 +104,6 @@ def _choices(connection: Connection, checkout: CheckoutSession) -> dict[str, Any
         "other_budgets": summaries_of(connection.buyer, succession.others),
         "replaces": replaced.id if replaced else KEEP_OTHERS,
     }
-
-
-def _is_owner(request: HttpRequest, purchase: OpenPurchase) -> bool:
-    buyer = sessions.signed_in_buyer(request, purchase.checkout.merchant_id)
-    return bool(buyer and purchase.connection and purchase.connection.buyer_id == buyer.id)
 
 
 def _last_consent(connection: Connection, checkout: CheckoutSession) -> Consent | None:

@@ -18,23 +18,22 @@ from orders.checkouts.guest_carts import join_account
 from orders.core.buyer_links import BuyerLink
 
 
-def with_assistant(request: HttpRequest, purchase: OpenPurchase) -> OpenPurchase:
-    """On a guest's cart, offer a budget for the signed-in buyer's newest assistant."""
-    merchant_id = purchase.checkout.merchant_id
-    buyer = is_guest(purchase.principal.actor) and sessions.signed_in_buyer(request, merchant_id)
-    if not buyer:
-        return purchase
+def with_session(request: HttpRequest, purchase: OpenPurchase) -> OpenPurchase:
+    """Add the signed-in buyer. On a guest's cart, offer a budget for their newest assistant."""
+    buyer = sessions.signed_in_buyer(request, purchase.checkout.merchant_id)
+    if not (buyer and is_guest(purchase.principal.actor)):
+        return replace(purchase, buyer=buyer)
     connections = buyer.connections.filter(revoked_at=None)
-    return replace(purchase, offered=connections.order_by("created_at").last())
+    return replace(purchase, buyer=buyer, offered=connections.order_by("created_at").last())
 
 
-def account_context(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> dict[str, Any]:
+def account_context(purchase: OpenPurchase, ticket: Ticket) -> dict[str, Any]:
     """Say who is signed in, or invite a guest to sign in, where the budget box does neither."""
     merchant_id = purchase.checkout.merchant_id
     if purchase.connection:
         return {}
-    if buyer := sessions.signed_in_buyer(request, merchant_id):
-        return {"account_email": buyer.email}
+    if purchase.buyer:
+        return {"account_email": purchase.buyer.email}
     if is_guest(purchase.principal.actor) and takes_sign_ins(merchant_id):
         return {"guest_sign_in_url": sessions.sign_in_url(merchant_id, next_path=ticket.path)}
     return {}
@@ -48,7 +47,7 @@ def join_before_paying(
     Any other may be a second assistant, which must not see the order. Raises `BudgetInvalid`.
     """
     assistant, checkout, now = purchase.offered, purchase.checkout, timezone.now()
-    if assistant is None or not is_signed_in(request, purchase, attempt):
+    if assistant is None or not is_signed_in(purchase, attempt):
         return purchase, ticket
     if "budget" not in attempt and assistant.created_at < checkout.created_at:
         return purchase, ticket
@@ -57,4 +56,4 @@ def join_before_paying(
     link = BuyerLink.of(checkout.id, assistant.actor)
     if (joined := read_open_purchase(link, now=now)) is None:
         raise BudgetInvalid(SIGN_IN_AGAIN)
-    return joined, replace(ticket, link=link)
+    return replace(joined, buyer=purchase.buyer), replace(ticket, link=link)

@@ -19,13 +19,14 @@ from orders.checkouts.terms import default_mandate
 from orders.core.access import Principal
 from orders.core.buyer_links import BuyerLink
 from orders.core.charge_details import Payment, order_details, shipping_details
+from orders.core.connection_buyers import buyer_id_of
 from orders.core.mandate_requirement import is_required
 from orders.core.rules.checkout_rules import refuse_unsupported_payment
 from orders.errors import Invalid
 from orders.handlers.payment_forms import CardForm, PaymentForm, Visit
 from orders.handlers.registry import default_method_of
 from orders.merchants.providers import modes_of
-from orders.models import ApiKey, CheckoutSession, Connection, Member, Merchant
+from orders.models import ApiKey, Buyer, CheckoutSession, Connection, Member, Merchant
 from orders.platforms.payment_settings import payment_forms_of
 from orders.purchases.buyer_status import BuyerStatus, buyer_status
 
@@ -40,6 +41,7 @@ class OpenPurchase:
     status: BuyerStatus
     principal: Principal
     forms: dict[str, PaymentForm]
+    buyer: Buyer | None = None  # signed in, in this browser
     offered: Connection | None = None  # on a guest's link: the signed-in buyer's assistant
 
     @cached_property
@@ -54,6 +56,12 @@ class OpenPurchase:
         connections = Connection.objects.select_related("buyer")
         connection_id = connection_id_of(self.principal.actor)
         return connections.get(id=connection_id) if connection_id else self.offered
+
+    @property
+    def account_id(self) -> str:
+        """The signed-in buyer's id, unless the link is that of another buyer's assistant."""
+        buyer = self.buyer
+        return buyer.id if buyer and buyer_id_of(self.principal.actor) in ("", buyer.id) else ""
 
     @property
     def fixed_email(self) -> str:

@@ -60,7 +60,7 @@ def payment_page(
     context = {
         **shop_context(checkout.merchant),
         **_summary(checkout),
-        **address_context(request, purchase),
+        **address_context(purchase),
         "checkout": checkout,
         "path": ticket.path,
         "notice": notice or purchase.status.last_payment,
@@ -80,8 +80,8 @@ def payment_page(
         messages.append(NO_RECIPIENT)
     elif not errors:
         context |= _payment(request, purchase, ticket)
-        context |= repeat_context(request, purchase) | account_context(request, purchase, ticket)
-        context |= budget_context(request, purchase, ticket, context.get("handler", ""))
+        context |= repeat_context(purchase) | account_context(purchase, ticket)
+        context |= budget_context(purchase, ticket, context.get("handler", ""))
     context["problems"] = [problem_text(message) for message in messages]
     fields: CardFields | None = context.get("fields")
     response = page("pay", context, policies=(POLICY, fields.policy if fields else {}))

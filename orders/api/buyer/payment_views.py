@@ -19,7 +19,7 @@ from orders.api.buyer import attempts
 from orders.api.buyer.buyer_responses import HEADERS, failure_page, page, redirect
 from orders.api.buyer.delivery import AddressForm, change_purchase
 from orders.api.buyer.error_messages import EXPECTED_ERRORS, EXPIRED, UNAVAILABLE, message_for
-from orders.api.buyer.guest_accounts import join_before_paying, with_assistant
+from orders.api.buyer.guest_accounts import join_before_paying, with_session
 from orders.api.buyer.open_purchases import OpenPurchase, read_open_purchase
 from orders.api.buyer.payment_page import payment_page
 from orders.api.buyer.tickets import Ticket, read_ticket, remembered_link
@@ -67,7 +67,7 @@ def _while_open(view: View) -> Callable[..., HttpResponse]:
                 REFUSED.labels(page_requests.name).inc()
                 return page("unavailable", status=429)
             with guest_limits.limited(request, purchase.principal):
-                return view(request, with_assistant(request, purchase), ticket)
+                return view(request, with_session(request, purchase), ticket)
         except Exception as error:  # noqa: BLE001 (logged; a buyer must not get a problem document)
             return failure_page(error, request)
 

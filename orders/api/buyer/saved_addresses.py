@@ -4,9 +4,6 @@ from __future__ import annotations
 
 from typing import Any, NamedTuple
 
-from django.http import HttpRequest
-
-from orders.api.buyer.buy_again import account_of
 from orders.api.buyer.open_purchases import OpenPurchase
 from orders.base.addresses import address_lines
 from orders.core.address_books import read_book
@@ -30,11 +27,11 @@ def saved_addresses(buyer: Buyer) -> list[SavedAddress]:
     return sorted(addresses, key=lambda address: (not address.is_default, address.text))
 
 
-def address_context(request: HttpRequest, purchase: OpenPurchase) -> dict[str, Any]:
+def address_context(purchase: OpenPurchase) -> dict[str, Any]:
     """An assistant holds the link too, so only the buyer's session shows any address."""
-    if not (buyer_id := account_of(request, purchase)):
+    if not (purchase.buyer and purchase.account_id):
         return {}
-    buyer, checkout = Buyer.objects.get(id=buyer_id), purchase.checkout
+    buyer, checkout = purchase.buyer, purchase.checkout
     addresses, current = saved_addresses(buyer), _text(checkout.shipping_address)
     return {
         "saved_addresses": addresses,
