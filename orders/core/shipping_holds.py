@@ -10,7 +10,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
 
-from orders.base.erased import is_known_address
+from django.db.models import Q
+
+from orders.base.erased import ERASED, is_known_address
 from orders.core.order_account import account_of
 from orders.core.order_units import digital_lines, units_of
 from orders.core.owed_units import is_only_owed
@@ -208,6 +210,12 @@ def shipping_holds(
         for code, hold in HOLDS.items()
         if applies.get(code) or code in found
     ]
+
+
+# The orders for which the merchant's setting decides `_lacks_address`.
+LACKS_OPTIONAL_ADDRESS = Q(checkout__pricing__isnull=True, checkout__shipping_amount__gt=0) & (
+    Q(shipping_address__line1__isnull=True) | Q(shipping_address__line1__in=["", ERASED])
+)
 
 
 def _lacks_address(order: Order) -> bool:

@@ -9,12 +9,11 @@ from typing import Any
 
 from django.core.exceptions import ValidationError
 from django.db import transaction
-from django.db.models import Q
 
 from audit.record import record
-from orders.base.erased import ERASED
 from orders.core.audit_lines import noted
 from orders.core.noted_holds import announce_later
+from orders.core.shipping_holds import LACKS_OPTIONAL_ADDRESS
 from orders.currencies import row_of
 from orders.handlers.base import CredentialsRefused
 from orders.handlers.registry import handler_for
@@ -119,7 +118,7 @@ def set_merchant(
             change.store()
             change.notify(accounts, actor=actor, now=now)
         if (holds := facts.get("shipping_holds")) and holds["before"] != holds["after"]:
-            _announce_address_holds(merchant)
+            announce_later(Order.objects.filter(LACKS_OPTIONAL_ADDRESS, merchant=merchant))
         if facts.get(CONFIRMATIONS) == {"before": "required", "after": "optional"}:
             notify_managers(
                 merchant_id, "stopped requiring spending approvals", actor=actor, now=now
@@ -142,15 +141,6 @@ def key_problems(merchant_id: str) -> tuple[str, ...]:
         return handler_for("stripe", Merchant.objects.get(id=merchant_id)).check_key().problems
     except CredentialsRefused as error:
         return (f"{error}.",)
-
-
-def _announce_address_holds(merchant: Merchant) -> None:
-    """The setting decides whether a parcel that the merchant priced needs an address."""
-    parcels = Order.objects.filter(
-        merchant=merchant, checkout__pricing__isnull=True, checkout__shipping_amount__gt=0
-    )
-    is_absent = Q(shipping_address__line1__isnull=True)
-    announce_later(parcels.filter(is_absent | Q(shipping_address__line1__in=["", ERASED])))
 
 
 def _apply(merchant: Merchant, changes: Mapping[str, str]) -> dict[str, dict[str, Any]]:

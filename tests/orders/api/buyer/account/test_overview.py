@@ -9,6 +9,7 @@ from django.utils import timezone
 
 from orders.api import authentication
 from orders.api.buyer.account import order_list, sessions
+from orders.api.mcp.budgets import PAY
 from orders.models import Consent, Mandate, Operation
 from orders.payments.look_up import look_up
 from tests.budgets import Assistant, sync_consents
@@ -39,6 +40,18 @@ def link_to(browser, text):
 
 def error_of(result):
     return result.get("error", {}).get("code")
+
+
+@pytest.mark.parametrize("livemode", [False, True, None])
+def test_the_page_the_advice_and_the_charge_agree_on_a_saved_methods_mode(assistant, livemode):
+    Consent.objects.filter(id=assistant.grant().id).update(livemode=livemode)
+    cart = assistant.cart()
+
+    is_shown = "cannot use this method" not in account_of(assistant).response.text
+    is_advised = PAY in assistant.call("get_checkout", checkout_id=cart)["next_step"]
+    is_paid = "order_id" in assistant.pay_saved(cart)
+
+    assert is_shown == is_advised == is_paid == (livemode is False)
 
 
 class TestTheAccountPage:
