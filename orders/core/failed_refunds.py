@@ -20,7 +20,7 @@ class FailedRefund:
     reference: str
     amount: int
     started_at: datetime
-    failed_at: datetime
+    failed_at: datetime  # when it became known; `UncoveredRefunds` backdates a missing refund
     items: ItemRefund | None = None
     bounced: list[ItemRefund]
 
