@@ -111,6 +111,9 @@ ALIASES: dict[str, str] = {
     "orders.core.card_documents": "orders.core.api_objects.card_documents",
     "orders.core.checkout_rules": "orders.core.rules.checkout_rules",
     "orders.core.decline_limits": "orders.core.rules.decline_limits",
+    "orders.core.compiled": "orders.models.compiled",
+    "orders.core.compiled:Statement": "orders.retired:Statement",
+    "orders.core.compiled:first_row": "orders.retired:first_row",
     "orders.core.documents": "orders.core.api_objects.documents",
     "orders.core.documents:AppliedDiscountDocument": (
         "orders.core.api_objects.checkout_documents:AppliedDiscountDocument"
@@ -368,7 +371,8 @@ ALIASES: dict[str, str] = {
     ),
     "orders.actions.complete_checkout:ROUTE": "orders.checkouts.recover_charge:ROUTE",
     "orders.actions.complete_checkout:TAKEN_UP": "orders.checkouts.recover_charge:TAKEN_UP",
-    "orders.locks:Row": "orders.core.compiled:Row",
+    "orders.locks:Row": "orders.models.compiled:Row",
+    "orders.locks:Statement": "orders.retired:Statement",
     "orders.actions.complete_checkout:take_up_charge": (
         "orders.checkouts.recover_charge:take_up_charge"
     ),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import asdict
 from datetime import datetime
@@ -30,6 +30,7 @@ from orders.core.purchase_status.flags import Sign
 from orders.core.shipping_holds import HOLDS, Code
 from orders.fulfilment.overrides import refuse_if_held
 from orders.models import CheckoutSession, Merchant, Order
+from orders.models.compiled import fetch
 from orders.stores.base import StoreUnavailable, UnknownProducts
 from orders.stores.quotes import Cart
 from orders.stores.registry import storefront_for
@@ -50,6 +51,13 @@ TOTAL = """
 SELECT amount_total, status = 'open' AND expires_at > %s, pricing ->> 'updated_by'
 FROM orders_checkoutsession WHERE id = %s AND merchant_id = %s
 """
+Statement = tuple[str, tuple[Any, ...]]
+
+
+def first_row(statement: Statement, replacements: dict[str, str]) -> Iterator[Any] | None:
+    sql, parameters = statement
+    rows = fetch(sql, [replacements.get(parameter, parameter) for parameter in parameters])
+    return iter(rows[0]) if rows else None
 
 
 def payment_handlers(merchant_id: str) -> list[dict[str, Any]]:

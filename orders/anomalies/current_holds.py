@@ -11,7 +11,6 @@ from django.db.models import Exists, F, OuterRef, Q, QuerySet, Value, prefetch_r
 
 from orders.anomalies.likely_duplicates import unresolved_duplicates
 from orders.base.inline import Inline
-from orders.base.statements import ids_parameter, rows_of
 from orders.core.order_account import account_of
 from orders.core.owed_units import may_be_for_goods
 from orders.core.pending import IS_UNKNOWN
@@ -30,6 +29,7 @@ from orders.models import (
     ProviderEvent,
     RefundRequest,
 )
+from orders.models.compiled import all_rows, ids_parameter
 from orders.search.merchant_scope import IsAnyOf
 
 _WAITING_REFUNDS = RefundRequest.objects.filter(status=Inline(RefundRequest.Status.WAITING))
@@ -67,7 +67,7 @@ def find_holds(orders: Sequence[Order], *, resending: bool = False) -> dict[str,
     if not by_id:
         return found
     prefetch_related_objects(list(by_id.values()), "merchant", "checkout")
-    rows = rows_of(_sources_among, None, ids=list(by_id))
+    rows = all_rows(_sources_among, ids=list(by_id))
     owed = amounts_owed([order_id for order_id, code in rows if code == Code.REFUND_FAILED])
     for order_id, code in rows:
         order = by_id[order_id]
@@ -122,7 +122,7 @@ def hold_sources(orders: QuerySet[Order]) -> QuerySet[Any, Any]:
     )
 
 
-def _sources_among(_merchants: None) -> QuerySet[Any, Any]:
+def _sources_among() -> QuerySet[Any, Any]:
     return hold_sources(Order.objects.filter(IsAnyOf(F("pk"), ids_parameter("ids"))))
 
 

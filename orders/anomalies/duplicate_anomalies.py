@@ -20,9 +20,9 @@ from orders.anomalies.likely_duplicates import (
     repeating,
 )
 from orders.anomalies.matching_orders import repeats_after, repeats_within
-from orders.base.statements import rows_of, time_parameter
 from orders.currencies import format_amount
 from orders.models import Finding, Order
+from orders.models.compiled import rows_of, time_parameter
 from orders.search.merchant_scope import Merchants
 
 

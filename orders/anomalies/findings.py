@@ -9,8 +9,8 @@ from typing import Any, cast
 from django.db.models import F, QuerySet
 
 from orders.anomalies.anomaly_kinds import EXTRA_COPIES, LIKELY_DUPLICATE, Anomaly, Page
-from orders.base.statements import fetch, ids_parameter, rows_of
 from orders.models import AnomalyRun, Finding, IntendedRepeat
+from orders.models.compiled import all_rows, fetch, ids_parameter
 from orders.search.merchant_scope import IsAnyOf
 
 # An order's time is when its transaction began, so a run can miss one that had not committed yet.
@@ -32,13 +32,13 @@ LATERAL (
 def checked_until(page: Page, kind: str) -> datetime | None:
     """Return the time up to which the findings cover orders, or None if all must be checked."""
     if not page.anew:
-        for (began_at,) in rows_of(_last_run, None, kind):
+        for (began_at,) in all_rows(_last_run, kind):
             if began_at > page.now - MAX_RUN_AGE:
                 return cast("datetime", began_at - LONGEST_COMMIT)
     return None
 
 
-def _last_run(_merchants: None, kind: str) -> QuerySet[AnomalyRun, Any]:
+def _last_run(kind: str) -> QuerySet[AnomalyRun, Any]:
     return AnomalyRun.objects.filter(kind=kind).values_list("began_at")
 
 
@@ -90,10 +90,10 @@ def without_intended(anomalies: list[Anomaly]) -> list[Anomaly]:
     }
     if not pairs:
         return anomalies
-    intended = set(rows_of(_intended, None, firsts=list({first for first, _ in pairs.values()})))
+    intended = set(all_rows(_intended, firsts=list({first for first, _ in pairs.values()})))
     return [anomaly for anomaly in anomalies if pairs.get(anomaly.id) not in intended]
 
 
-def _intended(_merchants: None) -> QuerySet[IntendedRepeat, Any]:
+def _intended() -> QuerySet[IntendedRepeat, Any]:
     repeats = IntendedRepeat.objects.filter(IsAnyOf(F("first"), ids_parameter("firsts")))
     return repeats.values_list("first", "second")

@@ -20,9 +20,9 @@ from psycopg.types.json import Jsonb
 
 from orders.anomalies.same_buyer import INDEXED_KEYS, RULES, Identity, PaymentMethod
 from orders.base.inline import sql_of
-from orders.base.statements import fetch
 from orders.core.mode_filters import IS_COUNTED
 from orders.models import Order
+from orders.models.compiled import fetch
 
 DAY = timedelta(days=1)
 MONEY_IS_BACK = (Order.Status.CANCELLED, Order.Status.REFUNDED)

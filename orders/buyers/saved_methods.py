@@ -6,7 +6,7 @@ The method is read after the charge has settled, however its outcome became know
 from __future__ import annotations
 
 from datetime import datetime, timedelta
-from functools import cache
+from typing import Any
 
 import structlog
 from django.db import connection as database
@@ -14,10 +14,10 @@ from django.db.models import QuerySet
 
 from orders.buyers.consents import activate, vault_of
 from orders.clock import Stopwatch, database_now
-from orders.core.compiled import Statement, first_row
 from orders.handlers.modes import is_in_current_mode
 from orders.handlers.vaults import SavedMethod, SavingCharge, Vault, VaultUnavailable
 from orders.models import Consent, Operation
+from orders.models.compiled import one_row
 from orders.payments.settle import pause_before_look
 
 log = structlog.get_logger(__name__)
@@ -44,7 +44,7 @@ def sync_due(*, at_most: timedelta) -> None:
 
 def activate_pending(connection_id: str) -> None:
     """Grant the budgets whose payments have just succeeded, without waiting for the worker."""
-    if first_row(_pending_statement(), {":connection": connection_id}) is None:
+    if one_row(_pending_query, connection=connection_id) is None:
         return
     for consent in _pending(connection_id).order_by("given_at"):
         if consent.has_fresh_charge():
@@ -57,10 +57,9 @@ def _pending(connection_id: str) -> QuerySet[Consent]:
     )
 
 
-@cache
-def _pending_statement() -> Statement:
+def _pending_query() -> QuerySet[Any, Any]:
     """Each of an assistant's purchases runs this twice, and almost always finds nothing."""
-    return _pending(":connection").values_list("id").query.sql_with_params()
+    return _pending(":connection").values_list("id")
 
 
 def _sync(consent: Consent, *, now: datetime) -> None:

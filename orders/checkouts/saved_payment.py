@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from functools import cache
 from typing import Any, NamedTuple
 
 import orjson
@@ -14,13 +13,13 @@ from orders.base.emails import spellings
 from orders.checkouts.delivery import lacks_recipient
 from orders.core.address_books import read_book
 from orders.core.charge_details import SAVED, Payment
-from orders.core.compiled import Statement, first_row, next_object
 from orders.core.connection_buyers import buyer_id_of
 from orders.core.rules.mandate_rules import MandateError
 from orders.handlers.modes import is_in_current_mode
 from orders.handlers.registry import default_method_of
 from orders.models import CheckoutSession, Consent, Mandate
 from orders.models.address_books import address_id_of
+from orders.models.compiled import Query, next_object, one_row
 
 NO_BUDGET = "The buyer has not saved a payment method for you in this currency."
 PENDING = "The buyer's payment method is not saved yet. That can take a few minutes."
@@ -61,8 +60,7 @@ def read_saved_payment(checkout: CheckoutSession, actor: str) -> SavedPayment:
 
     It never raises, because a retry must replay its result whatever has changed since.
     """
-    ids = {":connection": connection_id_of(actor), ":currency": checkout.currency}
-    approval = _read_approval(_newest_statement(), ids)
+    approval = _read_approval(_newest_query, actor, currency=checkout.currency)
     if approval is None:
         return SavedPayment(payment=Payment(handler=SAVED, token="", is_saved=True))
     consent, email, _ = approval
@@ -91,8 +89,7 @@ def why_unapproved(
 
     The mandate must be locked, or be read first and guarded: ending its consent rewrites its row.
     """
-    ids = {":connection": connection_id_of(actor), ":consent": consent_id}
-    approval = _read_approval(_current_statement(), ids)
+    approval = _read_approval(_current_query, actor, consent=consent_id)
     if approval is None or mandate is None or approval.consent.mandate_id != mandate.id:
         pending = _current(connection_id_of(actor)).filter(mandate=None, currency=checkout.currency)
         is_pending = any(row.has_fresh_charge() for row in pending)
@@ -119,8 +116,8 @@ def why_undeliverable(
     return "" if address_id_of(checkout.shipping_address) in approved else NEW_ADDRESS
 
 
-def _read_approval(statement: Statement, ids: dict[str, str]) -> Approval | None:
-    values = first_row(statement, ids)
+def _read_approval(query: Query, actor: str, **parameters: str) -> Approval | None:
+    values = one_row(query, connection=connection_id_of(actor), **parameters)
     return None if values is None else Approval(next_object(Consent, values), *values)
 
 
@@ -128,21 +125,19 @@ def _current(connection_id: str) -> QuerySet[Consent]:
     return Consent.objects.filter(connection=connection_id, ended_at=None)
 
 
-@cache
-def _current_statement() -> Statement:
+def _current_query() -> QuerySet[Any, Any]:
     return _with_buyer(_current(":connection").filter(id=":consent"))
 
 
-@cache
-def _newest_statement() -> Statement:
+def _newest_query() -> QuerySet[Any, Any]:
     consents = Consent.objects.filter(
         connection=":connection", currency=":currency", mandate__isnull=False
     )
     return _with_buyer(consents.order_by(F("ended_at").desc(nulls_first=True)))
 
 
-def _with_buyer(consents: QuerySet[Consent]) -> Statement:
+def _with_buyer(consents: QuerySet[Consent]) -> QuerySet[Any, Any]:
     rows = consents.annotate(
         email=F("connection__buyer__email"), addresses=F("connection__buyer__address_book__entries")
     )
-    return rows[:1].query.sql_with_params()
+    return rows[:1]

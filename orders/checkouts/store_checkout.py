@@ -29,12 +29,12 @@ from orders.checkouts.repeats import note_email_source
 from orders.checkouts.seen_totals import mark_seen, seen_totals
 from orders.core import access, audit_lines
 from orders.core.checkouts import checkout_as_it_stands, read_checkout, with_buyer_url
-from orders.core.compiled import column_list, next_object
 from orders.core.responses import CheckoutResponder, done
 from orders.core.rules.checkout_rules import NotYourCart, refuse_unless_open
 from orders.core.rules.restore_rules import refuse_after_restore
 from orders.errors import Invalid, NotFound, Refusal
 from orders.models import CheckoutSession, Merchant
+from orders.models.compiled import column_list, next_object
 from orders.payments.retries import keys
 from orders.payments.retries.keys import Change
 from orders.stores.base import UnknownProducts

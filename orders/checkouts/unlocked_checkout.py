@@ -10,7 +10,6 @@ from idempotency.claims import ClaimedKey, State, read_key
 from idempotency.guarded import Guard, NeedsLocks
 from idempotency.responses import Claim
 from idempotency.statements import fetch_row
-from orders.core.compiled import column_list, next_object
 from orders.models import (
     CheckoutSession,
     Mandate,
@@ -19,6 +18,7 @@ from orders.models import (
     OrphanCharge,
     ProviderCredential,
 )
+from orders.models.compiled import column_list, next_object
 
 # Columns that neither accept, submit nor settle uses.
 CHECKOUT_DEFERRED = ("search", "client_data")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from functools import cache
+from typing import Any
 
 from django.db.models import QuerySet
 from django.db.models.lookups import Exact
@@ -11,10 +11,10 @@ from django.db.models.lookups import Exact
 from idempotency.responses import Claim
 from orders.base.actor_names import CONNECTIONS, connection_id_of, is_guest
 from orders.core import locks
-from orders.core.compiled import Statement, first_row, next_object
 from orders.errors import NotFound
 from orders.models import ApiKey, CheckoutSession, Connection, Mandate, Operation, Order
 from orders.models.buyers import PayingAccount
+from orders.models.compiled import next_object, one_row
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -37,8 +37,7 @@ class Principal:
 
 def checkout(principal: Principal, checkout_id: str) -> CheckoutSession:
     """Return a checkout that the caller may see. Raises `NotFound`."""
-    ids = {":merchant": principal.merchant_id, ":checkout": checkout_id}
-    values = first_row(_checkout_statement(), ids)
+    values = one_row(_checkout_query, merchant=principal.merchant_id, checkout=checkout_id)
     row = None if values is None else next_object(CheckoutSession, values)
     return visible_checkout(row, actor=principal.actor)
 
@@ -65,10 +64,8 @@ def _is_private(row: CheckoutSession, actor: str) -> bool:
     return not row.operations.filter(actor=actor).exists()
 
 
-@cache
-def _checkout_statement() -> Statement:
-    rows = CheckoutSession.objects.filter(merchant_id=":merchant", id=":checkout")
-    return rows.query.sql_with_params()
+def _checkout_query() -> QuerySet[Any, Any]:
+    return CheckoutSession.objects.filter(merchant_id=":merchant", id=":checkout")
 
 
 def orders(principal: Principal) -> QuerySet[Order]:

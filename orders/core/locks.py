@@ -12,17 +12,16 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from datetime import timedelta
-from functools import lru_cache
 from itertools import islice
+from typing import Any
 
 import orjson
 from django.db import connection
-from django.db.models import Exists, F, FilteredRelation, Q
+from django.db.models import Exists, F, FilteredRelation, Q, QuerySet
 from django.db.models.expressions import RawSQL
 
 from idempotency.models import IdempotencyRecord
 from idempotency.rows import remembered
-from orders.core.compiled import Statement, first_row, next_object
 from orders.models import (
     CheckoutSession,
     Mandate,
@@ -33,6 +32,7 @@ from orders.models import (
     ProviderCredential,
     RefundRequest,
 )
+from orders.models.compiled import next_object, one_row
 
 # Placeholders in the compiled statements, replaced with ids at execution.
 CHECKOUT, MERCHANT, OPERATION, PLANNED_ORDER = ":checkout", ":merchant", ":operation", ":order"
@@ -52,7 +52,7 @@ def mandate(*, merchant_id: str, mandate_id: str) -> Mandate | None:
     """Lock a merchant's mandate; None when there is no such mandate. An empty id costs no query."""
     if not mandate_id:
         return None
-    values = first_row(_mandate_statement(), {MANDATE: mandate_id, MERCHANT: merchant_id})
+    values = one_row(_mandate_query, mandate=mandate_id, merchant=merchant_id)
     return None if values is None else next_object(Mandate, values)
 
 
@@ -100,8 +100,8 @@ def checkout_to_pay(
 
     The same statement reads the merchant's credentials for `handler`.
     """
-    ids = {PLANNED_ORDER: planned_order_id, CHECKOUT: checkout_id, MERCHANT: merchant_id}
-    values = first_row(_checkout_statement(), ids | {HANDLER: handler})
+    ids = {"order": planned_order_id, "checkout": checkout_id, "merchant": merchant_id}
+    values = one_row(_checkout_query, handler=handler, **ids)
     if values is None:
         return None
     locked = next_object(CheckoutSession, values)
@@ -129,7 +129,7 @@ def operation(operation_id: str) -> Operation:
     With a checkout that takes one statement: PostgreSQL locks the rows of one result row in the
     order in which `FOR NO KEY UPDATE OF` names the tables. Raises `Operation.DoesNotExist`.
     """
-    values = first_row(_operation_statement(), {OPERATION: operation_id})
+    values = one_row(_operation_query, operation=operation_id)
     if values is None:
         return _operation_without_checkout(operation_id)
     locked = next_object(Operation, values)
@@ -175,8 +175,7 @@ def order_and_checkout(order_id: str) -> Order:
     return locked
 
 
-@lru_cache(maxsize=1)
-def _checkout_statement() -> Statement:
+def _checkout_query() -> QuerySet[Any, Any]:
     return (
         CheckoutSession.objects.select_for_update(of=("self",), no_key=True)
         .select_related("merchant")
@@ -193,23 +192,19 @@ def _checkout_statement() -> Statement:
             merchant_version=RawSQL("orders_merchant.xmin::text", []),
         )
         .filter(merchant_id=MERCHANT, id=CHECKOUT)
-        .query.sql_with_params()
     )
 
 
-@lru_cache(maxsize=1)
-def _mandate_statement() -> Statement:
+def _mandate_query() -> QuerySet[Any, Any]:
     rows = Mandate.objects.select_for_update(no_key=True)
-    return rows.filter(merchant_id=MERCHANT, id=MANDATE).query.sql_with_params()
+    return rows.filter(merchant_id=MERCHANT, id=MANDATE)
 
 
-@lru_cache(maxsize=1)
-def _operation_statement() -> Statement:
+def _operation_query() -> QuerySet[Any, Any]:
     return (
         Operation.objects.select_for_update(of=("record", "checkout", "self"), no_key=True)
         .select_related("record", "checkout", "merchant")
         .filter(id=OPERATION, checkout__status__isnull=False)  # an outer join cannot be locked
-        .query.sql_with_params()
     )
 
 

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from functools import cache, reduce
+from itertools import compress
 from operator import or_
 from typing import Any, cast
 
 from django.conf import settings
-from django.db import connection
 from django.db.models import Exists, OuterRef, Q, QuerySet
 from django.utils.module_loading import import_string
 
@@ -18,6 +18,7 @@ from orders.handlers.credentials import CredentialSchema
 from orders.handlers.declarations import Capabilities
 from orders.handlers.defaults import WithDefaults, declaration, is_complete
 from orders.models import Merchant, Operation, ProviderCredential
+from orders.models.compiled import all_rows
 
 
 def known_handlers() -> list[str]:
@@ -73,20 +74,14 @@ def merchants_using(name: str) -> QuerySet[Merchant]:
 
 def configured_handlers(merchant_id: str) -> list[str]:
     """Return the names of a merchant's configured handlers, with one query."""
-    sql, parameters = _configured_statement(*sorted(settings.PAYMENT_HANDLERS.items()))
-    with connection.cursor() as cursor:
-        cursor.execute(sql, [*parameters[:-1], merchant_id])
-        flags = cursor.fetchone() or ()
-    return [name for name, is_set in zip(known_handlers(), flags, strict=False) if is_set]
+    handlers = sorted(settings.PAYMENT_HANDLERS.items())
+    rows = all_rows(_configured_query, *handlers, merchant=merchant_id)
+    return list(compress(known_handlers(), rows[0])) if rows else []
 
 
-@cache
-def _configured_statement(*handlers: tuple[str, str]) -> tuple[str, tuple[Any, ...]]:
-    """Compiling takes far longer than running it. The last parameter is the merchant's id."""
-    flags = Merchant.objects.filter(id="?").values_list(
-        *(_is_configured(name) for name, _ in handlers)
-    )
-    return flags.query.sql_with_params()
+def _configured_query(*handlers: tuple[str, str]) -> QuerySet[Merchant, Any]:
+    flags = (_is_configured(name) for name, _ in handlers)
+    return Merchant.objects.filter(id=":merchant").values_list(*flags)
 
 
 def for_configured_handler() -> Q:

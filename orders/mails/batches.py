@@ -11,10 +11,10 @@ from django.db import connection, transaction
 from idempotency.delivery import COLUMNS, IS_DUE
 from idempotency.models import OutboxEvent
 from idempotency.rows import Rows, write
-from orders.core.compiled import next_object
 from orders.core.mail_events import MAIL_DUE
 from orders.mails.order_facts import lock_orders
 from orders.models import Mail, Order
+from orders.models.compiled import next_object
 
 BATCH_SIZE = 100  # orders, which stay locked for about a millisecond each
 KINDS = [Mail.Kind.RECEIPT.value, Mail.Kind.ORDER_PLACED.value, Mail.Kind.NEW_ORDER.value]

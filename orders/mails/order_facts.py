@@ -7,16 +7,15 @@ from functools import lru_cache
 from typing import Any
 
 import orjson
-from django.db.models import OuterRef, Subquery, TextField
+from django.db.models import OuterRef, QuerySet, Subquery, TextField
 from django.db.models.expressions import RawSQL
 from django.db.models.functions import Cast, Now
 
-from orders.core.compiled import Statement, all_rows, next_object
 from orders.models import CheckoutSession, Merchant, Operation, Order, StoreOrder
+from orders.models.compiled import all_rows, next_object
 
 # An email names the order, so it waits this long for a store to number it.
 NUMBER_WAIT = timedelta(minutes=10)
-IDS = ":ids"  # the placeholder in the compiled statement
 
 
 def store_kind(order: Order) -> str:
@@ -35,7 +34,7 @@ def payment_method(order: Order) -> dict[str, Any]:
 def lock_orders(ids: list[str]) -> dict[str, Order]:
     """Lock these orders, except those that are locked already, and read all their facts."""
     orders = {}
-    for row in all_rows(_orders_statement(), {IDS: " ".join(ids)}):
+    for row in all_rows(_orders_query, ids=" ".join(ids)):
         values = iter(row)
         order = next_object(Order, values)
         vars(order).update(zip(_facts(), values, strict=False))
@@ -70,12 +69,10 @@ def _facts() -> dict[str, Subquery]:
     }
 
 
-@lru_cache(maxsize=1)
-def _orders_statement() -> Statement:
+def _orders_query() -> QuerySet[Any, Any]:
     return (
         Order.objects.select_for_update(of=("self",), no_key=True, skip_locked=True)
         .select_related("checkout")
         .annotate(**_facts())
-        .filter(id__in=RawSQL("SELECT unnest(string_to_array(%s, ' '))", [IDS]))
-        .query.sql_with_params()
+        .filter(id__in=RawSQL("SELECT unnest(string_to_array(%s, ' '))", [":ids"]))
     )

@@ -12,9 +12,9 @@ from django.db.models import (
 )
 
 from orders.base.inline import Inline
-from orders.base.statements import rows_of
 from orders.core.purchase_status.flags import Sign
 from orders.models import Operation
+from orders.models.compiled import rows_of
 from orders.purchases.purchase_conditions import FOUND_NO_CHARGE
 from orders.search.merchant_scope import Merchants, owned_by
 

@@ -5,9 +5,8 @@ from __future__ import annotations
 from functools import cache
 from typing import Any
 
-from orders.base.statements import fetch
-from orders.core.compiled import column_list, next_object
 from orders.models import CheckoutSession, Merchant, Operation, Order
+from orders.models.compiled import column_list, fetch, next_object
 
 Listed = type[Order | Operation | CheckoutSession]
 _DEFERRED = ("search",)

@@ -10,7 +10,6 @@ from typing import Any
 from django.db.models import F, Q, QuerySet
 
 from orders.base.inline import Inline
-from orders.base.statements import count_of, ids_parameter, rows_of
 from orders.core.mode_filters import IS_COUNTED
 from orders.core.purchase_status.flags import Sign
 from orders.models import (
@@ -21,6 +20,7 @@ from orders.models import (
     OrphanCharge,
     RefundRequest,
 )
+from orders.models.compiled import count_of, ids_parameter, rows_of
 from orders.purchases.purchase_conditions import (
     MAY_HAVE_CHANGED,
     ORDER_SIGNS,

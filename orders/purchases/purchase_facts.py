@@ -30,8 +30,6 @@ from django.db.models import (
 from orders.anomalies.current_holds import current_holds
 from orders.anomalies.likely_duplicates import unresolved_duplicates
 from orders.base.inline import sql_of
-from orders.base.statements import fetch
-from orders.core.compiled import column_list, next_object
 from orders.core.dashboards import dashboard_name
 from orders.core.error_charges import error_charges_among
 from orders.core.mode_filters import IS_TEST, MERCHANT_IS_LIVE
@@ -59,6 +57,7 @@ from orders.models import (
     OrphanCharge,
     RefundRequest,
 )
+from orders.models.compiled import column_list, fetch, next_object
 from orders.purchases.purchase_conditions import (
     CHECKOUT_SIGNS,
     IS_TEST_CHECKOUT,

@@ -26,11 +26,11 @@ from django.db.models import (
 )
 
 from orders.base.inline import Inline, exists_per_row
-from orders.base.statements import count_of, ids_parameter, rows_of
 from orders.core.mode_filters import MODES
 from orders.core.paging import place_of, rows_after
 from orders.core.purchase_status.flags import Sign
 from orders.models import CheckoutSession, Operation, Order, OrphanCharge
+from orders.models.compiled import count_of, ids_parameter, rows_of
 from orders.purchases.charge_kinds import (
     CONTRADICTED,
     IS_NEWEST,

@@ -23,7 +23,6 @@ from orders.anomalies.anomaly_kinds import (
 from orders.anomalies.likely_duplicates import known_repeats
 from orders.anomalies.store_anomalies import MAX_SYNC_DELAY
 from orders.base.inline import Inline
-from orders.base.statements import count_of, rows_of, time_parameter
 from orders.core.pending import unfunded_refunds
 from orders.core.purchase_status.flags import Sign
 from orders.core.request_results import overtaken, pending_requests
@@ -33,6 +32,7 @@ from orders.models import (
     Order,
     StoreOrder,
 )
+from orders.models.compiled import count_of, rows_of, time_parameter
 from orders.payments.outcomes.absences import NO_PROOF
 from orders.purchases.comments import due_follow_ups
 from orders.purchases.order_states import FEW, Ids, of_merchants, orders_in, rare_ids

@@ -21,7 +21,6 @@ from idempotency.delivery import COLUMNS
 from idempotency.models import OutboxEvent
 from idempotency.relay import relay
 from orders.base.json_documents import time_text
-from orders.core.compiled import next_object
 from orders.models import (
     MerchantEvent,
     MerchantEventStream,
@@ -29,6 +28,7 @@ from orders.models import (
     WebhookDelivery,
     WebhookEndpoint,
 )
+from orders.models.compiled import next_object
 from orders.webhooks.platform_events import platform_deliveries
 
 log = structlog.get_logger(__name__)

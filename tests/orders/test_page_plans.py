@@ -7,7 +7,7 @@ from django.db import connection, transaction
 
 from idempotency.statements import fetch_row
 from orders.base.inline import planned_for_a_page
-from orders.base.statements import fetch
+from orders.models.compiled import fetch
 
 
 def value_of(query):

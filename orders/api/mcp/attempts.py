@@ -17,9 +17,9 @@ from idempotency.statements import fetch_row
 from orders.api.mcp.advice import AdvisedError
 from orders.api.protocols.pay import PaymentRequest
 from orders.core import access
-from orders.core.compiled import column_list, next_object
 from orders.core.rules.checkout_rules import CheckoutInProgress
 from orders.models import CheckoutSession
+from orders.models.compiled import column_list, next_object
 from orders.payments.retries import keys
 
 State = IdempotencyRecord.State

@@ -6,8 +6,9 @@ This only predicts: `complete_checkout` applies the same rules under the mandate
 from __future__ import annotations
 
 from dataclasses import dataclass
-from functools import cache
 from typing import Any
+
+from django.db.models import QuerySet
 
 from orders.api.mcp import advice
 from orders.api.mcp.arguments import Caller
@@ -19,12 +20,12 @@ from orders.core import access
 from orders.core.api_objects.mandate_documents import saved_method_document
 from orders.core.budget_pauses import DECLINE_PAUSES, pauses_of
 from orders.core.charge_details import SAVED
-from orders.core.compiled import Statement, first_row, next_object
 from orders.core.mandate_usage import amount_left, read_usage
 from orders.core.rules import mandate_rules
 from orders.core.rules.mandate_rules import MandateError, Spend
 from orders.handlers.base import Result
 from orders.models import Mandate, Operation
+from orders.models.compiled import next_object, one_row
 
 PAY = (
     "The buyer's budget covers this purchase, and they have agreed to such payments in advance. If"
@@ -76,7 +77,7 @@ def budget_for(caller: Caller, document: dict[str, Any]) -> Budget:
     """Return what a connected assistant's budget can do for an open checkout."""
     actor, checkout = caller.principal.actor, access.checkout(caller.principal, document["id"])
     saved = saved_payment.read_saved_payment(checkout, actor)
-    values = saved.mandate_id and first_row(_mandate_statement(), {":mandate": saved.mandate_id})
+    values = saved.mandate_id and one_row(_mandate_query, mandate=saved.mandate_id)
     mandate = next_object(Mandate, values) if values else None
     if mandate and (stopped := mandate_rules.why_unusable(mandate, now=caller.now)):
         is_declined = not mandate.is_revoked and pauses_of(mandate) <= DECLINE_PAUSES
@@ -131,9 +132,8 @@ def budgets_step(budgets: list[dict[str, Any]]) -> str:
     return f"You have no budget. To buy, give the buyer a checkout's `buyer_url`. {CAN_SET}"
 
 
-@cache
-def _mandate_statement() -> Statement:
-    return Mandate.objects.filter(id=":mandate").query.sql_with_params()
+def _mandate_query() -> QuerySet[Any, Any]:
+    return Mandate.objects.filter(id=":mandate")
 
 
 def _explained(error: MandateError) -> str:

@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-from functools import cache
 from typing import Any
 
 import orjson
-from django.db.models import Exists, OuterRef
+from django.db.models import Exists, OuterRef, QuerySet
 
 from orders.api.mcp.budgets import BY_REASON
 from orders.checkouts.saved_payment import NO_ADDRESS
 from orders.core.address_books import create_book
-from orders.core.compiled import Statement, all_rows
 from orders.models import Connection, Consent
+from orders.models.compiled import all_rows
 
 NOTICES = {
     "buyer": "the email of the buyer's account",
@@ -51,7 +50,7 @@ def defaults_notice(defaults: dict[str, Any], checkout: dict[str, Any]) -> str:
 
 def _read_account(connection_id: str) -> tuple[str, dict[str, Any] | None]:
     """Return the buyer's email, and the address book's default if the assistant may see it."""
-    [row] = all_rows(_account_statement(), {":connection": connection_id})
+    [row] = all_rows(_account_query, connection=connection_id)
     buyer_id, email, entries, default_id, shared_with, has_budget = row
     if entries is None:
         create_book(buyer_id)
@@ -60,9 +59,8 @@ def _read_account(connection_id: str) -> tuple[str, dict[str, Any] | None]:
     return email, orjson.loads(entries).get(default_id) if is_shared else None
 
 
-@cache
-def _account_statement() -> Statement:
+def _account_query() -> QuerySet[Any, Any]:
     book = (f"buyer__address_book__{name}" for name in ("entries", "default_id", "shared_with"))
     active = Consent.objects.filter(connection=OuterRef("id"), mandate__isnull=False, ended_at=None)
     rows = Connection.objects.filter(id=":connection")
-    return rows.values_list("buyer", "buyer__email", *book, Exists(active)).query.sql_with_params()
+    return rows.values_list("buyer", "buyer__email", *book, Exists(active))

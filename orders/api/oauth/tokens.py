@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from functools import cache
+from typing import Any
 
 from django.conf import settings
 from django.db.models import QuerySet
@@ -14,10 +14,10 @@ from orders.api import authentication, rate_limits
 from orders.api.oauth.resources import metadata_url
 from orders.api.protocols.sign_ins import takes_sign_ins
 from orders.core.access import Principal
-from orders.core.compiled import Statement, first_row, next_object
 from orders.core.mandate_requirement import is_required
 from orders.errors import Unauthenticated
 from orders.models import ApiKey, Connection, Merchant, OAuthAccessToken
+from orders.models.compiled import next_object, one_row
 from orders.models.oauth import checksum
 
 ACCESS_PREFIX, REFRESH_PREFIX = "svx_access_", "svx_refresh_"
@@ -73,7 +73,7 @@ def _authenticate(request: HttpRequest, merchant_id: str | None) -> Principal:
 
 def _look_up(cache_key: str) -> authentication.Client:
     read_at, now = time.monotonic(), timezone.now()
-    values = first_row(_token_statement(), {":checksum": cache_key.removeprefix(CACHE_PREFIX)})
+    values = one_row(_token_query, checksum=cache_key.removeprefix(CACHE_PREFIX))
     if values is None or (expires := next(values)) <= now:
         authentication.forget_client(cache_key)
         raise Unauthenticated("The access token has expired or has been revoked.")
@@ -90,12 +90,11 @@ def _look_up(cache_key: str) -> authentication.Client:
     return authentication.remember(cache_key, principal, {}, fresh_until=read_at + seconds)
 
 
-@cache
-def _token_statement() -> Statement:
+def _token_query() -> QuerySet[Any, Any]:
     """Each buyer has a token, so this runs far more often than the lookup of an API key."""
     tokens = OAuthAccessToken.objects.filter(user__in=live_connections())
     tokens = tokens.filter(token_checksum=":checksum")  # noqa: S106 (a placeholder)
     merchant = [
         f"user__buyer__merchant__{field.attname}" for field in Merchant._meta.concrete_fields
     ]
-    return tokens.values_list("expires", "user", *merchant).query.sql_with_params()
+    return tokens.values_list("expires", "user", *merchant)

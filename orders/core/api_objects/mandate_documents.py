@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 from datetime import datetime
-from functools import cache
 from typing import Annotated, Any, Literal
 
 from orders.base.json_documents import GIVEN, Document, source
 from orders.core.api_objects.documents import Amount, Currency
 from orders.core.api_objects.operation_documents import OperationDocument, operation_document
-from orders.core.compiled import Statement, first_row, next_object
 from orders.core.mandate_usage import STATUSES, Usage, amount_left, limits_of, status_of
 from orders.models import Consent, Mandate, Reservation
 from orders.models.mandates import LIMITS
@@ -95,8 +93,8 @@ def mandate_document(mandate: Mandate, usage: Usage) -> dict[str, Any]:
 
 
 def _saved_method(mandate: Mandate) -> dict[str, Any] | None:
-    values = first_row(_consent_statement(), {":mandate": mandate.id})
-    return None if values is None else saved_method_document(next_object(Consent, values))
+    consent = Consent.objects.filter(mandate=mandate.id, ended_at=None).order_by("id").first()
+    return saved_method_document(consent) if consent else None
 
 
 def saved_method_document(consent: Consent) -> dict[str, Any]:
@@ -107,12 +105,6 @@ def saved_method_document(consent: Consent) -> dict[str, Any]:
         brand=method.get("brand"),
         last4=method.get("last4"),
     )
-
-
-@cache
-def _consent_statement() -> Statement:
-    consents = Consent.objects.filter(mandate=":mandate", ended_at=None)
-    return consents.order_by("id")[:1].query.sql_with_params()
 
 
 class MandateChangeDocument(Document):
