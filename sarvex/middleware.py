@@ -27,6 +27,7 @@ from django.middleware.clickjacking import XFrameOptionsMiddleware
 from django.middleware.common import CommonMiddleware
 from django.middleware.csrf import CsrfViewMiddleware
 from django.middleware.security import SecurityMiddleware
+from django.utils.deprecation import MiddlewareMixin
 from django_otp.middleware import OTPMiddleware
 from whitenoise.middleware import WhiteNoiseMiddleware
 
@@ -126,12 +127,15 @@ def route_of(request: HttpRequest) -> str:
 class _UiOnly:
     """A mixin that runs a middleware only for UI paths."""
 
-    get_response: Any
+    def __init__(self, get_response: GetResponse) -> None:
+        super().__init__(get_response)  # type: ignore[call-arg]
+        # Django's wrapper has the next middleware's attributes, so the API skips them all at once.
+        self.after_ui = getattr(get_response, "after_ui", get_response)
 
     def __call__(self, request: HttpRequest) -> Any:
         if request.path_info.startswith(PEOPLE):
             return super().__call__(request)  # type: ignore[misc]
-        return self.get_response(request)
+        return self.after_ui(request)
 
 
 class StaticFiles(WhiteNoiseMiddleware):  # type: ignore[misc]
@@ -170,14 +174,11 @@ class PeopleCommon(_UiOnly, CommonMiddleware):
     """Host checks, slashes and content lengths."""
 
 
-class PeopleForms:
+class PeopleForms(_UiOnly, MiddlewareMixin):
     """Reject a truncated form, whose missing fields would otherwise be read as empty."""
 
-    def __init__(self, get_response: GetResponse) -> None:
-        self.get_response = get_response
-
-    def __call__(self, request: HttpRequest) -> HttpResponseBase:
-        if request.method == "POST" and request.path_info.startswith(PEOPLE):
+    def process_request(self, request: HttpRequest) -> HttpResponseBase | None:
+        if request.method == "POST":
             if request.META.get("HTTP_TRANSFER_ENCODING"):
                 raise BadRequest("a chunked form body cannot be checked for completeness")
             if _is_upload(request):
@@ -186,9 +187,9 @@ class PeopleForms:
                 read_raw(request)
             except Refusal as error:
                 raise BadRequest(error.detail) from error
-        return self.get_response(request)
+        return None
 
-    def _read_upload(self, request: HttpRequest) -> HttpResponseBase:
+    def _read_upload(self, request: HttpRequest) -> HttpResponseBase | None:
         """Let Django stream the file to disk. It drops a file whose end does not arrive."""
         length = request.META.get("CONTENT_LENGTH") or ""
         size = int(length) if length.isdecimal() else 0
@@ -205,7 +206,7 @@ class PeopleForms:
                 _read_pasted_file(request, size)
         except OSError as error:
             raise BadRequest("the upload is incomplete") from error
-        return self.get_response(request)
+        return None
 
 
 def _read_pasted_file(request: HttpRequest, size: int) -> None:
@@ -245,7 +246,7 @@ class PeopleSecondFactor(_UiOnly, OTPMiddleware):  # type: ignore[misc]
     """Track whether the user has passed two-factor authentication."""
 
 
-class PeoplePresence:
+class PeoplePresence(_UiOnly, MiddlewareMixin):
     """Sign out a user who has been idle for `SARVEX_SESSION_IDLE`.
 
     The last activity is saved at most once a minute, to avoid a session write on every request.
@@ -253,11 +254,8 @@ class PeoplePresence:
 
     SEEN, EVERY = "seen_at", 60
 
-    def __init__(self, get_response: GetResponse) -> None:
-        self.get_response = get_response
-
-    def __call__(self, request: HttpRequest) -> HttpResponseBase:
-        if request.path_info.startswith(PEOPLE) and request.user.is_authenticated:
+    def process_request(self, request: HttpRequest) -> None:
+        if request.user.is_authenticated:
             now, last_seen = int(time.time()), request.session.get(self.SEEN)
             if (
                 last_seen is not None
@@ -266,7 +264,6 @@ class PeoplePresence:
                 logout(request)
             elif last_seen is None or now - last_seen >= self.EVERY:
                 request.session[self.SEEN] = now
-        return self.get_response(request)
 
 
 class PeopleMessages(_UiOnly, MessageMiddleware):

@@ -8,6 +8,7 @@ from django.views.generic import RedirectView
 from drf_spectacular.views import SpectacularSwaggerSplitView
 
 from orders.admin.office import back_office
+from orders.api import urls as api_urls
 from orders.api.buyer.hand_offs import hand_off
 from orders.api.mcp import urls as mcp_urls
 from orders.api.problems import refusal_response
@@ -31,7 +32,7 @@ def _root(request: HttpRequest) -> HttpResponse:
 
 urlpatterns = [
     *mcp_urls.urlpatterns,  # first, or each tool call would try every REST route
-    path("", include("orders.api.urls")),
+    *api_urls.urlpatterns,  # `include` would cost each request a second match
     path("", _root),
     path(probe.PATH, probe.probe),
     path("", include("orders.api.oauth.urls")),

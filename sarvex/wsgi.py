@@ -11,9 +11,10 @@ from wsgiref.types import StartResponse
 
 from django.conf import settings
 from django.core.cache import close_caches
+from django.core.handlers.base import reset_urlconf
 from django.core.signals import request_finished, request_started
 from django.core.wsgi import get_wsgi_application
-from django.db import reset_queries
+from django.db import close_old_connections, reset_queries
 from django.http import HttpResponse
 
 from sarvex.config.garbage_collection import collect_less_often
@@ -25,7 +26,10 @@ collect_less_often()
 
 _django = get_wsgi_application()
 
-# Two receivers that run for every request and have nothing to do.
+# Receivers that run for every request and have nothing to do.
+if all(database.get("CONN_MAX_AGE") == 0 for database in settings.DATABASES.values()):
+    request_started.disconnect(close_old_connections)  # the previous request closed its own
+request_finished.disconnect(reset_urlconf)  # the next request sets its own
 if not settings.DEBUG:
     request_started.disconnect(reset_queries)
 if not settings.is_overridden("CACHES"):  # type: ignore[misc]

@@ -166,6 +166,7 @@ def _other_routes() -> str:
         f"/{pattern.pattern}"
         for pattern in get_resolver().url_patterns
         if isinstance(pattern, URLPattern) and isinstance(pattern.pattern, RoutePattern)
+        if pattern not in urls.urlpatterns
     }
     if missing := served - described.keys():
         raise LookupError(f"Describe these routes in notes.toml: {sorted(missing)}")
