@@ -32,8 +32,7 @@ from orders.handlers.stripe.rejections import charge_rejection, saved_charge_rej
 MAX_TOKEN_KEYS = 5
 
 
-@renamed(order="request")
-def charge(client: stripe.StripeClient, request: ChargeRequest) -> Outcome:
+def create_payment(client: stripe.StripeClient, request: ChargeRequest) -> Outcome:
     """Create and confirm a PaymentIntent, after exchanging a card token for a payment method."""
     token = token_id(request.token)
     if not token:
@@ -135,3 +134,6 @@ def _cancel(client: stripe.StripeClient, reference: str, operation_id: str) -> O
 
 def _is_unpaid(intent: dict[str, Any]) -> bool:
     return intent.get("status") in PAYABLE or is_provisional(intent)
+
+
+charge = renamed(order="request")(create_payment)  # its released name

@@ -171,7 +171,7 @@ class StripeHandler(Handler):
     @renamed(order="request")
     def charge(self, request: ChargeRequest) -> Outcome:
         """Create and confirm a PaymentIntent."""
-        return lazy.charges.charge(self._client, request) if self._client else NO_KEY
+        return lazy.charges.create_payment(self._client, request) if self._client else NO_KEY
 
     def cancel_charge(self, request: LookUpRequest) -> Outcome:
         """Cancel a PaymentIntent that the buyer has not paid."""
