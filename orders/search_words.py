@@ -221,14 +221,15 @@ def _any(terms: list[str]) -> str:
     return terms[0] if len(terms) == 1 else f"({' | '.join(terms)})"
 
 
-def _spellings(word: str) -> set[str]:
+@lru_cache(maxsize=4096)
+def _spellings(word: str) -> frozenset[str]:
     """Return a word's unaccented, transliterated and contracted spellings.
 
     Müller is muller and mueller; Mueller is mueller and muller.
     """
     transliterated = _transliterate(word)
     shortened = _DIGRAPHS.sub(r"\1\2", transliterated)
-    spellings = {_plain(word), transliterated}
+    spellings = frozenset({_plain(word), transliterated})
     return spellings | {shortened} if len(shortened) > 2 else spellings
 
 

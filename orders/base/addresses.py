@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 import unicodedata
 from collections.abc import Mapping
+from functools import lru_cache
 
 from orders.base.countries import NEEDS_STATE, Country, countries, country_code, fold, state_code
 
@@ -100,6 +101,7 @@ def _filled(address: Mapping[str, str]) -> dict[str, str]:
     return {name: value.strip() for name, value in address.items() if value and value.strip()}
 
 
+@lru_cache(maxsize=512)  # one purchase normalises its address about ten times
 def _postal_code(text: str, country: str) -> str | None:
     """Correct case, separators and a prefix like "D-"; None if the country has no such format."""
     rules, compact = countries().get(country), fold(text).upper()

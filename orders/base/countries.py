@@ -6,7 +6,7 @@ import re
 import unicodedata
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from functools import cache
+from functools import cache, lru_cache
 
 from i18naddress import InvalidAddressError, load_validation_data, normalize_address
 
@@ -125,6 +125,7 @@ def countries() -> dict[str, Country]:
     }
 
 
+@lru_cache(maxsize=512)
 def country_code(text: str) -> str | None:
     """Return the code for "us", "USA" or "United States". Two unknown letters are kept."""
     name = text.strip().upper().replace(".", "")
@@ -147,6 +148,7 @@ def states(country: str) -> dict[str, str]:
     return dict(_states(country)[0]) if country in countries() else {}
 
 
+@lru_cache(maxsize=512)
 def state_code(country: str, text: str) -> str | None:
     """Return the ISO 3166-2 suffix for "NY", "US-NY", "N.Y." or "new york"; None if unknown.
 
