@@ -48,9 +48,9 @@ def set_support_limit(shop: Shop, amount: int) -> None:
     Merchant.objects.filter(id=shop.id).update(support_refund_limits={"usd": amount})
 
 
-def refund_request_by(person: Person, order_id: str, amount: str = "35.00") -> RefundRequest:
+def refund_request_by(user: Person, order_id: str, amount: str = "35.00") -> RefundRequest:
     """Submit a refund that needs approval, and return the request."""
-    person.do(page(order_id, "refund"), amount=amount, reason="Never arrived")
+    user.do(page(order_id, "refund"), amount=amount, reason="Never arrived")
     return RefundRequest.objects.get(order_id=order_id, status="waiting")
 
 

@@ -12,13 +12,13 @@ def test_refund_requests_show_the_buyer_and_order_number(acme, support, finance)
         support, acme.bought(buyer=buyer, metadata={"merchant_order_id": "A-1001"})
     )
 
-    listed = f"/admin/orders/refundrequest/?merchant={acme.id}"
+    list_path = f"/admin/orders/refundrequest/?merchant={acme.id}"
     for path in (
-        listed,
+        list_path,
         f"/admin/orders/refundrequest/{request.id}/",
         decision_path(request, "approve"),
     ):
-        shown = finance.see(path)
-        assert "Ada &lt;b&gt;Byron" in shown
-        assert "ada@example.com" in shown
-        assert ">A-1001</a>" in shown
+        html = finance.see(path)
+        assert "Ada &lt;b&gt;Byron" in html
+        assert "ada@example.com" in html
+        assert ">A-1001</a>" in html

@@ -18,12 +18,14 @@ ENTRY = re.compile(
 )
 
 
-def history(person: Person, request: RefundRequest) -> list[str]:
+def history(user: Person, request: RefundRequest) -> list[str]:
     """Return the history entries after the payment, as "actor: title" strings."""
     request_log.flush_and_wait()
-    entries = ENTRY.findall(person.see(f"/admin/purchases/{request.order_id}/"))
-    lines = [f"{actor.removesuffix(' (Sarvex staff)')}: {title}" for title, actor in entries[::-1]]
-    return lines[2:]
+    entries = ENTRY.findall(user.see(f"/admin/purchases/{request.order_id}/"))
+    summaries = [
+        f"{actor.removesuffix(' (Sarvex staff)')}: {title}" for title, actor in entries[::-1]
+    ]
+    return summaries[2:]
 
 
 class TestTheHistory:

@@ -144,11 +144,11 @@ class TestStaffGroup:
     def test_can_get_and_post_only_its_permitted_actions(
         self, targets: dict[str, str], group: str
     ) -> None:
-        person = staff_of(group)
+        user = staff_of(group)
         for action, groups in ALLOWED_GROUPS.items():
             path = action_path(action, targets)
-            get_status = person.client.get(path, follow=True).status_code
-            post_status = person.client.post(path, {"intent": secrets.token_hex(16)}).status_code
+            get_status = user.client.get(path, follow=True).status_code
+            post_status = user.client.post(path, {"intent": secrets.token_hex(16)}).status_code
             if group in groups:
                 assert get_status == 200, f"{group} cannot see {path}"
                 assert post_status != 403, f"{group} cannot do {path}"
@@ -157,14 +157,14 @@ class TestStaffGroup:
 
     @pytest.mark.parametrize("group", GROUPS)
     def test_can_stop_cards_and_mandates_except_for_auditors(self, acme, group):
-        card, person = new_card(acme), staff_of(group)
+        card, user = new_card(acme), staff_of(group)
         actions = (f"cards/{card.id}/freeze", f"mandates/{card.mandate}/revoke")
 
         for path in (f"/admin/spending/{action}/" for action in actions):
             if group == "auditor":
-                assert person.client.post(path, {"intent": "0" * 32}).status_code == 403
+                assert user.client.post(path, {"intent": "0" * 32}).status_code == 403
             else:
-                person.do(path)
+                user.do(path)
 
         statuses = card.statuses[1], read_mandate(acme, card.mandate)["status"]
         assert statuses == (("active", "active") if group == "auditor" else ("inactive", "revoked"))
@@ -176,20 +176,20 @@ class TestStaffGroup:
 
     def test_can_view_every_list_and_object(self, targets):
         for group in GROUPS:
-            person = staff_of(group)
+            user = staff_of(group)
             for name, _ in views():
                 if name.endswith("_changelist"):
                     app, model = name.removesuffix("_changelist").split("_")
-                    person.see(f"/admin/{app}/{model}/")
+                    user.see(f"/admin/{app}/{model}/")
             for kind, path in targets.items():
                 if kind and kind not in ALLOWED_GROUPS:
-                    person.see(path)
+                    user.see(path)
 
     @pytest.mark.parametrize("group", GROUPS)
     def test_can_export_except_for_support(self, acme: Shop, group: str) -> None:
-        person = staff_of(group)
+        user = staff_of(group)
         for path in EXPORTS:
-            response = person.client.post(path)
+            response = user.client.post(path)
             assert response.status_code == (403 if group == "support" else 200)
 
     def test_account_page_lists_its_permissions(self, support: Person, auditor: Person) -> None:

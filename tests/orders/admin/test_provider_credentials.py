@@ -34,7 +34,7 @@ def form_path(shop, handler="stripe"):
     return f"/admin/orders/merchant/{shop.id}/providers/{handler}/"
 
 
-def test_no_group_may_redirect_money(acme, rival):
+def test_no_group_can_set_credentials(acme, rival):
     assert not Group.objects.filter(permissions__codename="set_provider").exists()
     finance = staff_of("finance")
 

@@ -28,18 +28,18 @@ class TestARefundWithinTheLimit:
         assert stripe.summary(acme.account).refunds == 1
 
     @pytest.mark.parametrize(
-        ("typed", "refunded", "requests"),
+        ("amount_text", "refunded", "requests"),
         [("20.00", 2000, 0), ("25", 2500, 0), ("25,01", 0, 1), ("1.000", 0, 0)],
     )
-    def test_takes_one_press_without_a_script_unless_the_amount_is_ambiguous(
-        self, acme: Shop, support: Person, typed: str, refunded: int, requests: int
+    def test_needs_one_submit_without_javascript_unless_the_amount_is_ambiguous(
+        self, acme: Shop, support: Person, amount_text: str, refunded: int, requests: int
     ) -> None:
         set_support_limit(acme, 2500)
         order_id = order_of(acme)
         path, label = page(order_id, "refund"), "Refund, or ask finance if above 25.00 USD"
         assert f">{label}</button>" in support.see(path)
 
-        support.do(path, amount=typed, reason="Late", says=label)
+        support.do(path, amount=amount_text, reason="Late", says=label)
 
         assert acme.order(order_id)["amount_refunded"] == refunded
         assert RefundRequest.objects.filter(order_id=order_id).count() == requests

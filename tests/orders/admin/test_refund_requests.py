@@ -31,7 +31,7 @@ def refund_audit_entries(shop: Shop) -> list[tuple[str, str, str]]:
 
 
 class TestARefundAboveTheLimit:
-    def test_is_sent_once_when_a_second_person_approves_it(
+    def test_is_sent_once_when_a_second_user_approves_it(
         self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
     ) -> None:
         set_support_limit(acme, 1000)

@@ -27,8 +27,8 @@ def status(operation):
     return Operation.objects.get(id=operation.id).status
 
 
-def export(person, path):
-    content = b"".join(person.client.post(path).streaming_content).decode("utf-8-sig")
+def export(user, path):
+    content = b"".join(user.client.post(path).streaming_content).decode("utf-8-sig")
     return list(csv.DictReader(io.StringIO(content)))
 
 
@@ -66,8 +66,8 @@ class TestAnUnknownOperation:
         form = finance.see(page(operation, "settle"))
 
         reference = references.get(kind, "") if verdict == "succeeded" else ""
-        typed = {"verdict": verdict, "reference": reference, "reason": "Seen"}
-        finance.send(page(operation, "settle"), filled_in(form) | typed)
+        fields = {"verdict": verdict, "reference": reference, "reason": "Seen"}
+        finance.send(page(operation, "settle"), filled_in(form) | fields)
 
         assert status(operation) == verdict
         assert "the order and its amounts" not in form
@@ -92,14 +92,14 @@ class TestAPayout:
         assert "43.21" not in finance.see(f"/admin/purchases/totals/?merchant={acme.id}")
 
     def test_stops_counting_as_misconfigured_once_it_is_retried(self, acme, stripe, finance):
-        payee, front = new_payee(acme), f"/admin/?merchant={acme.id}"
+        payee, home_path = new_payee(acme), f"/admin/?merchant={acme.id}"
         stripe.fault("error_before", account=acme.account, path="/v1/transfers", status=401)
         assert payee.pay(key="pay-1").status == 502
-        assert "payment setup" in finance.see(front)
+        assert "payment setup" in finance.see(home_path)
 
         assert payee.pay(key="pay-1").status == 200
 
-        assert "payment setup" not in finance.see(front)
+        assert "payment setup" not in finance.see(home_path)
 
 
 def lost_paypal_payout(fault):

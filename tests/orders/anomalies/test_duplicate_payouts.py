@@ -16,13 +16,15 @@ KIND = "likely_duplicate_payout"
 
 
 def pairs(shop):
-    """Return the operations of each anomaly, oldest first, reading one page for each."""
-    found, query = [], ""
+    """Return the operations of each anomaly, oldest first, at one anomaly per page."""
+    operation_ids, query = [], ""
     while True:
         page = shop.get(f"{{m}}/anomalies?limit=1{query}").json()
-        found += [anomaly["operation_ids"] for anomaly in page["data"] if anomaly["kind"] == KIND]
+        operation_ids += [
+            anomaly["operation_ids"] for anomaly in page["data"] if anomaly["kind"] == KIND
+        ]
         if not page["next_cursor"]:
-            return found[::-1]
+            return operation_ids[::-1]
         query = f"&cursor={page['next_cursor']}"
 
 

@@ -34,9 +34,9 @@ def findings(shop: Shop, **filters: Any) -> list[Finding]:
     return list(Finding.objects.filter(merchant=shop.id, **filters).order_by("id"))
 
 
-def close(person: Person, finding: Finding, reason: str = "He wanted two") -> str:
+def close(user: Person, finding: Finding, reason: str = "He wanted two") -> str:
     """Close a finding in the back office, and return the page that follows."""
-    return person.do(f"/admin/orders/finding/{finding.id}/close/", reason=reason)
+    return user.do(f"/admin/orders/finding/{finding.id}/close/", reason=reason)
 
 
 def order_in_former_account(shop: Shop) -> str:

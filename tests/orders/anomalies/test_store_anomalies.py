@@ -44,7 +44,7 @@ def kinds(shop):
 
 class TestAnUnsyncedOrder:
     @pytest.mark.parametrize(
-        ("state", "kind", "sentence"),
+        ("state", "kind", "message"),
         [
             ("differs", "store_order_differs", "Order 1001 is different in the store."),
             ("missing", "store_order_missing", "Order 1001 is missing from the store."),
@@ -52,14 +52,14 @@ class TestAnUnsyncedOrder:
             ("pending", "store_order_delayed", "Order 1001 has waited over 15 minutes"),
         ],
     )
-    def test_is_one_finding_until_it_is_synced(self, acme, rival, state, kind, sentence):
+    def test_is_one_finding_until_it_is_synced(self, acme, rival, state, kind, message):
         fields = {"state": state, "detail": "Why.", "pending_since": ago(16)}
         order_id = store_order(acme, new_store(acme), number="1001", **fields)
 
         [anomaly] = anomalies(acme)
         assert (anomaly["kind"], anomaly["order_ids"]) == (kind, [order_id])
         assert anomaly["checkout_session_ids"] == [acme.order(order_id)["checkout_session_id"]]
-        assert anomaly["detail"].startswith(sentence)
+        assert anomaly["detail"].startswith(message)
         assert anomaly["detail"].endswith(" Why.")
         assert needs_attention(acme.id, now=timezone.now()).anomalies == {kind: 1}
         assert anomalies(rival) == []
@@ -103,11 +103,15 @@ class TestAStore:
         store_order(acme, store, pending_since=ago(20))
         assert kinds(acme) == ["store_not_syncing"]
 
-    @pytest.mark.parametrize(("is_current", "found"), [(True, ["store_not_syncing"]), (False, [])])
-    def test_without_waiting_orders_matters_only_while_connected(self, acme, is_current, found):
+    @pytest.mark.parametrize(
+        ("is_current", "expected_kinds"), [(True, ["store_not_syncing"]), (False, [])]
+    )
+    def test_without_waiting_orders_matters_only_while_connected(
+        self, acme, is_current, expected_kinds
+    ):
         new_store(acme, is_current=is_current, failures=9, failing_since=ago(16))
 
-        assert kinds(acme) == found
+        assert kinds(acme) == expected_kinds
 
 
 def test_an_oversold_product_is_a_finding_until_it_is_restocked(acme):
@@ -171,13 +175,15 @@ class TestStoreNumbers:
         assert [self.verdict(first), self.verdict(second)] == ["once", "once"]
 
     @pytest.mark.parametrize(
-        ("is_current", "found", "verdict"),
+        ("is_current", "expected_kinds", "verdict"),
         [(True, ["two_payments_for_one_order"], "more_than_once"), (False, [], "once")],
     )
-    def test_can_be_paid_again_only_in_the_current_store(self, stripe, is_current, found, verdict):
+    def test_can_be_paid_again_only_in_the_current_store(
+        self, stripe, is_current, expected_kinds, verdict
+    ):
         shop = open_shop("parts", order_payments="many")
         store_order(shop, new_store(shop, is_current=is_current), number="1001", state="synced")
 
-        again = shop.bought(metadata={"merchant_order_id": "1001"})
+        second_order = shop.bought(metadata={"merchant_order_id": "1001"})
 
-        assert (kinds(shop), self.verdict(again)) == (found, verdict)
+        assert (kinds(shop), self.verdict(second_order)) == (expected_kinds, verdict)

@@ -1,4 +1,4 @@
-"""A provider takes a payment in another mode than its credentials are labelled with."""
+"""A provider takes a payment in a mode that does not match its credentials."""
 
 from datetime import timedelta
 
@@ -31,9 +31,9 @@ def reported(shop):
     for event in OutboxEvent.objects.filter(merchant=shop.id, topic="payment.wrong_mode"):
         redeliver(event.event_id)
     deliver_due(at_most=timedelta(minutes=1), apart=False)
-    found = [row for row in anomalies(shop.id, now=timezone.now()) if row.kind == "wrong_mode"]
+    mismatches = [row for row in anomalies(shop.id, now=timezone.now()) if row.kind == "wrong_mode"]
     mails = Mail.objects.filter(merchant=shop.id, kind="missing_credentials")
-    return found, list(mails.values_list("subject", flat=True))
+    return mismatches, list(mails.values_list("subject", flat=True))
 
 
 @pytest.mark.parametrize(
@@ -66,8 +66,8 @@ def test_real_payments_at_a_test_provider_share_one_mail(shop):
     shop.buy()
     shop.buy()
 
-    found, [subject] = reported(shop)
-    assert len(found) == 2
+    mismatches, [subject] = reported(shop)
+    assert len(mismatches) == 2
     assert "Shop Pay took a real payment" in subject
 
 

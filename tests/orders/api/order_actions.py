@@ -16,9 +16,9 @@ PATHS = {
 }
 
 
-def ready(shop: Shop, verb: str) -> str:
+def ready(shop: Shop, operation_type: str) -> str:
     """Return the id of an order that allows this operation type."""
-    return shop.bought(capture="automatic" if verb == "refund" else "manual")
+    return shop.bought(capture="automatic" if operation_type == "refund" else "manual")
 
 
 def state(shop: Shop, order_id: str) -> tuple[str, str]:
@@ -27,10 +27,10 @@ def state(shop: Shop, order_id: str) -> tuple[str, str]:
     return order["status"], order["payment"]["status"]
 
 
-def sent(stripe: SandboxControl, shop: Shop, verb: str) -> list[dict[str, Any]]:
+def sent(stripe: SandboxControl, shop: Shop, operation_type: str) -> list[dict[str, Any]]:
     """Return the provider's received requests of this operation type, oldest first."""
     return [
         request
         for request in stripe.requests(account=shop.account)
-        if request["method"] == "POST" and fnmatch(request["path"], PATHS[verb])
+        if request["method"] == "POST" and fnmatch(request["path"], PATHS[operation_type])
     ]

@@ -38,7 +38,7 @@ FILLERS = [
 
 
 @dataclass
-class Person:
+class Account:
     """A buyer with a budget, an order that it paid for, and an open cart."""
 
     assistant: Assistant
@@ -80,8 +80,8 @@ class Person:
             client.cookies[sessions.cookie_name(shop.id)] = sessions.cookie_value(self.buyer)
         return client
 
-    def seen_in(self, response, *, sent=""):
-        """Return what a response shows of this person, other than what the request had."""
+    def exposed_in(self, response, *, sent=""):
+        """Return this buyer's private values that are in the response but not in the request."""
         text = response.content.decode() + str(response.headers)
         return {value for value in self.private if value in text and value not in sent}
 
@@ -119,8 +119,8 @@ def paths_to(owner, secret):
         choices = [[named[name]] if name in named else values for name in names]
         if "returning" in names:
             choices[-1] = ["/return"]
-        tried = (template % dict(zip(names, each, strict=True)) for each in product(*choices))
-        path = next((each for each in tried if re.match(regex, each)), None)
+        candidates = (template % dict(zip(names, each, strict=True)) for each in product(*choices))
+        path = next((each for each in candidates if re.match(regex, each)), None)
         assert path is not None, f"Add a value for {regex} to FILLERS."
         paths.append(f"/{path}" if regex else "/nothing")
     return paths
@@ -151,7 +151,7 @@ def calls_for(owner):
     ]
 
 
-# These name nothing, so they succeed. A new cart is filled in from the caller's account.
+# These take no IDs, so they succeed. A new cart is filled in from the caller's account.
 OWN_CALLS = [
     ("find_products", {}),
     ("list_orders", {}),
@@ -163,9 +163,9 @@ OWN_CALLS = [
 
 def check_tools(owner, other):
     for tool, arguments in calls_for(owner):
-        reply = other.assistant.send(tool, **arguments)
-        assert result_of(reply)["error"]["code"] == "not_found", (tool, reply.content)
-        assert not owner.seen_in(reply, sent=str(arguments)), tool
+        response = other.assistant.send(tool, **arguments)
+        assert result_of(response)["error"]["code"] == "not_found", (tool, response.content)
+        assert not owner.exposed_in(response, sent=str(arguments)), tool
     for name, tool in (("checkout_id", "get_checkout"), ("order_id", "get_order")):
         handle = f"{owner.ids[name]}_secret_{owner.link.partition('_secret_')[2]}"
         for caller in (other.assistant, Chat(owner.shop)):
@@ -177,22 +177,22 @@ def check_tools(owner, other):
 def check_account_forms(owner, other):
     browser, form_token = other.browser(owner.shop), sessions.form_token(other.buyer)
     form = {"budget": owner.ids["mandate_id"], "limit": "1", "form_token": form_token}
-    for shop, person in product({owner.shop.id, other.shop.id}, (owner, other)):
-        actions = ["pause", "remove", "lower", *(["disconnect"] if person is owner else [])]
+    for shop, account in product({owner.shop.id, other.shop.id}, (owner, other)):
+        actions = ["pause", "remove", "lower", *(["disconnect"] if account is owner else [])]
         for action in actions:
-            body = urlencode(form | {"action": action, "assistant": person.ids["connection_id"]})
+            body = urlencode(form | {"action": action, "assistant": account.ids["connection_id"]})
             response = browser.post(f"/account/{shop}", body, FORM)
             assert response.status_code in (403, 404), (action, response.status_code)
-            assert not owner.seen_in(response)
+            assert not owner.exposed_in(response)
 
 
 def check_link(owner, other):
-    """Whoever has the link can pay, but another's session does not make them its buyer."""
+    """Anyone with the link can pay, but another buyer's session cannot grant a budget."""
     tab = Tab(owner.shop, owner.ids["checkout_id"], owner.assistant.connection.actor)
     tab.client.cookies.update(other.browser(owner.shop).cookies)
     assert 'id="form-token"' not in tab.go(owner.link)
-    for person in (owner, other):
-        result = tab.pay("pm_card_visa", budget="9", form_token=sessions.form_token(person.buyer))
+    for account in (owner, other):
+        result = tab.pay("pm_card_visa", budget="9", form_token=sessions.form_token(account.buyer))
         assert "no longer signed in" in result["error"]
 
 
@@ -205,30 +205,30 @@ def check_routes(owner, other):
         for method in ("GET",) if is_open else ("GET", "POST"):
             response = browser.generic(method, path, "{}" * (method == "POST"), "application/json")
             is_refused = 300 <= response.status_code < 500
-            if not (is_open or is_refused) or owner.seen_in(response, sent=path):
+            if not (is_open or is_refused) or owner.exposed_in(response, sent=path):
                 faults.append((method, path, response.status_code))
     assert not faults, faults
 
 
 @pytest.fixture
-def people(acme, rival, settings):
+def buyers(acme, rival, settings):
     settings.SENDS_MAIL, settings.OUTBOX_APART = True, ["mail.due", "mail.queued"]
     for shop in (acme, rival):
         open_to_guests(stocked(shop))
     accounts = [(acme, EMAIL), (acme, "bo@example.com"), (rival, EMAIL), (rival, "cy@example.com")]
-    return [Person.at(shop, email) for shop, email in accounts]
+    return [Account.at(shop, email) for shop, email in accounts]
 
 
-def test_buyers_see_and_change_nothing_of_each_other(alone, people):
-    ada, bo, ada_at_rival, cy = people
+def test_buyers_see_and_change_nothing_of_each_other(alone, buyers):
+    ada, bo, ada_at_rival, cy = buyers
     tools = {tool for tool, _ in (*calls_for(ada), *OWN_CALLS)}
     assert tools == {tool.name for tool in SERVER.tools}
-    for person in people:
-        replies = [person.assistant.send(tool, **arguments) for tool, arguments in OWN_CALLS]
-        assert not any("error" in result_of(reply) for reply in replies)
-        replies.append(person.browser().get(f"/account/{person.shop.id}"))
-        assert [each for each in people if any(map(each.seen_in, replies))] == [person]
-    before = [person.rows() for person in people]
+    for account in buyers:
+        responses = [account.assistant.send(tool, **arguments) for tool, arguments in OWN_CALLS]
+        assert not any("error" in result_of(response) for response in responses)
+        responses.append(account.browser().get(f"/account/{account.shop.id}"))
+        assert [each for each in buyers if any(map(each.exposed_in, responses))] == [account]
+    before = [account.rows() for account in buyers]
 
     for owner, other in ((ada, bo), (ada, ada_at_rival), (ada_at_rival, cy), (cy, bo)):
         check_tools(owner, other)
@@ -237,7 +237,7 @@ def test_buyers_see_and_change_nothing_of_each_other(alone, people):
         check_link(ada, other)
         check_routes(ada, other)
 
-    assert [person.rows() for person in people] == before
+    assert [account.rows() for account in buyers] == before
     for other in (bo, ada_at_rival):
         paid = other.assistant.complete(
             other.ids["checkout_id"], None, mandate=ada.ids["mandate_id"]

@@ -25,7 +25,7 @@ from tests.stores import add_product, change_cart, open_cart
 
 pytestmark = pytest.mark.slow
 
-LATER = {"Prefer": "respond-async"}
+ASYNC = {"Prefer": "respond-async"}
 
 
 def exercise_checkouts_and_keys(shop: Shop) -> None:
@@ -45,15 +45,15 @@ def exercise_orders(shop: Shop, stripe: SandboxControl) -> None:
     """Run each order action synchronously and asynchronously, and read the results."""
     buyer = {"email": "ada@example.com"}
     order, _likely_duplicate = shop.bought(buyer=buyer), shop.bought(buyer=buyer)
-    for verb in ("confirm", "ship", "refund"):
-        shop.order_action(order, verb)
+    for action in ("confirm", "ship", "refund"):
+        shop.order_action(order, action)
     shop.order_action(order, "shipping", {"carrier": "UPS"})
     shop.order_action(reduced := shop.bought(), "refund", {"amount": 100})
     shop.order_action(reduced, "assign", {"goodwill": True})
-    for verb in ("capture", "void"):
-        shop.order_action(shop.bought(capture="manual"), verb)
-        shop.order_action(shop.bought(capture="manual"), verb, headers=LATER)
-    refund = shop.order_action(shop.bought(), "refund", headers=LATER).json()["id"]
+    for action in ("capture", "void"):
+        shop.order_action(shop.bought(capture="manual"), action)
+        shop.order_action(shop.bought(capture="manual"), action, headers=ASYNC)
+    refund = shop.order_action(shop.bought(), "refund", headers=ASYNC).json()["id"]
     shop.call("POST", f"/merchants/{shop.id}/operations/{refund}/cancel", role="merchant")
     shop.call("POST", f"/merchants/{shop.id}/operations/{refund}/look-up", role="operator")
     challenge = f"/merchants/{shop.id}/operations/{HandOff(shop).operation['id']}"
@@ -93,8 +93,8 @@ def exercise_webhooks(shop: Shop) -> None:
     shop.bought()
     while publish_events():
         pass
-    for verb in ("test", "rotate-secret", "disable", "enable"):
-        shop.call("POST", f"{webhooks}/{endpoint}/{verb}", role="merchant")
+    for action in ("test", "rotate-secret", "disable", "enable"):
+        shop.call("POST", f"{webhooks}/{endpoint}/{action}", role="merchant")
     since = {"since": "2026-01-01T00:00:00Z"}
     shop.call("POST", f"{webhooks}/{endpoint}/redeliver", since, role="merchant")
     deliveries = shop.get("{m}/webhook-deliveries").json()["data"]
@@ -109,7 +109,7 @@ def exercise_spending(shop: Shop) -> None:
     """Use every route of mandates, payouts, cards and confirmations; lose each write's response."""
     payee, issuing = new_payee(shop), issuing_of(shop)
     payout = payee.pay().json()["payout_id"]
-    payee.pay("INV-2", headers=LATER)
+    payee.pay("INV-2", headers=ASYNC)
     post_link(shop, payee.beneficiary)
     card, other = new_card(shop, payee.mandate), new_card(shop)
     card.pay(100)

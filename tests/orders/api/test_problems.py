@@ -220,7 +220,7 @@ class TestInternalError:
 
 class TestUnreachableDatabase:
     def test_returns_a_retryable_503(self, acme: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr(orders, "page", _lose_the_database)
+        monkeypatch.setattr(orders, "page", _raise_connection_error)
 
         error = problem(acme.get("{m}/orders"), "service_unavailable")
 
@@ -302,5 +302,5 @@ def _raise(*_: Any, **__: Any) -> Any:
     raise RuntimeError("secret-of-the-trade")
 
 
-def _lose_the_database(*_: Any, **__: Any) -> Any:
+def _raise_connection_error(*_: Any, **__: Any) -> Any:
     raise OperationalError("connection to postgres://sarvex:password@db failed")

@@ -88,7 +88,7 @@ SHA_512 = (
     "sha-512=:YMAam51Jz/jOATT6/zvHrLVgOYTGFy1d6GJiOHTohq4yP+pgk4vf2aCsyRZOtw8MjkM7iw7yZ/WkppmM44T3q"
     "g==:"
 )
-OF_NOTHING = "sha-256=:47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=:"
+EMPTY_DIGEST = "sha-256=:47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=:"
 
 SIGNER = Signer(key=p256())
 KEYS = jwk_resolver([SIGNER.jwk, {"kid": "rsa", "kty": "RSA"}, "not a key"])
@@ -138,7 +138,7 @@ class TestRfcVectors:
 
     @pytest.mark.parametrize(
         ("digest", "body"),
-        [(SHA_256, BODY), (SHA_512, BODY), (f"{SHA_256}, {SHA_512}", BODY), (OF_NOTHING, b"")],
+        [(SHA_256, BODY), (SHA_512, BODY), (f"{SHA_256}, {SHA_512}", BODY), (EMPTY_DIGEST, b"")],
     )
     def test_a_digest_is_valid_only_for_its_body(self, digest, body):
         headers = SIGNER.sign("POST", URL, {"Content-Digest": digest})
@@ -157,7 +157,7 @@ class TestVerifier:
 
         assert outcome(headers) == f"signature_incomplete {name}"
 
-    def test_names_what_changed_after_signing(self):
+    def test_reports_changes_made_after_signing(self):
         bare = SIGNER.sign("POST", "http://testserver/checkout")
 
         assert outcome(SIGNED) == "valid"

@@ -164,7 +164,7 @@ class TestPrincipalOf:
 
         assert len(queries) == 1
 
-    def test_requires_the_caller_s_further_headers(self, acme):
+    def test_requires_additional_signed_headers(self, acme):
         signer = Signer().register(acme.keys["agent"])
         headers = signer.sign("GET", "http://testserver/") | {"UCP-Agent": "profile"}
         request, api_key = RequestFactory().get("/", headers=headers), acme.keys["agent"]

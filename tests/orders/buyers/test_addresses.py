@@ -1,4 +1,4 @@
-"""Where a connected assistant's orders go. The shop has no shipping or tax rates."""
+"""Delivery addresses of a connected assistant's orders. The shop has no shipping or tax rates."""
 
 import re
 from functools import partial
@@ -66,7 +66,7 @@ class TestTheDefault:
         assert assistant.pay_saved(more(assistant)["id"])["order"]["shipping_address"] == ADDRESS
 
     @pytest.mark.parametrize("handler", PAY_ON_PAGE)
-    def test_is_not_a_first_order_unless_the_buyer_says_so(self, stripe, handler):
+    def test_is_set_by_a_first_order_only_if_the_buyer_opts_in(self, stripe, handler):
         assistant = Assistant.of(stocked(open_shop("acme", handlers=(handler,))))
         buyer_orders(assistant, MOTHER, default_address=False)
         assert default_of(assistant) is None
@@ -86,11 +86,11 @@ class TestTheDefault:
         buyer_orders(assistant, MOTHER)
 
         cart = more(assistant)
-        refused = assistant.pay_saved(cart["id"])
+        rejected = assistant.pay_saved(cart["id"])
 
-        assert (cart["shipping_address"], code_of(refused)) == (None, "buyer_required")
+        assert (cart["shipping_address"], code_of(rejected)) == (None, "buyer_required")
         assert ASK in cart["next_step"]
-        assert ASK in refused["next_step"]
+        assert ASK in rejected["next_step"]
         double_click(account_of(assistant), "Make default")
         assert default_of(assistant) == ADDRESS
 
@@ -160,7 +160,9 @@ class TestTheAddresses:
         assert not is_approved(assistant, MOTHER)
 
     def test_concurrent_payments_each_add_theirs(self, assistant):
-        at_once(*(partial(buyer_orders, assistant, to) for to in (ADDRESS, MOTHER, CORRECTED)))
+        at_once(
+            *(partial(buyer_orders, assistant, address) for address in (ADDRESS, MOTHER, CORRECTED))
+        )
 
         assert account_of(assistant).response.text.count(">Remove address<") == 3
 
@@ -178,7 +180,7 @@ class TestTheAddresses:
 
 class TestACorrection:
     @pytest.mark.parametrize("payer", [pytest.param("buyer", marks=pytest.mark.fast), "budget"])
-    def test_ends_the_use_of_the_typo(self, acme, assistant, payer):
+    def test_revokes_the_mistyped_address(self, acme, assistant, payer):
         order_id = buyer_orders(assistant, ADDRESS, budget="200")
         if payer == "budget":
             order_id = assistant.pay_saved(assistant.cart(2))["order_id"]
@@ -207,7 +209,7 @@ class TestAParcel:
         assert code_of(assistant.pay_saved(cart)) == "buyer_required"
 
     @pytest.mark.parametrize("address", [pytest.param(None, marks=pytest.mark.fast), NAMELESS])
-    def test_needs_them_on_the_page_but_not_for_a_token(self, acme, address):
+    def test_needs_a_recipient_and_an_address_on_the_page_but_not_with_a_token(self, acme, address):
         cart = open_cart(stocked(acme), shipping_address=ADDRESS)
         tab = Tab(acme, cart)
         change_cart(acme, cart, shipping_address=address)
@@ -259,7 +261,7 @@ def test_an_upgraded_account_gets_its_addresses_from_its_orders(
     advice = assistant.call("get_checkout", checkout_id=earlier)["next_step"]
     assert ("budget covers" in advice) is (ADDRESS in approved)
     assert default_of(assistant) == default
-    assert [to for to in (ADDRESS, MOTHER) if is_approved(assistant, to)] == approved
+    assert [address for address in (ADDRESS, MOTHER) if is_approved(assistant, address)] == approved
 
 
 @pytest.mark.parametrize(("address", "default"), [(ADDRESS, ADDRESS), (MOTHER, None)])

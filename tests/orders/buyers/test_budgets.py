@@ -137,7 +137,7 @@ class TestSpending:
         assert len(charges(assistant.shop)) == 2
 
     @pytest.mark.fast
-    def test_an_errand_that_is_repeated_at_once_is_paid_once(self, assistant, consent):
+    def test_concurrent_duplicate_carts_are_charged_once(self, assistant, consent):
         carts = [assistant.cart(2) for _ in range(3)]
 
         at_once(*(partial(assistant.pay_saved, cart) for cart in carts))
@@ -208,7 +208,7 @@ class TestSpending:
         assert code_of(assistant.pay_saved(assistant.shop.checkout())) == "not_found"
 
 
-class TestTheLinkAlone:
+class TestLinkWithoutTheBuyersSession:
     @pytest.mark.parametrize("email", [None, "stranger@example.com"])
     def test_grants_nothing(self, assistant, email):
         shop, cart = assistant.shop, assistant.cart()
@@ -267,7 +267,7 @@ class TestGranting:
         assert assistant.connection.consents.get().removed_at
         assert not Mandate.objects.filter(merchant=assistant.shop.id).exists()
 
-    def test_a_method_that_never_appears_is_soon_no_longer_awaited(self, stripe):
+    def test_stops_waiting_for_a_method_that_the_provider_saves_late(self, stripe):
         assistant = Assistant.of(stocked(open_shop("acme", handlers=("paypal",))))
         paypal = assistant.shop.provider()
         paypal.configure(vaults_late=True)
@@ -285,7 +285,7 @@ class TestGranting:
         assert assistant.pay_saved(assistant.cart())["status"] == "completed"
 
     @pytest.mark.fast
-    def test_the_worker_looks_soon_after_a_long_unknown_outcome(self, assistant):
+    def test_the_worker_keeps_polling_during_a_long_unknown_outcome(self, assistant):
         assistant.shop.provider().fault("drop_after", kind="charge")
         assistant.buyer_pays(assistant.cart(1), budget="100")
         consents, earlier = assistant.connection.consents, timezone.now() - timedelta(hours=3)

@@ -24,9 +24,9 @@ from tests.orders.buyers.test_succession import (
     account_page,
     add_again,
     grant,
-    new_errand,
     reconnect,
     remove,
+    unique_cart,
 )
 from tests.orders.mails.test_notices import add_email
 from tests.people import member_of
@@ -54,7 +54,7 @@ def budget(assistant):
 
 
 def buy(assistant):
-    return code_of(assistant.pay_saved(new_errand(assistant)))
+    return code_of(assistant.pay_saved(unique_cart(assistant)))
 
 
 def buyer(action, assistant, budget):

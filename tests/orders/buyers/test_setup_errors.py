@@ -21,7 +21,7 @@ def paypal(status, issue):
     return "paypal", status, {"name": "ERROR", "details": [{"issue": issue}]}
 
 
-def assert_blames_the_setup(shop, budget_id):
+def assert_setup_error(shop, budget_id):
     charge = last_operation(shop)
     notices = OutboxEvent.objects.filter(payload__kind="missing_credentials")
     assert Mandate.objects.get(id=budget_id).status == "active"
@@ -51,12 +51,12 @@ def test_the_budget_pays_once_the_setup_is_fixed(assistant, budget, status, body
         provider.fault("error_before", kind="charge", status=status, body=json.dumps(body))
         buy(assistant)
 
-    assert_blames_the_setup(assistant.shop, budget)
+    assert_setup_error(assistant.shop, budget)
     assert buy(assistant) == PAID
 
 
 @pytest.mark.parametrize("handler", PAY_ON_PAGE)
-def test_another_account_does_not_prove_a_method_gone(assistant, budget, handler):  # noqa: F811
+def test_switching_provider_accounts_is_a_setup_error(assistant, budget, handler):  # noqa: F811
     shop = assistant.shop
     for owner in (shop, open_shop("rival", handlers=(handler,))):
         save_credentials(
@@ -66,7 +66,7 @@ def test_another_account_does_not_prove_a_method_gone(assistant, budget, handler
 
     buy(assistant)
 
-    assert_blames_the_setup(shop, budget)
+    assert_setup_error(shop, budget)
 
 
 @pytest.mark.parametrize("handler", ["braintree"])

@@ -1,4 +1,4 @@
-"""A new budget continues the month of the budgets before it. A mug costs 15.00 USD."""
+"""A new budget inherits this month's spending from earlier budgets. A mug costs 15.00 USD."""
 
 import re
 from datetime import timedelta
@@ -43,15 +43,15 @@ def budget(first):
     return mandate_id
 
 
-def new_errand(assistant):
-    """Return a cart of 15.00 that repeats no other."""
+def unique_cart(assistant):
+    """Return a cart of 15.00 with a new SKU, so that it is not a repeat purchase."""
     sku = new_key()[-12:]
     add_product(assistant.shop, sku=sku, stock=None)
     return assistant.create(items(**{sku: 1}), shipping_address=ADDRESS)
 
 
 def grant(assistant, behaviour="succeed", **fields):
-    result = assistant.buyer_pays(new_errand(assistant), behaviour, budget="100", **fields)
+    result = assistant.buyer_pays(unique_cart(assistant), behaviour, budget="100", **fields)
     assert not result["error"]
     sync_consents()
     return budgets.budgets_of(assistant.connection).get().id
@@ -84,11 +84,11 @@ def chosen(page):
     return re.search(r'name="replaces" value="(\w*)"[^>]* checked', page)[1]
 
 
-class TestTheMonthsSpending:
+class TestMonthlySpending:
     @pytest.mark.parametrize(
         "end", [remove, revoke, reconnect, pytest.param(add_again, marks=pytest.mark.fast)]
     )
-    def test_stays(self, acme, first, budget, end):
+    def test_carries_over_to_a_new_budget(self, acme, first, budget, end):
         assistant = end(first, budget)
 
         new = grant(assistant)
@@ -127,11 +127,11 @@ class TestTheMonthsSpending:
         for days, used in ((0, 9000), (32, 0)):
             now = timezone.now() + timedelta(days=days)
             assert sum(read_usage(new, now=now).month) == used
-            for most in (used - 1, used):
+            for limit in (used - 1, used):
                 with connection.cursor() as cursor:
-                    arguments = [new, [periods(now)["max_per_month"][0]], [most]]
+                    arguments = [new, [periods(now)["max_per_month"][0]], [limit]]
                     cursor.execute("SELECT mandate_is_within(%s, %s, %s::bigint[], 0)", arguments)
-                    assert cursor.fetchone() == (most == used,)
+                    assert cursor.fetchone() == (limit == used,)
 
     def test_is_not_part_of_the_new_total(self, acme, first, budget):
         new = grant(remove(first, budget))
@@ -148,7 +148,7 @@ class TestTheMonthsSpending:
 
 class TestTheMerchantsLimits:
     @pytest.mark.parametrize("end", [pytest.param(remove, marks=pytest.mark.fast), add_again])
-    def test_stay(self, acme, first, budget, end):
+    def test_carry_over_to_a_new_budget(self, acme, first, budget, end):
         limits = {"max_per_purchase": 2000, "max_per_week": 9900, "approval_above": 500}
         set_limits(acme, budget, **limits, max_total=9500, max_purchases=3)
 
@@ -233,7 +233,7 @@ class TestASecondAssistant:
     def test_of_two_pending_budgets_the_later_one_stays(self, acme, first, second):
         for assistant in (first, second):
             acme.provider().fault("drop_after", kind="charge")
-            assistant.buyer_pays(new_errand(assistant), budget="100")
+            assistant.buyer_pays(unique_cart(assistant), budget="100")
         look_up_unknown(acme)
 
         at_once(*(partial(activate_pending, row.connection.id) for row in (second, first)))

@@ -60,7 +60,7 @@ class TestAuthorize:
         assert (declined["status"], reasons(card)) == ("declined", ["mandate_limit_exceeded", None])
         assert "15.00 USD is left" in declined["requests"][0]["message"]
 
-    def test_approves_only_what_fits_of_simultaneous_requests(self, acme, monkeypatch):
+    def test_concurrent_requests_stay_within_the_limit(self, acme, monkeypatch):
         monkeypatch.setattr(authorize, "LOCK_TIMEOUT", timedelta(seconds=30))
         card = new_card(acme, max_per_day=3000)
         waiting = [card.swipe(1000) for _ in range(8)]
@@ -78,7 +78,7 @@ class TestAuthorize:
         assert at_once(*[partial(card.approves, card.swipe(1000))] * 4) == [True] * 4
         assert card.spent_and_held == (0, 1000)
 
-    def test_repeats_a_decline_although_there_is_room_now(self, acme):
+    def test_repeats_a_decline_after_the_hold_is_released(self, acme):
         card = new_card(acme, max_per_day=1000).remove_backstop()
         first, second = card.pay(1000), card.swipe(1000)
         assert not card.approves(second)

@@ -144,7 +144,7 @@ class TestUnknownOutcome:
         let_writes_time_out(frozen)
         assert frozen.statuses == (status, "active" if status == "active" else "inactive")
 
-    def test_cannot_be_resolved_against_what_stripe_shows(self, card):
+    def test_resolution_cannot_contradict_stripe(self, card):
         card.issuing.fault("drop_after", **UPDATE)
         card.post("freeze")
 
@@ -194,7 +194,7 @@ class TestUnfreeze:
 
         assert status_of(card.post("unfreeze")) == (409, "operation_in_progress")
 
-    def test_is_undone_if_it_arrives_after_it_was_given_up(self, frozen):
+    def test_is_undone_if_it_arrives_after_timing_out(self, frozen):
         frozen.issuing.fault("drop_before", **UPDATE)
         operation = frozen.post("unfreeze").json()["operation"]
         let_writes_time_out(frozen)

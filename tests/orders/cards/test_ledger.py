@@ -270,7 +270,7 @@ class TestOverCapture:
         assert ("unapproved_card_spending" in kinds) == (status == "frozen")
 
     @pytest.mark.fast
-    def test_breaches_a_limit_together_with_what_is_held(self, card):
+    def test_counts_held_amounts_towards_a_breach(self, card):
         card.pay(4500)
         meal, now = CardAuthorization(captured=2000), database_now()
         day = Reservation.objects.get(mandate=card.mandate).day
@@ -380,7 +380,7 @@ class TestRefund:
     @pytest.mark.parametrize(
         ("restores", "spent"), [pytest.param(False, 1000, marks=pytest.mark.fast), (True, 700)]
     )
-    def test_restores_the_limit_only_if_the_mandate_says_so(self, acme, restores, spent):
+    def test_restores_the_limit_only_with_refunds_restore(self, acme, restores, spent):
         card = new_card(acme, refunds_restore=restores)
         card.issuing.capture(card.pay(1000))
         synced(card)
@@ -429,7 +429,7 @@ class TestRefund:
 
 
 class TestReconcileCards:
-    def test_finds_what_no_webhook_reported(self, card):
+    def test_finds_spending_without_webhooks(self, card):
         authorization = approved_on_timeout(card)
         capture = card.issuing.force_capture(card.reference, 900)["id"]
 

@@ -1,4 +1,4 @@
-"""A card stops at the provider too, and only for a real reason."""
+"""Freezes reach the provider, and normal spending does not trigger them."""
 
 from datetime import datetime, timedelta
 

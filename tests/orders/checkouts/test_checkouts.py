@@ -49,7 +49,7 @@ class TestCreateCheckout:
         assert (session["amount_subtotal"], session["amount_total"]) == (3000, 3490)
         assert (session["status"], session["merchant_id"]) == ("open", acme.id)
         assert (session["order_id"], session["operation"]) == (None, None)
-        created, expires = map(_moment, (session["created_at"], session["expires_at"]))
+        created, expires = map(_parse_time, (session["created_at"], session["expires_at"]))
         assert expires - created == timedelta(seconds=60)
         read = acme.get(response.headers["Location"], role="agent")
         assert read.json() == session | {"buyer_url": read.json()["buyer_url"]}  # one per actor
@@ -76,11 +76,11 @@ class TestCreateCheckout:
     def test_creates_one_session_for_concurrent_duplicates(self, acme: Shop, web: str) -> None:
         key, shop = new_key(), acme.at(web)
 
-        replies = at_once(*[lambda: create(shop, BASKET, key=key)] * 20)
+        responses = at_once(*[lambda: create(shop, BASKET, key=key)] * 20)
 
-        assert {reply.status for reply in replies} == {201}
-        assert len({reply.content for reply in replies}) == 1
-        assert sum(not reply.replayed for reply in replies) == 1
+        assert {response.status for response in responses} == {201}
+        assert len({response.content for response in responses}) == 1
+        assert sum(not response.replayed for response in responses) == 1
 
     def test_shares_no_key_with_completing(self, acme: Shop, stripe: SandboxControl) -> None:
         key = new_key()
@@ -138,11 +138,11 @@ class TestCancelCheckout:
         order_id, checkout, key = acme.bought(), acme.checkout(), new_key()
         cancel(acme, checkout, key)
 
-        refused = acme.order_action(order_id, "refund", key=key)
+        rejected = acme.order_action(order_id, "refund", key=key)
         other = acme.another_key("agent", "other")
         to_an_agent = acme.complete(acme.checkout(), key, token=other)
 
-        detail = problem(refused, "idempotency_key_reused")["detail"]
+        detail = problem(rejected, "idempotency_key_reused")["detail"]
         assert f"cancel_checkout for {checkout}, by agent:default" in detail
         detail = problem(to_an_agent, "idempotency_key_reused")["detail"]
         assert checkout not in detail
@@ -155,8 +155,8 @@ class TestCancelCheckout:
         response = cancel(acme, checkout, key)
 
         assert problem(response, "checkout_already_completed")["order_id"] == order
-        refused = acme.mutations(idempotency_key=key)
-        assert [(entry["mutation_type"], entry["local_status"]) for entry in refused] == [
+        rejected = acme.mutations(idempotency_key=key)
+        assert [(entry["mutation_type"], entry["local_status"]) for entry in rejected] == [
             ("cancel_checkout", "refused")
         ]
         assert cancel(acme, acme.checkout(), key).status == 200
@@ -234,13 +234,13 @@ class TestProviderConcurrencyLimit:
             completing = pool.submit(acme.complete, acme.checkout(), new_key())
             try:
                 assert stripe.waiting_at(gate, at_least=1) == 1
-                refused = acme.complete(checkout, key)
+                rejected = acme.complete(checkout, key)
                 read = acme.get(f"/checkout/{checkout}")
             finally:
                 stripe.open_gate(gate)
             assert completing.result(PATIENCE).status == 200
 
-        problem(refused, "service_unavailable")
+        problem(rejected, "service_unavailable")
         assert read.status == 200
         assert acme.get(f"{{m}}/idempotency-keys/{key}").status == 404
         assert acme.complete(checkout, key).status == 200
@@ -275,13 +275,13 @@ class TestProviderConcurrencyLimit:
             waiting = [pool.submit(acme.complete, acme.checkout(), new_key()) for _ in range(2)]
             try:
                 assert stripe.waiting_at(gate, at_least=2) == 2
-                refused = acme.complete(acme.checkout(), new_key())
+                rejected = acme.complete(acme.checkout(), new_key())
                 rival_response = rival.complete(rival.checkout(), new_key())
             finally:
                 stripe.open_gate(gate)
             assert [future.result(PATIENCE).status for future in waiting] == [200, 200]
 
-        problem(refused, "service_unavailable")
+        problem(rejected, "service_unavailable")
         assert rival_response.status == 200
 
     def test_is_not_used_up_by_provider_events(
@@ -312,5 +312,5 @@ class TestProviderConcurrencyLimit:
         assert [acme.order(order_id)["amount_refunded"] for order_id in orders] == [500, 500]
 
 
-def _moment(text: str) -> datetime:
+def _parse_time(text: str) -> datetime:
     return datetime.fromisoformat(text)

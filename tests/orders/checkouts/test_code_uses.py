@@ -38,10 +38,10 @@ def test_the_second_open_checkout_must_accept_the_full_price(acme, stripe):
     first, second, key = cart(acme), cart(acme), new_key()
 
     assert acme.complete(first, new_key()).json()["amount_total"] == 1500
-    refused = acme.complete(second, key).json()
+    rejected = acme.complete(second, key).json()
     repriced = change_cart(acme, second).json()
 
-    assert (refused["code"], refused["amount_total"]) == ("amount_changed", 3000)
+    assert (rejected["code"], rejected["amount_total"]) == ("amount_changed", 3000)
     assert [(m["type"], m["code"]) for m in repriced["messages"]] == [
         ("warning", "discount_code_invalid")
     ]
@@ -54,9 +54,9 @@ def test_concurrent_buyers_never_exceed_the_limit(acme, percent_off):
     code = add_code(acme, max_uses=3, percent_off=percent_off)
     checkouts = [cart(acme) for _ in range(8)]
 
-    replies = at_once(*(partial(acme.complete, id_, new_key()) for id_ in checkouts))
+    responses = at_once(*(partial(acme.complete, id_, new_key()) for id_ in checkouts))
 
-    assert sorted(reply.status for reply in replies) == [200] * 3 + [409] * 5
+    assert sorted(response.status for response in responses) == [200] * 3 + [409] * 5
     assert times_used(acme, code) == 3
 
 
@@ -78,15 +78,15 @@ def test_a_payment_in_progress_holds_the_use(acme):
 
 
 @pytest.mark.parametrize(
-    ("verbs", "uses"), [([], 1), (["void"], 0), (["capture"], 1), (["capture", "refund"], 0)]
+    ("actions", "uses"), [([], 1), (["void"], 0), (["capture"], 1), (["capture", "refund"], 0)]
 )
-def test_a_void_or_full_refund_returns_an_unshipped_orders_use(acme, verbs, uses):
+def test_a_void_or_full_refund_returns_an_unshipped_orders_use(acme, actions, uses):
     code = add_code(acme)
     checkout = cart(acme, role="merchant", capture="manual")
     order_id = acme.complete(checkout, new_key()).json()["order_id"]
 
-    for verb in verbs:
-        assert acme.order_action(order_id, verb).status == 200
+    for action in actions:
+        assert acme.order_action(order_id, action).status == 200
 
     assert times_used(acme, code) == uses
 

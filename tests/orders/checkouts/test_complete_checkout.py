@@ -143,10 +143,10 @@ class TestCompleteCheckout:
         keyless_shop = open_shop("easy", idempotency="optional")
         checkout = keyless_shop.checkout()
 
-        refused = acme.complete(acme.checkout(), None)
+        rejected = acme.complete(acme.checkout(), None)
         first, again = keyless_shop.complete(checkout, None), keyless_shop.complete(checkout, None)
 
-        assert (refused.status, refused.json()["code"]) == (400, "idempotency_key_missing")
+        assert (rejected.status, rejected.json()["code"]) == (400, "idempotency_key_missing")
         assert first.json()["idempotency_key"] == f"sarvex:checkout:{checkout}:1"
         assert again.content == first.content
         assert charges(stripe, keyless_shop) == 1

@@ -153,14 +153,14 @@ class TestAChargeThatWasNotSent:
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         checkout, key = acme.checkout(), new_key()
-        with monkeypatch.context() as unplugged:
-            unplugged.setattr(settings, "STRIPE_API_BASE", "http://127.0.0.1:9")
-            refused = acme.complete(checkout, key)
+        with monkeypatch.context() as patch:
+            patch.setattr(settings, "STRIPE_API_BASE", "http://127.0.0.1:9")
+            rejected = acme.complete(checkout, key)
         paid = acme.complete(checkout, key)
 
-        assert (refused.status, refused.json()["code"]) == (503, "payment_handler_unavailable")
-        assert "Retry-After" in refused.headers
-        assert refused.json()["operation"]["error"]["code"] == "not_sent"
+        assert (rejected.status, rejected.json()["code"]) == (503, "payment_handler_unavailable")
+        assert "Retry-After" in rejected.headers
+        assert rejected.json()["operation"]["error"]["code"] == "not_sent"
         assert paid.status == 200
         assert [operation["retry_count"] for operation in acme.operations(idempotency_key=key)] == [
             1,

@@ -66,11 +66,11 @@ class TestRejectionBeforeTheCharge:
         acme.complete(checkout, second)
         acme.call("POST", f"/checkout/{checkout}/cancel", key=new_key())  # not a completion attempt
 
-        refused = acme.mutations(idempotency_key=second)
+        rejected = acme.mutations(idempotency_key=second)
         attempts = acme.get(f"/checkout/{checkout}").json()["complete_attempts"]
 
-        assert refused[0]["local_status"] == "refused"
-        assert refused[0]["preconditions"] == [{"name": "no_live_charge", "passed": False}]
+        assert rejected[0]["local_status"] == "refused"
+        assert rejected[0]["preconditions"] == [{"name": "no_live_charge", "passed": False}]
         assert [(attempt["idempotency_key"], attempt["outcome"]) for attempt in attempts] == [
             (first, "fresh"),
             (first, "replayed"),

@@ -86,10 +86,10 @@ def read_before_the_upgrade(agent):
 
 class TestChangedTotal:
     @pytest.mark.parametrize(
-        "see", [created, read, read_with_order_number, was_declined, read_before_the_upgrade]
+        "set_up", [created, read, read_with_order_number, was_declined, read_before_the_upgrade]
     )
-    def test_is_charged_only_after_the_agent_is_given_it(self, acme, agent, see):
-        checkout_id = see(agent)
+    def test_is_charged_only_after_the_agent_is_given_it(self, acme, agent, set_up):
+        checkout_id = set_up(agent)
         set_quantity(acme, checkout_id)
 
         first, retry = agent.complete(checkout_id, key="k"), agent.complete(checkout_id, key="k")
@@ -206,7 +206,7 @@ class TestRequiredMandate:
 
     @pytest.mark.parametrize("error", ["mandate_revoked", "mandate_limit_exceeded"])
     def test_is_not_substituted_after_it_refuses(self, acme, agent, error):
-        named, someone_elses = new_mandate(acme, max_purchases=1), new_mandate(acme)
+        named, other_mandate = new_mandate(acme, max_purchases=1), new_mandate(acme)
         if error == "mandate_revoked":
             change_mandate(acme, named, "revoke")
         else:
@@ -217,7 +217,7 @@ class TestRequiredMandate:
         retry = agent.complete(checkout_id)
 
         assert retry.code == (error if agent.fills_terms else "mandate_required")
-        assert spent_and_held(acme, someone_elses) == (0, 0)
+        assert spent_and_held(acme, other_mandate) == (0, 0)
 
     @pytest.mark.parametrize("before_upgrade", [False, True])
     def test_is_not_substituted_after_a_decline(self, acme, agent, before_upgrade):

@@ -34,7 +34,7 @@ def sent(shop):
     return len(shop.provider().requests(method="POST"))
 
 
-def end_pause(checkout_id):
+def end_backoff(checkout_id):
     CheckoutSession.objects.filter(id=checkout_id).update(declined_at=F("declined_at") - WINDOW)
 
 
@@ -42,11 +42,11 @@ class TestCheckoutLimit:
     def test_stops_the_eleventh_card_and_leaves_its_key_free(self, acme):
         checkout = acme.checkout()
         declines = [acme.complete(checkout, f"card-{n}", DECLINED) for n in range(10)]
-        refused = acme.complete(checkout, "card-10")
+        rejected = acme.complete(checkout, "card-10")
 
         assert {response.status for response in declines} == {402}
-        assert (refused.status, refused.json()["code"]) == (429, "rate_limited")
-        assert 0 < int(refused.headers["Retry-After"]) <= 600
+        assert (rejected.status, rejected.json()["code"]) == (429, "rate_limited")
+        assert 0 < int(rejected.headers["Retry-After"]) <= 600
         assert sent(acme) == 10
 
         redis_client().flushdb()
@@ -55,10 +55,10 @@ class TestCheckoutLimit:
         assert acme.complete(checkout, "card-11", role="merchant").status == 429
         assert acme.bought()
 
-        end_pause(checkout)
+        end_backoff(checkout)
         assert acme.complete(checkout, "card-11", DECLINED).status == 402
         assert acme.complete(checkout, "card-10").status == 429
-        end_pause(checkout)
+        end_backoff(checkout)
         assert acme.complete(checkout, "card-10").status == 200
 
     def test_holds_for_a_hundred_cards_at_once_in_two_processes(self, acme, web):
@@ -114,13 +114,13 @@ class TestCheckoutLimit:
         client = protocol(acme)
         checkout = client.open()
         declined = client.complete(checkout, DECLINED, key="first")
-        refused = client.complete(checkout, key="second")
+        rejected = client.complete(checkout, key="second")
 
-        assert (refused.status, refused.json()["code"]) == (429, "rate_limited")
-        assert int(refused.headers["Retry-After"]) > 0
+        assert (rejected.status, rejected.json()["code"]) == (429, "rate_limited")
+        assert int(rejected.headers["Retry-After"]) > 0
         redis_client().flushdb()
         assert client.complete(checkout, DECLINED, key="first").content == declined.content
-        end_pause(checkout)
+        end_backoff(checkout)
         assert client.complete(checkout, key="second").json()["status"] == "completed"
 
     def test_tells_a_model_not_to_try_other_cards(self, acme, one_decline):
@@ -128,10 +128,10 @@ class TestCheckoutLimit:
         model = Mcp(acme)
         checkout = model.create()
         model.complete(checkout, "first", DECLINED)
-        refused = model.complete(checkout, "second")
+        rejected = model.complete(checkout, "second")
 
-        assert refused["error"]["code"] == "rate_limited"
-        assert "Do not try other payment methods" in refused["next_step"]
+        assert rejected["error"]["code"] == "rate_limited"
+        assert "Do not try other payment methods" in rejected["next_step"]
         redis_client().flushdb()
         assert model.complete(checkout, "first", DECLINED)["error"]["code"] == "payment_declined"
         assert sent(acme) == 1
@@ -155,10 +155,10 @@ class TestAgentLimit:
         assert acme.complete(first, "first", DECLINED).status == 402
         assert acme.complete(second, "second", DECLINED).status == 402
         decline_limits.agent_declines.forget()  # as in another process
-        refused = acme.complete(third, "third")
+        rejected = acme.complete(third, "third")
 
-        assert refused.status == 429
-        assert "by this agent" in refused.json()["detail"]
+        assert rejected.status == 429
+        assert "by this agent" in rejected.json()["detail"]
         assert not Operation.objects.filter(checkout=third).exists()
 
         redis_client().flushdb()

@@ -1,4 +1,4 @@
-"""Nobody pays for an order that cannot be delivered, whichever store prices it."""
+"""Undeliverable carts cannot be paid for, with any store."""
 
 from dataclasses import replace
 

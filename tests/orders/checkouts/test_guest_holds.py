@@ -1,4 +1,4 @@
-"""Guests cannot empty a shop by leaving payments at the bank's challenge."""
+"""Limits on the stock that guests can hold with unfinished 3-D Secure challenges."""
 
 from functools import partial
 
@@ -58,7 +58,7 @@ def test_concurrent_guests_hold_at_most_half(acme):
 
 
 @pytest.mark.parametrize(("stock", "first", "second"), [(20, 10, 1), (6, 2, 2), (40, 12, 10)])
-def test_a_guest_at_the_bank_does_not_block_the_next_at_a_small_shop(acme, stock, first, second):
+def test_a_pending_challenge_does_not_block_other_guests_at_low_stock(acme, stock, first, second):
     add_product(acme, stock=stock)
 
     assert (error_of(acme, first), error_of(acme, second, ip="192.0.2.2")) == ("", "")

@@ -1,4 +1,4 @@
-"""A product's options, from the store to every place that names its line."""
+"""Product options in quotes, orders, pages and documents."""
 
 import pytest
 

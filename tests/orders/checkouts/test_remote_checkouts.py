@@ -37,7 +37,7 @@ def store(alone, acme, http_store):  # noqa: F811
 
 
 class TestPricing:
-    def test_asks_the_store_once_for_a_request_and_its_retries(self, acme, store):
+    def test_calls_the_store_once_for_a_request_and_its_retries(self, acme, store):
         key = new_key()
 
         first, again = (create_cart(acme, key=key, **HOME) for _ in range(2))
@@ -45,7 +45,7 @@ class TestPricing:
         assert (first.json()["amount_subtotal"], again.content) == (2400, first.content)
         assert len(store.received("cart.quote")) == 1
 
-    def test_holds_no_transaction_while_the_store_is_asked(self, acme, store):
+    def test_holds_no_transaction_during_a_store_call(self, acme, store):
         open_transactions = []
 
         def count(_):
@@ -123,12 +123,12 @@ class TestCompleting:
         http_store.go_down()
         assert acme.complete(checkout, new_key()).json()["code"] == "store_unavailable"
 
-    def test_counts_sales_that_the_store_does_not_know_yet(self, acme, store):
+    def test_counts_unsynced_sales_against_stock(self, acme, store):
         checkouts = [open_cart(acme, items(POSTER=1), **HOME) for _ in range(8)]
 
-        replies = at_once(*(lambda id_=id_: acme.complete(id_, new_key()) for id_ in checkouts))
+        responses = at_once(*(lambda id_=id_: acme.complete(id_, new_key()) for id_ in checkouts))
 
-        assert sorted(reply.status for reply in replies) == [200] * 3 + [409] * 5
+        assert sorted(response.status for response in responses) == [200] * 3 + [409] * 5
 
     def test_stops_counting_a_sale_once_the_store_has_deducted_it(self, acme, store):
         acme.complete(open_cart(acme, items(POSTER=2), **HOME), new_key())

@@ -1,4 +1,4 @@
-"""One errand is one charge, however many carts are made for it."""
+"""A purchase is charged once, however many carts are created for it."""
 
 import json
 import re
@@ -69,7 +69,7 @@ def age_orders(shop, **age):
 
 class TestAnAssistant:
     @pytest.mark.parametrize("signed_in", [True, pytest.param(False, marks=pytest.mark.fast)])
-    def test_does_not_repeat_what_the_buyer_paid_by_link(self, acme, assistant, signed_in):
+    def test_does_not_repeat_a_purchase_paid_by_link(self, acme, assistant, signed_in):
         first = assistant.cart()
         assistant.buyer_pays(first, signed_in=signed_in)
         second = assistant.cart()
@@ -81,7 +81,7 @@ class TestAnAssistant:
             assistant.pay_saved(checkout_id, repeat_of=first)
         assert charges(acme) == 2
 
-    def test_waits_while_the_buyer_is_at_the_bank(self, acme, assistant):
+    def test_is_blocked_while_the_buyer_authenticates(self, acme, assistant):
         tab = assistant.tab(assistant.cart())
         tab.pay(tab.card("challenge"))
 
@@ -95,22 +95,22 @@ class TestAnAssistant:
         assert (outcome(assistant.pay_saved(assistant.cart())), charges(acme)) == (REPEAT, 1)
 
     @pytest.mark.fast
-    def test_learns_only_that_another_has_bought_the_same(self, acme, assistant):
+    def test_gets_no_details_of_another_assistants_duplicate_purchase(self, acme, assistant):
         first = assistant.pay_saved(assistant.cart())
         disconnect(assistant.connection.id, actor="system:test", now=timezone.now())
         other = Assistant.of(acme, host="other.example")
         cart = other.call("get_checkout", checkout_id=other.cart())
 
-        refused, listed = other.complete(cart["id"], new_key()), other.call("list_orders")
+        rejected, listed = other.complete(cart["id"], new_key()), other.call("list_orders")
 
-        assert outcome(refused) == REPEAT
+        assert outcome(rejected) == REPEAT
         assert "You have no orders" not in listed["next_step"]
         for secret in (first["checkout_id"][3:], first["order_id"], assistant.connection.id):
-            assert secret not in json.dumps([cart, refused, listed])
-        meant = other.complete(cart["id"], new_key(), repeat_of=cart["repeat_of"])
-        assert (outcome(meant), charges(acme)) == ("completed", 2)
+            assert secret not in json.dumps([cart, rejected, listed])
+        intended = other.complete(cart["id"], new_key(), repeat_of=cart["repeat_of"])
+        assert (outcome(intended), charges(acme)) == ("completed", 2)
 
-    def test_and_another_and_the_page_pay_once_at_the_same_moment(self, acme, assistant):
+    def test_concurrent_assistants_and_page_charge_once(self, acme, assistant):
         other = Assistant.of(acme, host="other.example")
         for mugs in range(2, 7):
             tab = other.tab(other.cart(mugs))
@@ -230,8 +230,8 @@ def test_a_platform_can_reorder_at_a_shop_without_a_payment_page(acme, protocol)
     pay = partial(agent.complete, buyer=BUYER)
     pay(first)
 
-    refused = pay(second, key="key").response.content.decode()
-    earlier = re.search(r"Sarvex-Repeat-Of: (\w+)", refused)[1]
+    rejected = pay(second, key="key").response.content.decode()
+    earlier = re.search(r"Sarvex-Repeat-Of: (\w+)", rejected)[1]
 
     assert [pay(second, key="key", repeats=earlier).code for _ in range(2)] == ["paid", "paid"]
     assert (pay(third, repeats=earlier).code, charges(acme, 1500)) == (REPEAT, 2)
@@ -250,12 +250,15 @@ class TestApiKeys:
         first = self.buy(acme).json()
         second = acme.checkout(buyer={"email": EMAIL.upper()})
 
-        refused = acme.complete(second, "key")
-        meant = [acme.complete(second, "key", repeat_of=first["order_id"]) for _ in range(2)]
+        rejected = acme.complete(second, "key")
+        intended = [acme.complete(second, "key", repeat_of=first["order_id"]) for _ in range(2)]
 
-        assert (refused.status, refused.json()["code"]) == (409, REPEAT)
-        assert refused.json()["repeat_of"] == first["checkout_session_id"]
-        assert [(reply.status, reply.replayed) for reply in meant] == [(200, False), (200, True)]
+        assert (rejected.status, rejected.json()["code"]) == (409, REPEAT)
+        assert rejected.json()["repeat_of"] == first["checkout_session_id"]
+        assert [(response.status, response.replayed) for response in intended] == [
+            (200, False),
+            (200, True),
+        ]
 
     @pytest.mark.fast
     def test_are_compared_only_for_one_agent_and_one_buyer(self, acme):
@@ -274,7 +277,7 @@ class TestApiKeys:
         Merchant.objects.filter(id=acme.id).update(is_live=True)
         assert self.buy(acme, role="merchant").status == 200
 
-    def test_of_a_merchant_tell_its_own_orders_apart_by_their_numbers(self, acme):
+    def test_merchant_keys_distinguish_orders_by_number(self, acme):
         def buy(role):
             numbered = {"metadata": {"merchant_order_id": new_key()}}
             return self.buy(acme, role=role, checkout=numbered).status
@@ -298,10 +301,10 @@ class TestApiKeys:
 
         assert (acme.orders(), self.buy(acme).json()["code"]) == ([], REPEAT)
 
-    def test_pay_once_at_the_same_moment(self, acme):
-        replies = at_once(*[partial(self.buy, acme)] * 8)
+    def test_concurrent_duplicates_charge_once(self, acme):
+        responses = at_once(*[partial(self.buy, acme)] * 8)
 
-        assert sorted(reply.status for reply in replies) == [200] + [409] * 7
+        assert sorted(response.status for response in responses) == [200] + [409] * 7
 
     @pytest.mark.parametrize("protocol", ENTRY_POINTS)
     def test_get_a_link_on_which_the_buyer_can_buy_again(self, acme, protocol):
@@ -309,11 +312,11 @@ class TestApiKeys:
         first, second = buyers_cart(agent, protocol), buyers_cart(agent, protocol)
         assert agent.complete(first, buyer=BUYER).code == "paid"
 
-        refused = agent.complete(second, buyer=BUYER)
+        rejected = agent.complete(second, buyer=BUYER)
 
-        assert refused.code == REPEAT
+        assert rejected.code == REPEAT
         tab = Tab(acme, second)
-        tab.go(re.search(r"/buyer/\w+", refused.response.content.decode())[0])
+        tab.go(re.search(r"/buyer/\w+", rejected.response.content.decode())[0])
         assert "Buy again" in tab.submit(email=EMAIL, **ADDRESS)
         tab.pay(tab.card())
         assert charges(acme, 1500) == 2

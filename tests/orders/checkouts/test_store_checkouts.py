@@ -198,7 +198,7 @@ class TestChanging:
         assert change_cart(acme, open_cart(acme), line_items=[line]).status == 400
 
     @pytest.mark.fast
-    def test_is_for_its_own_agent_and_the_merchant(self, acme, rival):
+    def test_is_allowed_only_for_the_carts_agent_and_the_merchant(self, acme, rival):
         checkout, other = open_cart(acme), acme.another_key("agent", "other")
 
         assert change_cart(acme, checkout, token=other).status == 404
@@ -219,7 +219,7 @@ class TestChanging:
 
     @pytest.mark.fast
     @pytest.mark.parametrize("price", [1500, 0])
-    def test_by_one_agent_cannot_surprise_another(self, acme, price):
+    def test_by_one_agent_stops_other_agents_from_paying(self, acme, price):
         reprice(acme, price)
         checkout, other = open_cart(acme, role="merchant"), acme.another_key("agent", "other")
         change_cart(acme, checkout, token=other, shipping_address=PORTLAND)
@@ -227,7 +227,7 @@ class TestChanging:
         assert acme.complete(checkout, new_key(), expected_amount_total=2 * price).status == 403
         assert acme.complete(checkout, new_key(), token=other).status == 200
 
-    def test_of_nothing_does_not_take_the_cart(self, acme):
+    def test_an_empty_update_does_not_claim_the_cart(self, acme):
         checkout, other = open_cart(acme, role="merchant"), acme.another_key("agent", "other")
         change_cart(acme, checkout, token=other)
 
@@ -267,7 +267,7 @@ class TestChanging:
 
         assert change_cart(acme, checkout, line_items=items(MUG=1)).json()["code"] == code
 
-    def test_and_completion_at_once_agree_on_the_total(self, acme):
+    def test_concurrent_completion_charges_the_matching_total(self, acme):
         for _ in range(5):
             checkout = open_cart(acme, items(MUG=1))
 
@@ -395,7 +395,7 @@ class TestStock:
     def test_is_deducted_once_however_often_the_request_is_retried(self, acme):
         checkout, key = open_cart(acme), new_key()
 
-        assert {reply.status for reply in acme.complete_at_once(checkout, [key] * 5)} == {200}
+        assert {response.status for response in acme.complete_at_once(checkout, [key] * 5)} == {200}
         assert stock_of(acme) == (8, 0)
 
     def test_is_not_held_by_an_open_checkout(self, acme):
@@ -428,13 +428,13 @@ class TestStock:
 
         assert stock_of(acme) == (10, 0)
 
-    @pytest.mark.parametrize(("verb", "left"), [("void", 10), ("capture", 8)])
-    def test_of_an_authorisation_comes_back_only_with_a_void(self, acme, verb, left):
+    @pytest.mark.parametrize(("action", "left"), [("void", 10), ("capture", 8)])
+    def test_is_restored_by_a_void_but_not_by_a_capture(self, acme, action, left):
         checkout = open_cart(acme, role="merchant", capture="manual")
         order_id = acme.complete(checkout, new_key()).json()["order_id"]
         assert stock_of(acme) == (8, 0)
 
-        assert acme.order_action(order_id, verb).status == 200
+        assert acme.order_action(order_id, action).status == 200
         assert stock_of(acme) == (left, 0)
 
     @pytest.mark.fast
@@ -442,12 +442,12 @@ class TestStock:
         add_product(acme, "GIFT", price=0, stock=1)
         checkouts = [open_cart(acme, items(GIFT=1)) for _ in range(2)]
 
-        replies = [
+        responses = [
             acme.call("POST", f"/checkout/{checkout}/complete", {}, key=new_key())
             for checkout in checkouts
         ]
 
-        assert [reply.status for reply in replies] == [200, 409]
+        assert [response.status for response in responses] == [200, 409]
         assert stock_of(acme, "GIFT") == (0, 0)
 
     def test_is_unlimited_if_it_is_not_tracked(self, acme):
@@ -472,7 +472,7 @@ class TestStock:
         restock(acme, 3)
         checkouts = [open_cart(acme, items(MUG=1)) for _ in range(12)]
 
-        replies = at_once(*(lambda id_=id_: acme.complete(id_, new_key()) for id_ in checkouts))
+        responses = at_once(*(lambda id_=id_: acme.complete(id_, new_key()) for id_ in checkouts))
 
-        assert sorted(reply.status for reply in replies) == [200] * 3 + [409] * 9
+        assert sorted(response.status for response in responses) == [200] * 3 + [409] * 9
         assert (charges(acme, stripe), stock_of(acme)) == (3, (0, 0))

@@ -65,7 +65,7 @@ class TestZeroTotal:
         assert (retry.status, retry.content) == (200, first.content)
 
     @pytest.mark.slow
-    def test_keeps_its_key_for_good(self, acme):
+    def test_key_is_never_pruned(self, acme):
         order_id = acme.bought(**FREE)
 
         assert not IdempotencyRecord.objects.exclude(NEEDED).filter(result_id=order_id).exists()

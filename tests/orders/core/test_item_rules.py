@@ -63,7 +63,7 @@ def test_a_stored_choice_loads_unchanged():
 
 
 @pytest.mark.parametrize(
-    ("refunds", "wanted", "expected", "despite_refund"),
+    ("refunds", "requested", "expected", "despite_refund"),
     [
         ([], None, BOTH_MUGS, BOTH_MUGS),
         ([], {BEANS: 1}, NOT_ALLOWED, NOT_ALLOWED),
@@ -75,8 +75,8 @@ def test_a_stored_choice_loads_unchanged():
         ([(SUCCEEDED, BOTH_MUGS)], None, NOT_ALLOWED, NOT_ALLOWED),
     ],
 )
-def test_the_parcel_after_the_beans(refunds, wanted, expected, despite_refund):
+def test_parcel_contents_after_a_partial_shipment(refunds, requested, expected, despite_refund):
     order = an_order(shipped={BEANS: 2}, refunds=refunds)
 
-    assert result_of(parcel_contents, order, wanted, despite_refund=False) == expected
-    assert result_of(parcel_contents, order, wanted, despite_refund=True) == despite_refund
+    assert result_of(parcel_contents, order, requested, despite_refund=False) == expected
+    assert result_of(parcel_contents, order, requested, despite_refund=True) == despite_refund

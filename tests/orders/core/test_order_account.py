@@ -21,7 +21,7 @@ def an_order(**amounts):
     return Order(id="1", checkout=checkout, payment_handler="stripe", **fields, **amounts)
 
 
-def take_off_mugs(order, **entry):
+def remove_mugs(order, **entry):
     order.item_refunds = [plan_item_refund(order, ItemChoice(quantities={1: 2})) | entry]
 
 
@@ -49,10 +49,10 @@ def test_an_unassigned_amount_holds_shipping_once_it_covers_the_cheapest_unit(
     assert (account.amount_unassigned, account.may_ship_unpaid) == (unassigned, is_held)
 
 
-def test_released_units_take_their_own_tax_with_them():
+def test_released_units_are_excluded_with_their_tax():
     order = an_order(amount_captured=3000)
     assert amount_to_capture(order, ItemChoice(quantities={0: 2}), None) == 3000
-    take_off_mugs(order, status="released", paid=0, covers={"uncaptured_1": 1800})
+    remove_mugs(order, status="released", paid=0, covers={"uncaptured_1": 1800})
 
     account = account_of(order)
 
@@ -63,9 +63,9 @@ def test_released_units_take_their_own_tax_with_them():
     ]
 
 
-def test_a_deducted_refund_and_the_rest_pay_for_their_units_once():
+def test_two_refunds_for_the_same_units_count_them_once():
     order = an_order(amount_refunded=1800)
-    take_off_mugs(order, status="succeeded", refund="b", paid=800, covers={"a": 1000})
+    remove_mugs(order, status="succeeded", refund="b", paid=800, covers={"a": 1000})
 
     account = account_of(order, refunds(a=1000, b=800))
 
@@ -78,7 +78,7 @@ def test_a_deducted_refund_and_the_rest_pay_for_their_units_once():
 
 def test_a_restocking_fee_does_not_hide_a_refund_by_amount():
     order = an_order(amount_refunded=2500)
-    take_off_mugs(order, status="succeeded", refund="a", paid=1000)
+    remove_mugs(order, status="succeeded", refund="a", paid=1000)
 
     account = account_of(order, refunds(a=1000, b=1500))
 
@@ -87,7 +87,7 @@ def test_a_restocking_fee_does_not_hide_a_refund_by_amount():
 
 def test_an_assigned_refund_keeps_its_tax_when_it_bounces():
     order = an_order()
-    take_off_mugs(order, status="bounced", paid=0, covers={"a": 1800})
+    remove_mugs(order, status="bounced", paid=0, covers={"a": 1800})
 
     account = account_of(order, [SplitRefund(reference="a", amount=1800, at=AT, counts=False)])
 

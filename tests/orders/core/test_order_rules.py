@@ -11,7 +11,7 @@ CHANGED, IN_PROGRESS = "amount_changed", "operation_in_progress"
 
 
 @pytest.mark.parametrize(
-    ("fields", "left"),
+    ("fields", "refundable"),
     [
         ({}, 5300),
         ({"amount_captured": 3000}, 3000),
@@ -20,12 +20,15 @@ CHANGED, IN_PROGRESS = "amount_changed", "operation_in_progress"
         ({"amount_disputed": 1000, "dispute_allows_refund": True}, 4300),
     ],
 )
-def test_a_refund_takes_at_most_what_is_left(fields, left):
+def test_a_refund_cannot_exceed_the_refundable_amount(fields, refundable):
     order = an_order(**fields)
 
-    results = [result_of(rules.amount_to_refund, order, n) for n in (None, 1, left, left + 1, 0)]
+    results = [
+        result_of(rules.amount_to_refund, order, n)
+        for n in (None, 1, refundable, refundable + 1, 0)
+    ]
 
-    assert results == [left, 1, left, EXCEEDS, EXCEEDS]
+    assert results == [refundable, 1, refundable, EXCEEDS, EXCEEDS]
 
 
 @pytest.mark.parametrize(

@@ -51,7 +51,7 @@ class TestTheCatalogue:
             " Includes tax 5.33"
         )
 
-    def test_of_an_earlier_release_shows_what_was_paid(self, checkout):
+    def test_shows_paid_prices_for_a_quote_from_an_earlier_release(self, checkout):
         checkout.pricing["quote"]["reference"] = {}
 
         assert table(checkout) == (
@@ -60,7 +60,7 @@ class TestTheCatalogue:
         )
 
 
-def test_a_merchants_own_prices_read_as_given():
+def test_merchant_prices_are_shown_unchanged():
     checkout = CheckoutSession(
         currency="usd",
         line_items=[{"quantity": 2, "unit_amount": 1000}],
@@ -80,7 +80,7 @@ class TestAnHttpStore:
         ("country", "flag", "includes_tax"),
         [("GB", None, True), ("US", True, True), ("US", None, False), ("GB", False, False)],
     )
-    def test_says_whether_prices_include_tax(self, country, flag, includes_tax):
+    def test_sets_whether_prices_include_tax(self, country, flag, includes_tax):
         assert table(checkout_of(http_quote(country, prices_include_tax=flag))) == (
             "9.99 × 3 = 29.97, Total 29.97, Includes tax 5.00"
             if includes_tax
@@ -88,7 +88,7 @@ class TestAnHttpStore:
         )
 
     @pytest.mark.slow
-    def test_states_its_rates_or_has_them_ignored(self):
+    def test_invalid_tax_lines_are_ignored(self):
         vat = {"name": "VAT", "rate": "20", "base": 2497, "amount": 500}
 
         assert http_quote(tax_lines=[vat]).tax_lines == (TaxLine(**vat),)

@@ -41,7 +41,7 @@ def test_processes_and_threads_share_one_limit(subject, amount):
     counters = [RateCounter("test"), RateCounter("test")]
     take = [partial(allowed, counter, subject, amount, tries=amount) for counter in counters * 4]
 
-    # One more round uses what a thread took from Redis after the others had finished.
+    # One more round uses the quota that a thread reserved after the others had finished.
     assert sum(at_once(*take)) + sum(call() for call in take[:2]) == amount
 
 
@@ -51,7 +51,7 @@ def test_one_round_trip_serves_a_hundred_requests(subject, calls):
     assert len(calls) == 10
 
 
-def test_repeated_refusals_need_no_redis(subject, calls):
+def test_repeated_rejections_need_no_redis(subject, calls):
     counter = RateCounter("test")
     assert allowed(counter, subject, 1, tries=2) == 1
     calls.clear()
@@ -60,9 +60,7 @@ def test_repeated_refusals_need_no_redis(subject, calls):
     assert not calls
 
 
-def test_a_reading_far_from_the_limit_is_reused_until_this_process_counts(
-    subject, calls, monkeypatch
-):
+def test_a_count_far_below_the_limit_is_cached_until_a_local_increment(subject, calls, monkeypatch):
     monkeypatch.setattr(rate_counters, "FRESH_FOR", HOUR)
     counter, limit = RateCounter("test"), Limit(150, HOUR)
     assert [counter.wait(subject, limit) for _ in range(3)] == [0, 0, 0]
@@ -77,8 +75,8 @@ def test_allows_again_after_the_wait(subject, redis_at, monkeypatch):  # noqa: F
     redis_at("redis://127.0.0.1:1/0")
     counter, limit, now = RateCounter("test"), Limit(1, HOUR), time.time()
 
-    def take_at(moment):
-        clock = SimpleNamespace(time=lambda: moment)
+    def take_at(timestamp):
+        clock = SimpleNamespace(time=lambda: timestamp)
         for module in ("orders.core.rate_counters", "limits.storage.memory"):
             monkeypatch.setattr(f"{module}.time", clock)
         return counter.take(subject, limit)

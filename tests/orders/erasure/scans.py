@@ -1,4 +1,4 @@
-"""Search every column of every table, and Redis, without knowing what they hold."""
+"""Search every column of every table, and Redis, for personal data."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def erase(merchant_id: str, *options: str) -> str:
 def everything() -> set[tuple[str, str]]:
     """Return each stored value as text, with the name of its column."""
     request_log.flush_and_wait()
-    found = set()
+    stored = set()
     with connection.cursor() as cursor:
         cursor.execute(COLUMNS)
         for table, columns, types in cursor.fetchall():
@@ -36,20 +36,20 @@ def everything() -> set[tuple[str, str]]:
             ]
             cursor.execute(f"SELECT {', '.join(texts)} FROM {table}")  # noqa: S608
             for row in cursor.fetchall():
-                found |= {(f"{table}.{c}", v) for c, v in zip(columns, row, strict=True) if v}
+                stored |= {(f"{table}.{c}", v) for c, v in zip(columns, row, strict=True) if v}
     names = list(redis_client().scan_iter(count=1000, _type="string"))
     for name, value in zip(names, redis_client().mget(names), strict=True):
-        place = "replay cache" if name.startswith(replay_cache.PREFIX) else "Redis"
-        found.add((place, (value or b"").decode(errors="replace")))
-    return found
+        location = "replay cache" if name.startswith(replay_cache.PREFIX) else "Redis"
+        stored.add((location, (value or b"").decode(errors="replace")))
+    return stored
 
 
-def holding(stored: set[tuple[str, str]], words: Iterable[str]) -> set[tuple[str, str]]:
-    """Return the values with one of the words, in any case. Search stores digits in reverse."""
-    wanted = {form.lower() for word in words for form in (word, word[::-1])}
+def holding(stored: set[tuple[str, str]], terms: Iterable[str]) -> set[tuple[str, str]]:
+    """Return the values with one of the terms, in any case. Search stores digits in reverse."""
+    variants = {form.lower() for word in terms for form in (word, word[::-1])}
     lowered = ((value, value[1].lower()) for value in stored)
-    return {value for value, text in lowered if any(word in text for word in wanted)}
+    return {value for value, text in lowered if any(word in text for word in variants)}
 
 
-def places(stored: set[tuple[str, str]], words: Iterable[str]) -> set[str]:
-    return {place for place, _ in holding(stored, words)}
+def places(stored: set[tuple[str, str]], terms: Iterable[str]) -> set[str]:
+    return {location for location, _ in holding(stored, terms)}

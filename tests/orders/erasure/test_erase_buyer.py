@@ -1,4 +1,4 @@
-"""Whom `erase_buyer` erases, when it refuses, and what it reports."""
+"""The `erase_buyer` command: selection, preconditions and output."""
 
 import secrets
 from datetime import timedelta
@@ -189,7 +189,7 @@ class TestRunning:
         assert not Mail.objects.filter(merchant=acme.id).exists()
 
 
-class TestRefusing:
+class TestPreconditions:
     def test_waits_for_an_unresolved_payment_even_with_force(self, acme, stripe, email):
         checkout_id, key = acme.checkout(buyer={"email": email}), new_key()
         stripe.fault("drop_after", account=acme.account, method="POST")
@@ -225,7 +225,9 @@ class TestRefusing:
         assert acme.order_action(authorised, "capture").json()["order"]["buyer"] == {}
 
     @pytest.mark.parametrize("shipping", [{"shipping_address": ADDRESS}, {}])
-    def test_needs_force_for_a_likely_duplicate_and_then_cannot_tell(self, acme, email, shipping):
+    def test_needs_force_for_a_likely_duplicate_and_makes_its_verdict_unknown(
+        self, acme, email, shipping
+    ):
         pair = [acme.bought(buyer={"email": email}, **shipping) for _ in range(2)]
         for order_id in pair:
             assert acme.order_action(order_id, "ship").status == 200
@@ -293,7 +295,7 @@ def test_the_triggers_allow_only_an_erasure_and_only_of_personal_fields(acme, st
     body = "UPDATE orders_merchantevent SET body = replace(body, %s, %s) WHERE id = %s"
     request = "UPDATE orders_operation SET handler_request = handler_request || %s WHERE id = %s"
 
-    def refused(*statement, erasing):
+    def is_rejected(*statement, erasing):
         def run():
             with connection.cursor() as cursor:
                 cursor.execute("SELECT set_config('sarvex.erasing', %s, true)", [erasing])
@@ -313,6 +315,6 @@ def test_the_triggers_allow_only_an_erasure_and_only_of_personal_fields(acme, st
         (request, '{"token": "pm_other"}', charge.id),
         (request, '{"buyer": {}}', unresolved),
     ]
-    assert [refused(*each, erasing="") for each in personal] == [True] * 3
-    assert [refused(*each, erasing="on") for each in personal] == [False] * 3
-    assert [refused(*each, erasing="on") for each in other] == [True] * 5
+    assert [is_rejected(*each, erasing="") for each in personal] == [True] * 3
+    assert [is_rejected(*each, erasing="on") for each in personal] == [False] * 3
+    assert [is_rejected(*each, erasing="on") for each in other] == [True] * 5

@@ -47,14 +47,14 @@ pytestmark = pytest.mark.slow
 
 EMAIL, NAME, PHONE = "zephyrine@quillfeather.example", "Zephyrine Quillfeather", "+15035550177123"
 STREET, CITY, POSTAL_CODE = "9 Wistfulbrook Row", "Yarrowmere", "97299-8642"
-WORDS = ["zephyrine", "quillfeather", "5035550177123", "wistfulbrook", "yarrowmere", "zq97xj"]
+TERMS = ["zephyrine", "quillfeather", "5035550177123", "wistfulbrook", "yarrowmere", "zq97xj"]
 # Only in an address that was replaced, in metadata and in free texts.
-WORDS += ["oldenmoor", "greenhouse"]
+TERMS += ["oldenmoor", "greenhouse"]
 BROWSER = {"REMOTE_ADDR": "203.0.113.177", "HTTP_USER_AGENT": "Marigoldfox/7"}
-WORDS += ["203.0.113.177", "marigoldfox"]
+TERMS += ["203.0.113.177", "marigoldfox"]
 BUYER = {"email": EMAIL, "name": NAME, "phone": PHONE}
-PLACE = {"city": CITY, "state": "OR", "postal_code": POSTAL_CODE, "country": "US"}
-ADDRESS = {"name": NAME, "line1": STREET, "line2": "Greenhouse", "phone": PHONE, **PLACE}
+LOCALITY = {"city": CITY, "state": "OR", "postal_code": POSTAL_CODE, "country": "US"}
+ADDRESS = {"name": NAME, "line1": STREET, "line2": "Greenhouse", "phone": PHONE, **LOCALITY}
 NAMES = {"first_name": "Zephyrine", "last_name": "Quillfeather"}
 CONTACT = {**NAMES, "email": EMAIL, "phone_number": PHONE}
 DIGITS = ['"last4": "4242"', '"last4":"4242"']  # as jsonb and as JSON
@@ -63,7 +63,7 @@ OMITTED = {"buyer", "provider_customers", "metadata"}  # optional fields, which 
 MONEY = ("id", "status", "currency", "amount_total", "amount_captured", "amount_refunded")
 
 
-def twice(send):
+def with_retry(send):
     """Send a request now, and return a function that retries it."""
     return send(), send
 
@@ -77,27 +77,31 @@ def buy_natively(shop, stripe):
         "metadata": {"merchant_order_id": "W-1047", "gift_note": "Leave it in the greenhouse"},
         "provider_customers": {"stripe": customer},
     }
-    sent = [twice(partial(shop.call, "POST", "/checkout", body, role="merchant", key=new_key()))]
+    sent = [
+        with_retry(partial(shop.call, "POST", "/checkout", body, role="merchant", key=new_key()))
+    ]
     checkout_id = sent[0][0].json()["id"]
-    sent.append(twice(partial(shop.complete, checkout_id, new_key(), card, buyer=BUYER)))
+    sent.append(with_retry(partial(shop.complete, checkout_id, new_key(), card, buyer=BUYER)))
     order_id = sent[1][0].json()["order_id"]
-    for verb, fields in (
+    for action, fields in (
         ("shipping", {"shipping_address": ADDRESS}),
         ("ship", {"carrier": "UPS"}),
         ("refund", {"amount": 500, "reason": "Zephyrine's greenhouse flooded"}),
     ):
-        sent.append(twice(partial(shop.order_action, order_id, verb, fields, key=new_key())))
+        sent.append(with_retry(partial(shop.order_action, order_id, action, fields, key=new_key())))
     return order_id, customer, sent
 
 
 def buy_with_acp(shop):
-    client, address = Acp(shop), {"name": NAME, "line_one": STREET, **PLACE}
+    client, address = Acp(shop), {"name": NAME, "line_one": STREET, **LOCALITY}
     details = {"name": NAME, "email": EMAIL, "phone_number": PHONE, "address": address}
     fields = {"buyer": CONTACT, "fulfillment_details": details, "metadata": {"for": {"who": NAME}}}
-    sent = [twice(partial(client.create, key=new_key(), **fields))]
+    sent = [with_retry(partial(client.create, key=new_key(), **fields))]
     session_id = sent[0][0].json()["id"]
     for card in (DECLINED, "pm_card_visa"):
-        sent.append(twice(partial(client.complete, session_id, card, key=new_key(), buyer=CONTACT)))
+        sent.append(
+            with_retry(partial(client.complete, session_id, card, key=new_key(), buyer=CONTACT))
+        )
     return sent
 
 
@@ -105,13 +109,13 @@ def buy_with_ucp(shop, platform_url, option):
     client = ucp.Ucp.of(shop, ucp.profile(webhook_url=platform_url))
     address = ucp.ADDRESS | NAMES | {"address_locality": CITY, "postal_code": POSTAL_CODE}
     first = ucp.cart(address=address | {"street_address": "1 Oldenmoor Road"}) | {"buyer": CONTACT}
-    sent = [twice(partial(client.create, first, key=new_key()))]
+    sent = [with_retry(partial(client.create, first, key=new_key()))]
     checkout_id = sent[0][0].json()["id"]
     cart = ucp.cart(address=address | {"street_address": STREET}, option=option)
     sent.append(
-        twice(partial(client.update, checkout_id, cart | {"buyer": CONTACT}, key=new_key()))
+        with_retry(partial(client.update, checkout_id, cart | {"buyer": CONTACT}, key=new_key()))
     )
-    sent.append(twice(partial(client.complete, checkout_id, key=new_key())))
+    sent.append(with_retry(partial(client.complete, checkout_id, key=new_key())))
     return sent
 
 
@@ -126,7 +130,7 @@ def buy_with_assistant(shop):
     assert assistant.pay_saved(assistant.cart(3, shipping_address=ADDRESS))["order_id"]
     assistant.cart(buyer={"email": "work@quillfeather.example"}, shipping_address=ADDRESS)
     mandate_id = assistant.connection.consents.get().mandate_id
-    return [twice(partial(change_mandate, shop, mandate_id, "suspend", key=new_key()))]
+    return [with_retry(partial(change_mandate, shop, mandate_id, "suspend", key=new_key()))]
 
 
 def write_notes(shop, order, other_checkout_id):
@@ -205,7 +209,7 @@ def test_erases_the_buyer_from_every_table_and_nothing_else(
         assert mcp.complete(cart_id, new_key())["status"] == "completed"
         abandoned_id = acme.checkout(buyer=BUYER, shipping_address=ADDRESS)
         sent.append(
-            twice(partial(acme.complete, acme.checkout(), new_key(), DECLINED, buyer=BUYER))
+            with_retry(partial(acme.complete, acme.checkout(), new_key(), DECLINED, buyer=BUYER))
         )
         assert [first.status for first, _ in sent].count(402) == 1
         for order in Order.objects.filter(status="confirmed").exclude(checkout=other_id):
@@ -217,13 +221,13 @@ def test_erases_the_buyer_from_every_table_and_nothing_else(
         # An event and an email that are still queued.
         assert acme.order_action(order_id, "refund", {"amount": 100}).status == 200
         manager.do(f"/orders/{order_id}/receipt", recipient=EMAIL)
-        words, before, money_before = [*WORDS, customer], everything(), money()
+        terms, before, money_before = [*TERMS, customer], everything(), money()
         charges, mails_sent = len(stripe.requests(account=acme.account)), len(mails.received)
 
         output = erase(acme.id, "--email", EMAIL, "--yes", "--force")  # likely duplicates
 
         after = everything()
-        assert places(before, words) >= {
+        assert places(before, terms) >= {
             "replay cache",
             "idempotency_idempotencyrecord.answer_body",
             "idempotency_outboxevent.payload",
@@ -243,11 +247,11 @@ def test_erases_the_buyer_from_every_table_and_nothing_else(
             "orders_webhookattempt.response_body",
             "orders_webhookdelivery.body",
         }
-        assert holding(after, words) == set()
+        assert holding(after, terms) == set()
         # Only the bystander's card keeps its digits.
         digits = places(before, DIGITS) - places(after, DIGITS)
         assert digits >= {"orders_consent.payment_method", "orders_merchantevent.body"}
-        assert not holding({("output", output)}, words)
+        assert not holding({("output", output)}, terms)
         assert holding(after, ["bystander"]) == holding(before, ["bystander"])
         assert money() == money_before
         assert acme.get(f"/checkout/{abandoned_id}").json()["status"] == "canceled"
@@ -256,7 +260,7 @@ def test_erases_the_buyer_from_every_table_and_nothing_else(
             again = retry()
             assert (again.status, again.replayed) == (first.status, True), again.content
             assert again.json().keys() >= first.json().keys() - OMITTED
-            assert not holding({("retry", again.content.decode())}, words)
+            assert not holding({("retry", again.content.decode())}, terms)
         assert len(stripe.requests(account=acme.account)) == charges
 
         received = len(shop.received)
@@ -265,7 +269,7 @@ def test_erases_the_buyer_from_every_table_and_nothing_else(
         events = [json.loads(each.body)["data"] for each in shop.received[received:]]
         assert {event["amount"] for event in events if "amount" in event} == {100, 200}
         assert not [mail for mail in mails.received[mails_sent:] if mail["To"] == EMAIL]
-        assert holding(everything(), words) == set()
+        assert holding(everything(), terms) == set()
 
     erased = acme.order(order_id)
     assert (erased["buyer"], erased["shipping_address"], erased["metadata"]) == (

@@ -119,7 +119,7 @@ def test_a_charge_drops_its_card_and_risk_data_when_it_ends(shop):
     assert places(everything(), [number]) == set()
 
 
-def test_an_unsent_charge_keeps_them_while_it_can_be_retried(shop):
+def test_an_unsent_charge_keeps_its_details_while_it_can_be_retried(shop):
     retried, abandoned, key, token = shop.checkout(), shop.checkout(), new_key(), card(shop)
     not_sent(shop, abandoned, token)
     not_sent(shop, retried, token, key=key)

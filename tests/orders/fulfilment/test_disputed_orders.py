@@ -16,7 +16,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
 def disputed_order(shop, stripe, amount, status="lost"):
-    """Return an order of 100.00 with a dispute that allows refunding any rest."""
+    """Return an order of 100.00 with a dispute that allows refunding the remainder."""
     order_id = shop.bought(shipping_amount=7000)
     dispute = stripe.dispute(payment_of(shop, order_id), amount=amount)
     shop.post_events(stripe)
@@ -25,9 +25,9 @@ def disputed_order(shop, stripe, amount, status="lost"):
     return order_id
 
 
-class TestRefundingTheUndisputedRest:
+class TestRefundingTheUndisputedAmount:
     @pytest.mark.fast
-    def test_is_limited_to_that_rest(self, acme, stripe):
+    def test_is_limited_to_the_undisputed_amount(self, acme, stripe):
         order_id = disputed_order(acme, stripe, 3000)
         assert events_of(acme, "order")[-1]["amount_refundable"] == 7000
 

@@ -15,19 +15,19 @@ from tests.vat_shop import units
 
 pytestmark = pytest.mark.slow
 MUGS = {"line_items": units(0, 2)}
-WAYS = ["declined", "pending", "bounced", "dashboard", "pending in the dashboard"]
+SCENARIOS = ["declined", "pending", "bounced", "dashboard", "pending in the dashboard"]
 
 
-def fail_refund(shop, stripe, way, meanwhile=lambda: None):
+def fail_refund(shop, stripe, scenario, meanwhile=lambda: None):
     """Buy beans and mugs, let the mugs' refund fail, and return the order's id."""
-    card = "pm_card_pendingRefund" if "pending" in way else "pm_card_visa"
+    card = "pm_card_pendingRefund" if "pending" in scenario else "pm_card_visa"
     order_id = shop.bought(card, **BEANS_AND_MUGS)
-    if way == "declined":
+    if scenario == "declined":
         shop.set_stripe_key(stripe.restricted_key(shop.account, without=["refunds:write"]))
         assert shop.order_action(order_id, "refund", MUGS).status == 502
         shop.set_stripe_key(shop.account)
         return order_id
-    if "dashboard" in way:
+    if "dashboard" in scenario:
         refund = shop.refund_in_dashboard(stripe, order_id, 1800)["id"]
         shop.deliver_events()
         assert shop.order_action(order_id, "assign", MUGS).status == 200
@@ -43,9 +43,9 @@ def parcels(shop, order_id):
     return [parcel["line_items"] for parcel in shop.order(order_id)["shipments"]]
 
 
-@pytest.mark.parametrize("way", WAYS)
-def test_the_beans_stay_in_the_queue_and_ship_in_a_batch(acme, stripe, way):
-    order_id, manager = fail_refund(acme, stripe, way), member_of(acme, "manager")
+@pytest.mark.parametrize("scenario", SCENARIOS)
+def test_the_beans_stay_in_the_queue_and_ship_in_a_batch(acme, stripe, scenario):
+    order_id, manager = fail_refund(acme, stripe, scenario), member_of(acme, "manager")
 
     for queue in ("to_ship", "refund_failed"):
         assert order_id in manager.see(f"/orders/?queue={queue}")
@@ -64,10 +64,10 @@ def test_the_beans_stay_in_the_queue_and_ship_in_a_batch(acme, stripe, way):
 def test_no_default_parcel_has_the_mugs(acme, stripe):
     order_id = fail_refund(acme, stripe, "declined")
 
-    beans, rest = (acme.order_action(order_id, "ship") for _ in range(2))
+    beans, remainder = (acme.order_action(order_id, "ship") for _ in range(2))
 
     assert parcels(acme, order_id) == [units(2)]
-    assert (codes(beans.json()), rest.status) == (["refund_failed"], 409)
+    assert (codes(beans.json()), remainder.status) == (["refund_failed"], 409)
     assert acme.order_action(order_id, "refund", MUGS).json()["order"]["status"] == "shipped"
 
 

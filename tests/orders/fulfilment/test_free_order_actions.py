@@ -19,7 +19,7 @@ class TestAFreeOrder:
         assert shop.order_action(order_id, "ship").json()["status"] == "shipped"
 
     @pytest.mark.parametrize(
-        ("verb", "body"),
+        ("action", "body"),
         [
             ("capture", {}),
             ("void", {}),
@@ -27,14 +27,14 @@ class TestAFreeOrder:
             ("refund", {"expected_amount_refunded": 0}),
         ],
     )
-    def test_has_no_payment_to_change(self, acme, stripe, verb, body):
+    def test_has_no_payment_to_change(self, acme, stripe, action, body):
         order_id = acme.bought(discount_amount=3500, capture="manual")
         requests = stripe.requests(account=acme.account)
 
-        response = acme.order_action(order_id, verb, body)
+        response = acme.order_action(order_id, action, body)
 
         assert response.status == 409
-        assert f"free, so there is no payment to {verb}" in response.json()["detail"]
+        assert f"free, so there is no payment to {action}" in response.json()["detail"]
         assert stripe.requests(account=acme.account) == requests
 
     @pytest.mark.parametrize("event_type", ["review.opened", "refund.created"])

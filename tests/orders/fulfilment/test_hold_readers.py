@@ -1,4 +1,4 @@
-"""The back office, the dispute mail and events follow the one list of shipping holds."""
+"""The back office, the dispute mail and events report the same shipping holds."""
 
 from dataclasses import replace
 
@@ -30,9 +30,9 @@ def test_the_back_office_status_names_any_hold(acme):
 def test_the_mail_about_an_inquiry_says_not_to_ship(acme, stripe):
     order = Order.objects.get(id=disputed_order(acme, stripe, 500, "warning_needs_response"))
 
-    letter = dispute_opened(order.external_movements.get(), order, status="inquiry")
+    mail = dispute_opened(order.external_movements.get(), order, status="inquiry")
 
-    assert "Do not ship this order. On hold: bank inquiry." in str(letter)
+    assert "Do not ship this order. On hold: bank inquiry." in str(mail)
 
 
 def test_a_dispute_of_an_unknown_amount_stops_the_api_whatever_its_text(acme):

@@ -25,9 +25,9 @@ def capture_in_dashboard(shop: Shop, stripe: SandboxControl, order_id: str) -> N
     client.v1.payment_intents.capture(shop.order(order_id)["payment"]["reference"])
 
 
-def queue_operation(shop: Shop, order_id: str, verb: str) -> dict[str, Any]:
+def queue_operation(shop: Shop, order_id: str, action: str) -> dict[str, Any]:
     """Request an operation asynchronously, and return it before a worker sends it."""
-    operation: dict[str, Any] = shop.order_action(order_id, verb, headers=ASYNC).json()
+    operation: dict[str, Any] = shop.order_action(order_id, action, headers=ASYNC).json()
     assert operation["status"] == "accepted"
     return operation
 
@@ -43,12 +43,12 @@ def cancel(shop: Shop, operation: dict[str, Any]) -> None:
 
 class TestDashboardCaptureWhileAnOperationIsQueued:
     @pytest.mark.fast
-    @pytest.mark.parametrize("verb", ["capture", "void"])
+    @pytest.mark.parametrize("action", ["capture", "void"])
     def test_is_synced_once_the_operation_is_cancelled(
-        self, acme: Shop, stripe: SandboxControl, verb: str
+        self, acme: Shop, stripe: SandboxControl, action: str
     ) -> None:
         order_id = acme.bought(capture="manual")
-        operation = queue_operation(acme, order_id, verb)
+        operation = queue_operation(acme, order_id, action)
         capture_in_dashboard(acme, stripe, order_id)
         acme.post_events(stripe, "payment_intent.succeeded")
         assert state(acme, order_id) == ("created", "authorized")
@@ -92,8 +92,8 @@ class TestOrderWithPendingRefund:
         stripe.fault("drop_after", account=acme.account, path="/v1/refunds", method="POST")
         assert acme.order_action(order_id, "refund").status == 202
 
-        refused = acme.order_action(order_id, "ship")
+        rejected = acme.order_action(order_id, "ship")
         shipped = acme.order_action(order_id, "ship", {"despite_refund": True})
 
-        assert (refused.status, refused.json()["code"]) == (409, "operation_in_progress")
+        assert (rejected.status, rejected.json()["code"]) == (409, "operation_in_progress")
         assert (shipped.status, shipped.json()["status"]) == (200, "shipped")

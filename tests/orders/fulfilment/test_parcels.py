@@ -41,11 +41,14 @@ class TestShip:
         order_id, key = buy_items(acme), new_key()
 
         first, retry = (ship(acme, order_id, 2, key=key, **UPS) for _ in range(2))
-        rest = acme.order_action(order_id, "ship", {"tracking_url": "https://post.example/é"})
+        remainder = acme.order_action(order_id, "ship", {"tracking_url": "https://post.example/é"})
 
         assert (first.json()["status"], retry.replayed) == ("confirmed", True)
-        assert (rest.json()["status"], contents(rest)) == ("shipped", [units(2), units(1, 1)])
-        links = [parcel["tracking_url"] for parcel in rest.json()["shipments"]]
+        assert (remainder.json()["status"], contents(remainder)) == (
+            "shipped",
+            [units(2), units(1, 1)],
+        )
+        links = [parcel["tracking_url"] for parcel in remainder.json()["shipments"]]
         assert links == [f"{UPS_LINK}1Z1", "https://post.example/%C3%A9"]
 
     @pytest.mark.slow
@@ -56,7 +59,7 @@ class TestShip:
 
         assert sorted(response.status for response in responses) == [200, 409, 409]
 
-    def test_rejects_what_does_not_fit_the_order(self, acme):
+    def test_rejects_invalid_line_items_and_tracking_urls(self, acme):
         order_id = buy_items(acme)
 
         for body, status in [
@@ -89,11 +92,14 @@ class TestShip:
 
         named, free = ship(acme, order_id, 3), acme.order_action(order_id, "ship", {})
         held = acme.order_action(order_id, "ship", {})
-        anyway = acme.order_action(order_id, "ship", {"despite_refund": True})
+        overridden = acme.order_action(order_id, "ship", {"despite_refund": True})
 
         assert {named.json()["code"], held.json()["code"]} == {"operation_in_progress"}
         assert free.json()["status"] == "confirmed"
-        assert (anyway.json()["status"], contents(anyway)) == ("shipped", [units(2, 1), units(1)])
+        assert (overridden.json()["status"], contents(overridden)) == (
+            "shipped",
+            [units(2, 1), units(1)],
+        )
 
     @pytest.mark.slow
     def test_a_download_does_not_keep_an_order_open(self, acme):

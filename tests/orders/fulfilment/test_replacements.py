@@ -153,10 +153,10 @@ def test_the_order_is_delivered_with_its_replacement(acme, is_lost):
 def test_a_user_sends_one_unit_again(acme, mails, client, is_staff):  # noqa: F811
     order_id = shipped_order(acme)
     new_mails(acme, mails)
-    person = staff_of("support") if is_staff else member_of(acme, "shipper")
-    page = person.see(f"/admin/purchases/{order_id}/" if is_staff else f"/orders/{order_id}")
+    user = staff_of("support") if is_staff else member_of(acme, "shipper")
+    page = user.see(f"/admin/purchases/{order_id}/" if is_staff else f"/orders/{order_id}")
     form, other_tab = (
-        person.opens(link(page, "Send again"), quantity_0="1", quantity_1="0") for _ in range(2)
+        user.opens(link(page, "Send again"), quantity_0="1", quantity_1="0") for _ in range(2)
     )
 
     for _ in range(2):
@@ -168,5 +168,5 @@ def test_a_user_sends_one_unit_again(acme, mails, client, is_staff):  # noqa: F8
     assert "Partly replaced by parcel 2" in page
     [mail] = new_mails(acme, mails)
     assert mail.startswith("[Test] A replacement for your order #1001 from Acme has shipped")
-    for text in (page, buyer_page(client, order_id), person.see(link(page, "Print packing slip"))):
+    for text in (page, buyer_page(client, order_id), user.see(link(page, "Print packing slip"))):
         assert "Replacement for parcel 1" in text

@@ -50,7 +50,7 @@ def overrides(shop, order_id):
     return [entry["handler_response"]["shipping_holds"] for entry in entries]
 
 
-def test_every_place_shows_a_pending_cancellation(acme):
+def test_a_pending_cancellation_is_shown_everywhere(acme):
     order_id, manager = acme.bought(**BEANS_AND_MUGS), member_of(acme, "manager")
     assert acme.order(order_id)["shipping_holds"] == []
 

@@ -1,4 +1,4 @@
-"""Save a card with a Stripe charge, charge it in the buyer's absence, and remove it."""
+"""Save a card with a Stripe charge, charge it off-session, and remove it."""
 
 from __future__ import annotations
 
@@ -92,7 +92,7 @@ def test_a_deleted_card_or_customer_is_a_decline_that_names_no_id(stripe_provide
     assert "missing" not in outcome.message
 
 
-def test_a_failed_request_or_an_unknown_id_does_not_show_a_card_to_be_gone(stripe_provider, stripe):
+def test_removal_fails_on_a_provider_error_or_an_unknown_id(stripe_provider, stripe):
     method = save(stripe_provider)
     stripe.fault(
         "error_before", account=stripe_provider.shop.account, path="/v1/payment_methods/*/detach"

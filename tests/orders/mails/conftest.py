@@ -1,4 +1,4 @@
-"""A mail server that Sarvex sends by."""
+"""A local SMTP server for the email tests."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def mails(monkeypatch: pytest.MonkeyPatch) -> Iterator[MailServer]:
             "SARVEX_URL": "https://sarvex.example.com",
         }.items():
             monkeypatch.setattr(settings, name, value)
-        deliver_due(at_most=timedelta(minutes=5), apart=True)  # what other tests have left queued
+        deliver_due(at_most=timedelta(minutes=5), apart=True)  # flush other tests' emails
         server.received.clear()
         server.has_received.clear()
         yield server

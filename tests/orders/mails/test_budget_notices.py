@@ -106,7 +106,7 @@ def test_an_erased_buyer_gets_nothing(acme, assistant, mails):
     assert not Mail.objects.filter(merchant=acme.id, kind__startswith="budget").exists()
 
 
-def test_a_second_assistants_grant_names_the_ended_budget_and_the_rest(acme, assistant, mails):
+def test_a_second_assistants_grant_names_the_ended_budget_and_the_balance(acme, assistant, mails):
     assistant.grant()
     assistant.pay_saved(assistant.cart(6))
     new_mails(acme, mails)

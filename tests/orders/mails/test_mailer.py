@@ -41,8 +41,8 @@ TEMPORARY = [
     (BODY, "554 Message rejected: Email address is not verified."),
     (BODY, "550 The from address does not match a verified Sender Identity."),
     (BODY, "554 5.2.2 mailbox full; STOREDRV.Submission.Exception:QuotaExceededException"),
-    *((step, QUOTA) for step in (MAIL, RCPT, DATA, BODY)),
-    *((step, DISCONNECTS) for step in (MAIL, RCPT, DATA)),
+    *((stage, QUOTA) for stage in (MAIL, RCPT, DATA, BODY)),
+    *((stage, DISCONNECTS) for stage in (MAIL, RCPT, DATA)),
 ]
 PERMANENT = [
     (RCPT, "550 5.1.1 <b@example.com>: User unknown in relay recipient table"),
@@ -100,17 +100,17 @@ def retry(shop):
     ],
     ids=["temporary", "permanent", "unknown"],
 )
-def test_retries_only_what_was_not_sent_and_can_be(acme, mails, replies, expected):
+def test_retries_only_temporary_failures(acme, mails, replies, expected):
     results = {}
-    for step, reply in replies:
+    for stage, reply in replies:
         rows = queue(acme)
-        setattr(mails, step, reply)
+        setattr(mails, stage, reply)
         run_mailer()
         first = rows.get()
-        setattr(mails, step, ACCEPTS)
+        setattr(mails, stage, ACCEPTS)
         mails.received.clear()
         retry(acme)
-        results[step, reply] = (first.status, rows.get().status, len(mails.received))
+        results[stage, reply] = (first.status, rows.get().status, len(mails.received))
 
     assert results == dict.fromkeys(replies, expected)
     assert not Mail.objects.filter(merchant=acme.id, error__contains="@").exists()

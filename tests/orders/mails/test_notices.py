@@ -21,11 +21,11 @@ from tests.shop import Shop
 pytestmark = pytest.mark.slow
 
 
-def add_email(person: Person) -> str:
+def add_email(user: Person) -> str:
     """Give a user a unique email address, and return it."""
-    address = f"{person.username}@example.com"
-    User.objects.filter(username=person.username).update(email=address)
-    return address
+    email = f"{user.username}@example.com"
+    User.objects.filter(username=user.username).update(email=email)
+    return email
 
 
 def received(mails: MailServer, recipient: str) -> list[str]:
@@ -39,15 +39,15 @@ def received(mails: MailServer, recipient: str) -> list[str]:
 class TestARequestedRefund:
     def test_notifies_only_approvers(self, acme: Shop, mails: MailServer) -> None:
         support, finance, auditor = (staff_of(group) for group in ("support", "finance", "auditor"))
-        addresses = [add_email(person) for person in (support, finance, auditor)]
+        emails = [add_email(user) for user in (support, finance, auditor)]
 
         request = refund_request_by(support, order_of(acme))
 
-        [mail] = received(mails, addresses[1])
+        [mail] = received(mails, emails[1])
         assert mail.startswith("[Test] Refund of 35.00 USD needs approval")
         assert "Reason: Never arrived" in mail
         assert f"https://sarvex.example.com/admin/orders/refundrequest/{request.id}/" in mail
-        assert not received(mails, addresses[0]) + received(mails, addresses[2])
+        assert not received(mails, emails[0]) + received(mails, emails[2])
 
     @pytest.mark.parametrize(
         ("action", "fields", "expected"),
@@ -60,24 +60,24 @@ class TestARequestedRefund:
         self, acme: Shop, mails: MailServer, action: str, fields: dict[str, str], expected: str
     ) -> None:
         support, finance = staff_of("support"), staff_of("finance")
-        address = add_email(support)
+        email = add_email(support)
         request = refund_request_by(support, order_of(acme))
 
         finance.do(decision_path(request, action), **fields)
 
-        [mail] = received(mails, address)
+        [mail] = received(mails, email)
         assert expected in mail
         assert finance.username in mail
 
     def test_withdrawal_does_not_notify_the_requester(self, acme: Shop, mails: MailServer) -> None:
         support = staff_of("support")
-        address = add_email(support)
+        email = add_email(support)
 
         support.do(
             decision_path(refund_request_by(support, order_of(acme)), "refuse"), note="A mistake"
         )
 
-        assert received(mails, address) == []
+        assert received(mails, email) == []
 
     def test_queues_no_email_without_a_mail_server(self, acme: Shop) -> None:
         add_email(staff_of("finance"))

@@ -40,20 +40,20 @@ def order(request, acme, mails):
     return order_after(acme, *ROUTES[request.param])
 
 
-def test_one_email_names_them(acme, mails, order):
+def test_one_email_lists_the_removed_items(acme, mails, order):
     [mail] = [mail for mail in new_mails(acme, mails) if "will not be sent" in mail]
 
     assert "1 × The tee" in mail
     assert "mug" not in mail
 
 
-def test_the_buyers_page_names_them(acme, order):
+def test_the_buyers_page_lists_the_removed_items(acme, order):
     tab = Tab(acme, order.checkout_id)
 
     assert "Will not be sent: 1 × The tee" in tab.send("GET", tab.link).content.decode()
 
 
-def test_ucp_and_acp_name_them(order):
+def test_ucp_and_acp_list_the_removed_items(order):
     in_ucp, in_acp = render(order)
 
     for document in (in_ucp, in_acp):
@@ -70,7 +70,7 @@ def test_goodwill_sends_no_such_email(acme, mails):
     assert not [mail for mail in new_mails(acme, mails) if "will not be sent" in mail]
 
 
-def test_mcp_names_them(acme, order):
+def test_mcp_lists_the_removed_items(acme, order):
     result = Mcp(acme).call("get_order", order_id=order.id)
 
     assert "Will not be sent: 1 × The tee." in str(result)

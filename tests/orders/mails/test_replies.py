@@ -1,4 +1,4 @@
-"""Servers often delay their verdict on the client until it has named a recipient."""
+"""SMTP servers often delay rejecting a client until its RCPT command."""
 
 import pytest
 

@@ -2,19 +2,19 @@
 
 import pytest
 
-from tests.orders.fulfilment.test_failed_refunds import WAYS, fail_refund
+from tests.orders.fulfilment.test_failed_refunds import SCENARIOS, fail_refund
 from tests.orders.mails.test_buyer_updates import new_mails
 
 pytestmark = pytest.mark.slow
 
 
-@pytest.mark.parametrize("way", WAYS)
-def test_only_a_refund_that_was_announced_is_corrected(acme, stripe, mails, way):
-    fail_refund(acme, stripe, way, meanwhile=lambda: new_mails(acme, mails))
+@pytest.mark.parametrize("scenario", SCENARIOS)
+def test_only_a_refund_that_was_announced_is_corrected(acme, stripe, mails, scenario):
+    fail_refund(acme, stripe, scenario, meanwhile=lambda: new_mails(acme, mails))
 
     notices = [mail for mail in new_mails(acme, mails) if "Refund of" in mail]
 
-    assert len(notices) == (way in ("bounced", "dashboard"))
+    assert len(notices) == (scenario in ("bounced", "dashboard"))
     assert all("Refund of 18.00 USD failed for your order" in mail for mail in notices)
 
 

@@ -1,4 +1,4 @@
-"""The mail switches and the seller's details, at each place that sets them."""
+"""Email settings and seller details, in the merchant UI, the command and the back office."""
 
 import pytest
 
@@ -16,7 +16,7 @@ def stored(shop):
     return Merchant.objects.values_list(*fields).get(id=shop.id)
 
 
-def test_a_manager_sets_them_and_a_viewer_reads_them(acme):
+def test_a_manager_changes_the_settings_and_a_viewer_reads_them(acme):
     manager, viewer = member_of(acme, "manager"), member_of(acme, "viewer")
     seller = {"seller_address": ADDRESS.replace("\n", "\r\n"), "tax_number": "GB 123"}
     switches = {"buyer_updates": "off", "new_order_emails": "on"}
@@ -32,7 +32,7 @@ def test_a_manager_sets_them_and_a_viewer_reads_them(acme):
     assert "Acme &lt;Ltd&gt;<br>1 High Street" in viewer.see("/orders/settings")
 
 
-def test_the_command_sets_and_removes_them(acme):
+def test_the_command_sets_and_clears_the_settings(acme):
     options = ("--buyer-updates=off", "--new-order-emails=on", "--tax-number=GB 123")
     run_set_merchant(acme.id, *options, f"--seller-address={ADDRESS}")
     assert "single line" in run_set_merchant(acme.id, "--tax-number=1\n2")
@@ -43,7 +43,7 @@ def test_the_command_sets_and_removes_them(acme):
     assert stored(acme) == (True, True, "", "")
 
 
-def test_staff_set_them_in_the_back_office(acme):
+def test_staff_change_the_settings_in_the_back_office(acme):
     support, page = staff_of("support"), f"/admin/orders/merchant/{acme.id}"
 
     switches = {"receipts": "automatic", "buyer_updates": "off", "new_order_emails": "off"}

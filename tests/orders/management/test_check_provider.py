@@ -51,14 +51,14 @@ def provider(request, stripe, monkeypatch):
     variant = VARIANTS[request.param]
     provider = Provider(open_shop_at(variant), variant)
     provider.shop.set_capture_mode("manual")
-    pauses = []
+    delays = []
 
     def sleep(seconds):
-        pauses.append(seconds)
+        delays.append(seconds)
         provider.deliver_events()
 
     monkeypatch.setattr(attempts, "sleep", sleep)
-    monkeypatch.setattr(attempts, "monotonic", lambda: sum(pauses))
+    monkeypatch.setattr(attempts, "monotonic", lambda: sum(delays))
     return provider
 
 
@@ -83,7 +83,7 @@ class TestEveryProvider:
         shop.catch_up()
         provider.complete_lists()
         counts = Comparison()
-        differences = reconcile_provider(
+        discrepancies = reconcile_provider(
             merchant=Merchant.objects.get(id=shop.id),
             handler=shop.handler,
             begin=now - timedelta(minutes=5),
@@ -91,14 +91,16 @@ class TestEveryProvider:
             actor="system:test",
             counts=counts,
         )
-        assert list(differences) == []
+        assert list(discrepancies) == []
         assert counts.read >= 1
         assert not OrphanCharge.objects.filter(merchant=shop.id).exists()
         assert not Operation.objects.filter(merchant=shop.id).exists()
         assert not ProviderEvent.objects.filter(merchant=shop.id, processed_at=None).exists()
 
     def test_reports_a_decline_and_goes_on_with_the_second_token(self, provider):
-        tokens = [provider.shop.token(how, amount=1000) for how in ("decline", "succeed")]
+        tokens = [
+            provider.shop.token(behaviour, amount=1000) for behaviour in ("decline", "succeed")
+        ]
 
         run = check(provider.shop, *(f"--token={token}" for token in tokens))
 
@@ -161,7 +163,7 @@ def test_fails_if_a_replay_charges_again(acme, stripe):
     assert "second payment" in run.output
 
 
-def test_says_what_to_pass_if_it_has_no_tokens(acme, monkeypatch):
+def test_explains_the_token_option_if_it_has_no_tokens(acme, monkeypatch):
     monkeypatch.setattr(
         StripeHandler, "capabilities", replace(StripeHandler.capabilities, test_token="")
     )

@@ -14,7 +14,7 @@ pytestmark = pytest.mark.slow
 
 class TestCreate:
     @pytest.mark.fast
-    def test_returns_the_terms_and_what_is_left(self, acme):
+    def test_returns_the_terms_and_the_remaining_amount(self, acme):
         terms = {"max_per_day": 5000, "max_total": 9000, "skus": ["TEE-M"], "handlers": ["stripe"]}
 
         response = post_mandate(acme, expires_at="2099-01-01T01:00:00+01:00", **terms)

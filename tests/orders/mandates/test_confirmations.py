@@ -1,4 +1,4 @@
-"""A person approves one exact request, once."""
+"""A confirmation intent lets a user approve one exact request, once."""
 
 from collections import Counter
 from datetime import timedelta
@@ -72,7 +72,7 @@ class TestCreateIntent:
         assert intent["approval_url"].startswith("http://testserver/orders/")
 
     @pytest.mark.fast
-    def test_rejects_what_the_action_would_reject(self, acme, rival):
+    def test_validates_the_actions_input(self, acme, rival):
         own, foreign = new_mandate(acme), new_mandate(rival)
         card, for_tees = {"mandate": own, "cardholder": "ich_1"}, new_mandate(acme, skus=["TEE-M"])
         cases = [
@@ -115,7 +115,7 @@ class TestCreateIntent:
 
 class TestDecision:
     @pytest.mark.fast
-    def test_needs_a_person_of_that_merchant(self, acme, rival):
+    def test_requires_a_user_of_the_merchant(self, acme, rival):
         intent_id = new_intent(acme, "create_mandate", body=TERMS)
 
         for actor in ("merchant:default", "agent:anna@pages", "system:command"):
@@ -152,7 +152,7 @@ class TestDecision:
         assert read_intent(acme, intent_id)["status"] == "expired"
 
     @pytest.mark.fast
-    def test_withdraws_an_unused_approval_for_good(self, shop):
+    def test_withdraws_an_unused_approval_permanently(self, shop):
         header = approved(shop, "create_mandate", body=TERMS)
 
         for _ in range(2):

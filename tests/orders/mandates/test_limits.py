@@ -36,11 +36,13 @@ def set_clock(monkeypatch):
     """Set the time that the database reports to accept, with locks or without."""
     statement, unlocked = claims._CLAIM, unlocked_checkout._READ_WITH_MANDATE
 
-    def set_to(moment):
+    def set_to(timestamp):
         fixed = statement.replace("SELECT true, statement_timestamp()", "SELECT true, {}")
         fixed = fixed.replace("SELECT false, statement_timestamp()", "SELECT false, {}")
-        monkeypatch.setattr(claims, "_CLAIM", fixed.replace("e, {}", f"e, '{moment}'::timestamptz"))
-        fixed = unlocked.replace("statement_timestamp()", f"'{moment}'::timestamptz")
+        monkeypatch.setattr(
+            claims, "_CLAIM", fixed.replace("e, {}", f"e, '{timestamp}'::timestamptz")
+        )
+        fixed = unlocked.replace("statement_timestamp()", f"'{timestamp}'::timestamptz")
         monkeypatch.setattr(unlocked_checkout, "_READ_WITH_MANDATE", fixed)
 
     return set_to
@@ -82,7 +84,7 @@ class TestLimits:
         assert read_mandate(acme, mandate).items() >= {"status": "exhausted", "left": 0}.items()
 
     @pytest.mark.fast
-    def test_count_a_purchase_that_overtakes_the_last_one(self, acme, race):
+    def test_count_a_concurrent_purchase(self, acme, race):
         mandate = new_mandate(acme, max_purchases=1)
         results = race(accept, lambda _: purchase(acme, mandate))
 
@@ -150,15 +152,15 @@ class TestPeriods:
         start, end = (datetime.fromisoformat(day).replace(tzinfo=UTC) for day in (start, end))
         instant, responses = timedelta(microseconds=1), []
 
-        for moment in (start - instant, start, end - instant, end):
-            set_clock(moment)
+        for timestamp in (start - instant, start, end - instant, end):
+            set_clock(timestamp)
             responses.append(purchase(acme, mandate))
 
         assert [response.status for response in responses] == [200, 200, 409, 200]
         assert datetime.fromisoformat(responses[2].json()["resets_at"]) == end
 
     @pytest.mark.fast
-    def test_hold_on_a_local_evening_when_another_purchase_overtakes(self, acme, set_clock, race):
+    def test_use_the_local_day_for_a_concurrent_purchase(self, acme, set_clock, race):
         mandate = new_mandate(acme, max_per_day=5000, time_zone="America/Los_Angeles")
         set_clock(datetime(2027, 3, 2, 4, tzinfo=UTC))  # still 1 March there
         results = race(accept, lambda _: purchase(acme, mandate))
@@ -188,8 +190,8 @@ class TestPeriods:
         end, instant, codes = start + timedelta(hours=1), timedelta(microseconds=1), []
         mandate = new_mandate(acme, not_before=start.isoformat(), expires_at=end.isoformat())
 
-        for moment in (start - instant, start, end - instant, end):
-            set_clock(moment)
+        for timestamp in (start - instant, start, end - instant, end):
+            set_clock(timestamp)
             codes.append(purchase(acme, mandate).json().get("code"))
 
         assert codes == ["mandate_not_started", None, None, "mandate_expired"]

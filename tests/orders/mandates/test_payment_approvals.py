@@ -69,7 +69,7 @@ def complete(acme, mandate, cart):
 
 
 class TestPayout:
-    def test_asks_once_and_pays_once_under_concurrent_retries(self, acme, payee, mails):
+    def test_requests_one_approval_and_pays_once_under_concurrent_retries(self, acme, payee, mails):
         manager = member_of(acme, "manager")
         email = add_email(manager)
         retries = [partial(payee.pay, "<b>7", key=f"k{index % 3}") for index in range(6)]

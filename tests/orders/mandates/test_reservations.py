@@ -1,4 +1,4 @@
-"""A reservation follows its operation's money."""
+"""Mandate reservations through charges, captures, voids and refunds."""
 
 from functools import partial
 
@@ -51,7 +51,7 @@ class TestAuthorisation:
         ("action", "body", "spent"),
         [("capture", {}, 3500), ("capture", {"amount": 1200}, 1200), ("void", {}, 0)],
     )
-    def test_is_held_until(self, acme, action, body, spent):
+    def test_is_held_until_capture_or_void(self, acme, action, body, spent):
         mandate = new_mandate(acme)
         order = purchase(acme, mandate, capture="manual").json()["order_id"]
         assert spent_and_held(acme, mandate) == (0, 3500)
@@ -81,7 +81,7 @@ class TestAuthorisation:
 class TestRefund:
     @pytest.mark.fast
     @pytest.mark.parametrize(("restores", "spent"), [(False, 3500), (True, 2000)])
-    def test_restores_only_if_the_mandate_says_so(self, acme, stripe, restores, spent):
+    def test_restores_the_limit_only_with_refunds_restore(self, acme, stripe, restores, spent):
         mandate = new_mandate(acme, refunds_restore=restores)
         order = purchase(acme, mandate).json()["order_id"]
 
@@ -105,8 +105,10 @@ class TestRefund:
 def late_charge(shop, stripe, mandate, meanwhile, *, in_header=False, **fields):
     """Return the retry of a charge that Stripe made after it was recorded as not sent."""
     key = new_key()
-    naming = {"headers": {"Sarvex-Mandate": mandate}} if in_header else {"mandate": mandate}
-    retry = partial(shop.complete, shop.checkout(**fields), key, **naming)
+    mandate_options = (
+        {"headers": {"Sarvex-Mandate": mandate}} if in_header else {"mandate": mandate}
+    )
+    retry = partial(shop.complete, shop.checkout(**fields), key, **mandate_options)
     stripe.gate(key, times=1, account=shop.account, method="POST")
     with Threads(1) as pool:
         sent = pool.submit(retry)
@@ -120,7 +122,7 @@ def late_charge(shop, stripe, mandate, meanwhile, *, in_header=False, **fields):
     return key, retry
 
 
-class TestLateMoney:
+class TestLateCharge:
     @pytest.mark.parametrize("finder", ["retry", "worker"])
     def test_counts_once_above_the_limit_of_a_revoked_mandate(self, acme, stripe, finder):
         mandate = new_mandate(acme, max_total=3500)

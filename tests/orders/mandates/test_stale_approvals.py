@@ -1,4 +1,4 @@
-"""An approval does not outlive the stop that it was given for, but a creation's retry keeps it."""
+"""A later suspension or freeze invalidates an approval. A retried creation keeps its approval."""
 
 from datetime import timedelta
 from functools import partial

@@ -30,7 +30,7 @@ def listed(report):
 
 @pytest.mark.parametrize(("action", "status"), [("suspend", "suspended"), ("revoke", "revoked")])
 class TestStop:
-    def test_cancels_what_is_queued_and_lists_the_rest(self, acme, stripe, action, status):
+    def test_cancels_queued_operations_and_lists_the_others(self, acme, stripe, action, status):
         mandate = new_mandate(acme)
         purchase(acme, mandate, pm="pm_card_visa_chargeDeclined")
         purchase(acme, mandate)
@@ -172,7 +172,7 @@ class TestWorker:
 
 class TestRevocationRace:
     @pytest.mark.timeout(300)
-    def test_either_cancels_or_counts_and_says_which(self, acme, stripe, monkeypatch):
+    def test_reports_whether_the_payment_was_cancelled_or_counted(self, acme, stripe, monkeypatch):
         barrier, racer, lock, outcomes = Barrier(2), local(), locks.mandate, Counter()
 
         def lock_together(**ids):

@@ -174,7 +174,7 @@ def test_test_orders_use_no_stock_or_budget_once_the_merchant_is_live(acme, acti
     assert (stock_of(acme), spent_and_held(acme, mandate)) == ((10, 0), (0, 0))
 
 
-def test_a_count_entered_after_the_test_orders_stands(acme):
+def test_a_stock_count_entered_after_the_test_orders_is_kept(acme):
     mug, _, _ = (add_product(acme, sku) for sku in ("MUG", "CUP", "JUG"))
     acme.complete(open_cart(acme, items(MUG=2, CUP=2, JUG=2)), new_key())
     by = {"actor": "system:test", "now": timezone.now()}

@@ -1,4 +1,4 @@
-"""The commands that set a Stripe key report what it cannot do."""
+"""The commands that set a Stripe key report its missing permissions."""
 
 from __future__ import annotations
 

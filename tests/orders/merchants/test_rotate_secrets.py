@@ -63,8 +63,8 @@ class TestANewSecretKey:
         with monkeypatch.context() as before:
             before.setattr(settings, "SECRET_KEY", old_key)
             order_id = acme.bought()
-            person = member_of(acme, "manager")
-            manager, refund = person.client, person.opens(f"/orders/{order_id}/refund")
+            user = member_of(acme, "manager")
+            manager, refund = user.client, user.opens(f"/orders/{order_id}/refund")
             form = {"role": "agent", "name": "bot", "intent": "a" * 32, **CONFIRMED}
             [shown] = API_KEY.findall(manager.post("/orders/keys/new", form).content.decode())
 

@@ -186,7 +186,7 @@ class TestRemove:
 
 
 class TestAnAccountWithSpending:
-    def test_warns_of_what_a_switch_leaves_behind(self, acme, rival, monkeypatch):
+    def test_a_switch_warns_of_open_cards_payouts_and_beneficiaries(self, acme, rival, monkeypatch):
         new_card(acme)
         new_card(acme).post("close")
         payee = new_payee(acme)
@@ -198,11 +198,11 @@ class TestAnAccountWithSpending:
 
         with pytest.raises(CommandError, match="nothing was changed"):
             call_command("set_merchant", acme.id, "--stripe-secret-key", stdout=output)
-        refused = run(acme, {"secret_key": rival.account})
+        rejected = run(acme, {"secret_key": rival.account})
         forced = run(acme, {"secret_key": rival.account}, "--yes")
 
-        assert "Nothing was changed" in refused
-        for text in (output.getvalue(), refused, forced):
+        assert "Nothing was changed" in rejected
+        for text in (output.getvalue(), rejected, forced):
             assert "Open cards (1)" in text
             assert "Unfinished payouts (1)" in text
             assert "current account (1)" in text

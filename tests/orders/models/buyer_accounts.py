@@ -1,4 +1,4 @@
-"""Ways to break the rules of buyers, their assistants and their consents."""
+"""Violations of the constraints on buyers, their assistants and their consents."""
 
 from django.utils import timezone
 

@@ -1,4 +1,4 @@
-"""Ways to break the rules of cards and their spending."""
+"""Violations of the constraints on cards and their spending."""
 
 from orders.models import Card, CardAuthorization, CardTransaction
 from tests.audit.rules import Violation

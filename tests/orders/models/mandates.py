@@ -1,4 +1,4 @@
-"""Ways to break the rules of mandates, reservations, confirmations and operation subjects."""
+"""Violations of the constraints on mandates, reservations, confirmations and operation subjects."""
 
 from datetime import timedelta
 from functools import partial
@@ -144,9 +144,9 @@ VIOLATIONS = [
         partial(operation_on, "card", type="charge", amount=1),
     ),
     *(
-        Violation(f"{subject}_operations_have_their_subject", how, breaks)
+        Violation(f"{subject}_operations_have_their_subject", label, violate)
         for subject in ("card", "beneficiary", "payout")
-        for how, breaks in {
+        for label, violate in {
             "no subject": partial(operation_on, subject, **{subject: None}),
             "a second subject": partial(with_a_checkout, subject),
         }.items()

@@ -1,4 +1,4 @@
-"""Every way to break the rules of offline refunds."""
+"""Violations of the constraints on offline refunds."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Ways to break the rules of beneficiaries and payouts."""
+"""Violations of the constraints on beneficiaries and payouts."""
 
 from functools import partial
 

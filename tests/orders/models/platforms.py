@@ -1,4 +1,4 @@
-"""Ways to break the rules of agent settings, platforms and signing keys."""
+"""Violations of the constraints on agent settings, platforms and signing keys."""
 
 from django.utils import timezone
 
@@ -10,12 +10,12 @@ URL = "https://platform.example/profile.json"
 
 
 def two(model, second=None, **fields):
-    def breaks():
+    def violate():
         row = {"merchant": a_merchant(), **fields}
         model.objects.create(**row)
         model.objects.create(**row | (second() if second else {}))
 
-    return breaks
+    return violate
 
 
 VIOLATIONS = [

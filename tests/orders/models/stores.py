@@ -1,4 +1,4 @@
-"""Ways to break the rules of stores, stock holds and store-priced checkouts."""
+"""Violations of the constraints on stores, stock holds and store-priced checkouts."""
 
 from orders.models import CheckoutSession, StockHold, Store, StoreOrder
 from tests.audit.rules import Violation
@@ -19,12 +19,12 @@ def held_twice():
 
 
 def changed(*, status="open", pricing=None, version=1):
-    def breaks():
+    def violate():
         rows = CheckoutSession.objects.filter(id=a_checkout(pricing=pricing).id)
         rows.update(status=status)
         rows.update(line_items=[{"sku": "OTHER"}], version=version)
 
-    return breaks
+    return violate
 
 
 BY_STORE = {"store_id": None}

@@ -13,7 +13,7 @@ from tests.buyer import ADDRESS as HOME
 from tests.buyer_accounts import a_buyer, sign_in
 from tests.order_requests import OFFICE, ask_for_address, current, decide, requested
 from tests.orders.erasure.scans import erase, everything, places
-from tests.orders.order_requests.test_pages import link_of, requests_of, step
+from tests.orders.order_requests.test_pages import decision_path, link_of, requests_of
 from tests.people import filled_in, member_of
 from tests.protocols.models import StrictModel
 from tests.vat_shop import ADDRESS, BUYER, buy_items
@@ -115,11 +115,11 @@ def test_a_confirmation_is_for_one_address(acme):
 
 def test_address_requests_never_block_a_cancellation(acme):
     order_id = buy_items(acme)
-    replies = [ask_for_address(acme, order_id, line1=f"{n} Quay") for n in range(6)]
-    assert [reply.status for reply in replies] == [201] * 5 + [409]
+    responses = [ask_for_address(acme, order_id, line1=f"{n} Quay") for n in range(6)]
+    assert [response.status for response in responses] == [201] * 5 + [409]
 
     assert decide(acme, requested(acme, order_id), "accept").json()["amount"] == 5492
-    assert current(acme, replies[4].json())["status"] == "closed"
+    assert current(acme, responses[4].json())["status"] == "closed"
 
 
 def test_the_address_must_be_usable_and_in_time(acme):
@@ -146,7 +146,7 @@ def test_without_email_the_merchant_asks_the_buyer_and_corrects_the_order(acme):
 
     acme.order_action(order_id, "shipping", {"shipping_address": ADDRESS | OFFICE})
 
-    assert "has the new address" in shipper.do(step(request, "accept"))
+    assert "has the new address" in shipper.do(decision_path(request, "accept"))
 
 
 @pytest.mark.usefixtures("alone")

@@ -27,14 +27,14 @@ def fail_next_refund(shop, stripe, action="rate_limited"):
 def test_a_cancellation_is_made_once_and_refunded_once(acme, stripe):
     order_id, key = buy_items(acme), new_key()
 
-    replies = at_once(*(partial(send_request, acme, order_id, key=k) for k in (key, key, "")))
+    responses = at_once(*(partial(send_request, acme, order_id, key=k) for k in (key, key, "")))
 
-    [request] = {reply.json()["id"]: reply.json() for reply in replies}.values()
+    [request] = {response.json()["id"]: response.json() for response in responses}.values()
     assert (request["status"], stripe.summary(acme.account).refunds) == ("pending", 0)
 
     accepted = at_once(*[partial(decide, acme, request, "accept")] * 3)
 
-    assert {(reply.status, reply.json()["amount"]) for reply in accepted} == {(200, 5492)}
+    assert {(response.status, response.json()["amount"]) for response in accepted} == {(200, 5492)}
     assert (stripe.summary(acme.account).refunds, stock_of(acme)) == (1, (10, 0))
     assert result_of(acme, request) == ("accepted", "succeeded")
     assert decide(acme, request, "decline").status == 409
@@ -108,9 +108,9 @@ def test_an_accepted_cancellation_stops_shipping_although_its_refund_failed(acme
     fail_next_refund(acme, stripe)
     decide(acme, request, "accept")
 
-    refused = acme.order_action(request["order_id"], "ship")
+    rejected = acme.order_action(request["order_id"], "ship")
 
-    assert (refused.status, refused.json().get("code")) == (409, "invalid_transition")
+    assert (rejected.status, rejected.json().get("code")) == (409, "invalid_transition")
     assert (
         acme.order_action(request["order_id"], "ship", {"despite_cancellation": True}).status == 200
     )
@@ -134,14 +134,18 @@ def test_a_pending_unknown_or_failed_refund_is_never_called_refunded(acme, strip
     reference = decide(acme, slow, "accept").json()["reference"]
     fail_next_refund(acme, stripe, "drop_before")
     assert decide(acme, lost, "accept").status == 202
-    seen = [current(acme, slow), current(acme, lost)]
+    snapshots = [current(acme, slow), current(acme, lost)]
 
     stripe.end_refund(reference, "failed", failure_reason="lost_or_stolen_card")
     acme.post_events(stripe, "refund.failed")
-    seen.append(current(acme, slow))
+    snapshots.append(current(acme, slow))
 
-    assert [row["payment_action"]["status"] for row in seen] == ["pending", "pending", "failed"]
-    assert not any("refunded" in row["status_message"] for row in seen)
+    assert [row["payment_action"]["status"] for row in snapshots] == [
+        "pending",
+        "pending",
+        "failed",
+    ]
+    assert not any("refunded" in row["status_message"] for row in snapshots)
 
 
 def test_units_that_were_refunded_since_are_not_refunded_again(acme):
@@ -152,7 +156,7 @@ def test_units_that_were_refunded_since_are_not_refunded_again(acme):
     assert decide(acme, request, "accept").json()["amount"] == 999
 
 
-def test_cancelling_a_partly_shipped_order_refunds_the_rest(acme):
+def test_cancelling_a_partly_shipped_order_refunds_the_unshipped_items(acme):
     order_id = buy_items(acme)
     request = requested(acme, order_id)
     assert acme.order_action(order_id, "ship", {"line_items": units(3)}).status == 200
@@ -163,7 +167,7 @@ def test_cancelling_a_partly_shipped_order_refunds_the_rest(acme):
 
 
 @pytest.mark.slow
-def test_an_overtaken_request_closes_and_blocks_no_other(acme, stripe):
+def test_an_obsolete_request_closes_and_blocks_no_other(acme, stripe):
     shipped, refunded, disputed = (requested(acme, acme.bought()) for _ in range(3))
     acme.order_action(shipped["order_id"], "ship")
     acme.order_action(refunded["order_id"], "refund")

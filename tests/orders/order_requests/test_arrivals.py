@@ -23,9 +23,9 @@ def test_only_the_units_that_arrive_are_refunded_and_only_once(acme, stripe):
     assert (stripe.summary(acme.account).refunds, stock_of(acme)) == (0, (7, 0))
 
     arrive = partial(decide, acme, request, "accept", line_items=units(1), restock=True)
-    replies = [*at_once(arrive, arrive), decide(acme, request, "accept")]
+    responses = [*at_once(arrive, arrive), decide(acme, request, "accept")]
 
-    assert {reply.json()["amount"] for reply in replies} == {999}
+    assert {response.json()["amount"] for response in responses} == {999}
     assert (stripe.summary(acme.account).refunds, stock_of(acme)) == (1, (8, 0))
     assert current(acme, request)["received_items"] == units(1)
     assert "only for 1 ×" in current(acme, request)["status_message"]
@@ -45,11 +45,11 @@ def test_a_return_that_never_arrives_is_declined(acme, stripe):
     assert decide(acme, request, "approve").status == 200
 
     assert decide(acme, request, "decline").json()["waiting_for"] is None
-    assert [decide(acme, request, verb).status for verb in ("approve", "accept")] == [409, 409]
+    assert [decide(acme, request, action).status for action in ("approve", "accept")] == [409, 409]
     assert stripe.summary(acme.account).refunds == 0
 
 
-def test_the_rest_can_be_cancelled_while_a_return_is_on_its_way(acme):
+def test_unshipped_items_can_be_cancelled_during_a_return(acme):
     order_id = buy_items(acme)
     acme.order_action(order_id, "ship", {"line_items": units(2)})
     returned = requested(acme, order_id, 2)

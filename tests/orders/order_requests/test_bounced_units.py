@@ -1,4 +1,4 @@
-"""A request is for its own units, also while the refund of another unit has bounced."""
+"""A request applies to its own units, even after another unit's refund has failed."""
 
 import pytest
 

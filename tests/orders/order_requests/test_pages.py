@@ -1,4 +1,4 @@
-"""A buyer asks on their page, and a manager decides on the order's page."""
+"""A buyer creates a request on their page, and a manager decides it on the order's page."""
 
 import pytest
 from django.test import Client
@@ -22,7 +22,7 @@ def link_of(order_id, actor="agent:default"):
     return buyer_url(Order.objects.get(id=order_id).checkout_id, actor=actor, base_url="")
 
 
-def step(request, decision, base="/orders"):
+def decision_path(request, decision, base="/orders"):
     return f"{base}/{request['order_id']}/requests/{request['id']}/{decision}"
 
 
@@ -45,9 +45,9 @@ def test_a_buyer_returns_an_item(acme, stripe):
     [request] = requests_of(acme, order_id)
     assert order_id in manager.see(QUEUE)
     page = manager.see(f"/orders/{order_id}")
-    assert step(request, "accept") in page
+    assert decision_path(request, "accept") in page
     assert "&lt;b&gt;Chipped" in page
-    accept = manager.opens(step(request, "accept"), restock="on", refund_shipping="on")
+    accept = manager.opens(decision_path(request, "accept"), restock="on", refund_shipping="on")
     assert "14.94 USD refunded" in accept.send().text
     assert "Nothing was done twice" in accept.send().text
 
@@ -66,9 +66,9 @@ def test_a_cancellation_warns_the_shipper_until_it_is_declined(acme):
     assert "asked to cancel" in form.send().text
     assert acme.order(order_id)["shipments"] == []
     assert "asked to cancel" in preview_batch(shipper, f"{order_id}, 1Z999")[1]
-    shipper.see(step(request, "decline"), status=403)
+    shipper.see(decision_path(request, "decline"), status=403)
 
-    manager.do(step(request, "decline"), message="It is on the van.")
+    manager.do(decision_path(request, "decline"), message="It is on the van.")
 
     assert "It is on the van." in Client().get(link_of(order_id)).text
     assert "asked to cancel" not in shipper.see(f"/orders/{order_id}/ship")
@@ -77,16 +77,16 @@ def test_a_cancellation_warns_the_shipper_until_it_is_declined(acme):
 def test_the_page_offers_to_send_a_refund_that_was_not_sent(acme, stripe):
     manager, request = member_of(acme, "manager"), requested(acme, shipped_items(acme), 1)
     stripe.fault("rate_limited", account=acme.account, path="/v1/refunds", method="POST")
-    assert "no money moved" in manager.do(step(request, "accept"))
+    assert "no money moved" in manager.do(decision_path(request, "accept"))
 
     assert "Try again" in manager.see(f"/orders/{request['order_id']}")
-    assert "9.99 USD refunded" in manager.do(step(request, "accept"))
+    assert "9.99 USD refunded" in manager.do(decision_path(request, "accept"))
 
 
-def test_the_form_refunds_only_what_it_showed(acme):
+def test_the_form_refunds_only_the_displayed_amount(acme):
     order_id, manager = buy_items(acme), member_of(acme, "manager")
     request = requested(acme, order_id)
-    form = manager.opens(step(request, "accept"))
+    form = manager.opens(decision_path(request, "accept"))
     acme.order_action(order_id, "refund", {"amount": 500})
 
     assert form.send().status_code == 409
@@ -107,21 +107,21 @@ def test_support_accepts_only_within_its_limit(acme):
 
     for expected in ("accepted", "pending"):
         request = requested(acme, order_id, 1)
-        page = support.do(f"{step(request, 'accept', '/admin/purchases')}/")
+        page = support.do(f"{decision_path(request, 'accept', '/admin/purchases')}/")
         assert current(acme, request)["status"] == expected
     assert "Finance must accept" in page
 
 
-def test_the_form_shows_what_it_deducts(acme):
+def test_the_form_shows_the_deduction(acme):
     order_id, manager = shipped_items(acme), member_of(acme, "manager")
     request = requested(acme, order_id, 1)
     acme.order_action(order_id, "refund", {"amount": 999})
 
-    page = manager.do(step(request, "accept"))
+    page = manager.do(decision_path(request, "accept"))
     for text in ("Choose whether to deduct", "deduct it: refund 0.00 USD", "No: refund 9.99 USD"):
         assert text in page
     form = manager.opens(
-        step(request, "accept"), refund_shipping="on", deduct="yes", says="Continue"
+        decision_path(request, "accept"), refund_shipping="on", deduct="yes", says="Continue"
     )
     assert "Accept and refund 4.95 USD" in form.send().text
     form.fields["says"] = "Accept and refund 4.95 USD"
@@ -133,7 +133,7 @@ def test_the_form_asks_if_the_deduction_matters_only_for_fewer_units(acme):
     order_id, manager = shipped_items(acme), member_of(acme, "manager")
     acme.order_action(order_id, "refund", {"shipping_amount": 495})
     acme.order_action(order_id, "refund", {"amount": 400})
-    accept = step(requested(acme, order_id, 3, 1), "accept")
+    accept = decision_path(requested(acme, order_id, 3, 1), "accept")
 
     assert "decline the return" in manager.do(accept, received_0="0", received_1="0")
     assert "No: refund 20.00 USD" in manager.do(accept, received_0="0", received_1="1")
@@ -150,6 +150,6 @@ def test_a_store_restocks_a_return_without_a_refund_only_if_the_form_asked(acme,
     order_id = buy(acme, items(MUG=1, SAMPLE=1))
     acme.order_action(order_id, "ship")
 
-    form = member_of(acme, "manager").see(step(requested(acme, order_id, 0, 1), "accept"))
+    form = member_of(acme, "manager").see(decision_path(requested(acme, order_id, 0, 1), "accept"))
 
     assert "Put the items back in stock" in form

@@ -1,4 +1,4 @@
-"""Accepting a request when some of the order's money names no units."""
+"""Accepting a request when a refund or partial capture is not assigned to items."""
 
 from datetime import timedelta
 
@@ -19,15 +19,15 @@ ITEMS = [
 ]
 
 
-def captured(shop, stripe, way="amount", amount=3000):
+def captured(shop, stripe, scenario="amount", amount=3000):
     order_id = shop.bought(capture="manual", line_items=ITEMS, shipping_amount=0)
-    if way == "dashboard":
+    if scenario == "dashboard":
         client = sdk.StripeClient(shop.account, base_addresses={"api": stripe.base_url})
         payment = shop.order(order_id)["payment"]["reference"]
         client.v1.payment_intents.capture(payment, {"amount_to_capture": amount})
         shop.post_events(stripe)
     else:
-        body = {"amount": amount} if way == "amount" else {"line_items": units(2)}
+        body = {"amount": amount} if scenario == "amount" else {"line_items": units(2)}
         assert shop.order_action(order_id, "capture", body).status == 200
     assert shop.order(order_id)["amount_captured"] == amount
     return order_id
@@ -38,10 +38,10 @@ def ship_beans(shop, order_id):
 
 
 @pytest.mark.parametrize(
-    "way", [pytest.param("amount", marks=pytest.mark.fast), "item", "dashboard"]
+    "scenario", [pytest.param("amount", marks=pytest.mark.fast), "item", "dashboard"]
 )
-def test_a_cancellation_refunds_no_unit_that_was_not_charged(acme, stripe, way):
-    order_id = captured(acme, stripe, way)
+def test_a_cancellation_refunds_no_unit_that_was_not_charged(acme, stripe, scenario):
+    order_id = captured(acme, stripe, scenario)
     request = requested(acme, order_id)
     ship_beans(acme, order_id)
 
@@ -52,7 +52,7 @@ def test_a_cancellation_refunds_no_unit_that_was_not_charged(acme, stripe, way):
     assert decide(acme, requested(acme, order_id, 2), "accept").json()["amount"] == 3000
 
 
-def test_a_return_of_paid_units_is_not_reduced_by_the_uncaptured_rest(acme, stripe):
+def test_a_return_of_paid_units_is_not_reduced_by_the_uncaptured_amount(acme, stripe):
     order_id = captured(acme, stripe)
     ship_beans(acme, order_id)
 
@@ -77,15 +77,15 @@ def test_the_merchant_is_asked_whether_to_deduct_a_refund_by_amount(acme):
     request = requested(acme, shipped_items(acme), 1)
     acme.order_action(request["order_id"], "refund", {"amount": 1000})
 
-    refused = decide(acme, request, "accept")
+    rejected = decide(acme, request, "accept")
 
-    assert (refused.status, current(acme, request)["status"]) == (409, "pending")
-    assert (refused.json()["amount_in_full"], refused.json()["amount_if_deducted"]) == (999, 0)
+    assert (rejected.status, current(acme, request)["status"]) == (409, "pending")
+    assert (rejected.json()["amount_in_full"], rejected.json()["amount_if_deducted"]) == (999, 0)
     assert decide(acme, request, "accept", deduct_unassigned=False).json()["amount"] == 999
 
 
 @pytest.mark.parametrize("amount", [599, 999])
-def test_an_expected_amount_answers_the_question(acme, amount):
+def test_an_expected_amount_decides_the_deduction(acme, amount):
     request = requested(acme, shipped_items(acme), 1)
     acme.order_action(request["order_id"], "refund", {"amount": 400})
 
@@ -106,21 +106,21 @@ def test_a_resend_keeps_the_choice_and_a_refund_is_deducted_once(acme, stripe, d
     assert [first.json()["amount"], second.json()["amount"]] == amounts
 
 
-@pytest.mark.parametrize("way", ["pending", "dashboard", "offline"])
-def test_goodwill_that_began_before_the_request_stops_no_released_client(acme, stripe, way):
+@pytest.mark.parametrize("scenario", ["pending", "dashboard", "offline"])
+def test_goodwill_that_began_before_the_request_stops_no_released_client(acme, stripe, scenario):
     order_id = shipped_items(
-        acme, "pm_card_visa" if way == "dashboard" else "pm_card_pendingRefund"
+        acme, "pm_card_visa" if scenario == "dashboard" else "pm_card_pendingRefund"
     )
-    if way == "dashboard":
+    if scenario == "dashboard":
         refund = acme.refund_in_dashboard(stripe, order_id, 400)
     else:
         refund = acme.order_action(order_id, "refund", {"amount": 400}).json()
-    if way == "offline":
+    if scenario == "offline":
         stripe.end_refund(refund["reference"], "failed")
         acme.deliver_events()
         member_of(acme, "manager").do(f"/orders/{order_id}/paid-another-way", note="Cash")
     request = requested(acme, order_id, 1)
-    if way == "pending":
+    if scenario == "pending":
         stripe.end_refund(refund["reference"], "succeeded")
     acme.deliver_events()
     # The provider's times are whole seconds.

@@ -26,7 +26,7 @@ def assert_replay(retry, first):
 
 @pytest.mark.fast
 class TestReplay:
-    def test_has_the_same_bytes_whatever_has_happened_since(self, acp, acme):
+    def test_is_byte_identical_after_later_changes(self, acp, acme):
         created = acp.create(key="k")
         session_id = created.json()["id"]
         buyer = {"email": "ada@example.com", "first_name": "Ada"}
@@ -108,10 +108,10 @@ class TestCompletion:
             patch.setattr(
                 settings, "STRIPE_API_BASE", f"http://127.0.0.1:{closed.getsockname()[1]}"
             )
-            refused = acp.complete(session_id, key="k")
+            rejected = acp.complete(session_id, key="k")
 
-        assert error(refused) == (503, "payment_handler_unavailable")
-        assert refused.json()["type"] == "service_unavailable"
+        assert error(rejected) == (503, "payment_handler_unavailable")
+        assert rejected.json()["type"] == "service_unavailable"
         assert state(acp.complete(session_id, key="k")) == ["completed"]
         assert charges(acme) == 1
 
@@ -171,7 +171,7 @@ class TestCompletion:
 
         (handler,) = session["capabilities"]["payment"]["handlers"]
         assert handler["config"]["merchant_id"] == shop.provider().credentials()["merchant_id"]
-        refused = acp.complete(session["id"], handler="stripe")
-        assert error(refused) == (400, "invalid", "$.payment_data.handler_id")
+        rejected = acp.complete(session["id"], handler="stripe")
+        assert error(rejected) == (400, "invalid", "$.payment_data.handler_id")
         assert not Operation.objects.filter(merchant=shop.id).exists()
         assert state(acp.complete(session["id"], shop.token(amount=3000))) == ["completed"]

@@ -109,7 +109,7 @@ class TestSession:
         assert shipped.json()["selected_fulfillment_options"][0]["option_id"] == "standard"
         assert shipped.json()["buyer"] == {"email": "ada@example.com"}
 
-    def test_reports_missing_stock_also_when_it_goes_before_completion(self, acp, acme):
+    def test_reports_out_of_stock_at_creation_and_completion(self, acp, acme):
         out_of_stock = ["not_ready_for_payment", ("out_of_stock", "$.line_items[0].quantity")]
         session_id = acp.open()
         Product.objects.filter(merchant=acme.id).update(stock=1)
@@ -140,7 +140,7 @@ class TestSession:
         assert [entry["code"] for entry in discounts["rejected"]] == ["OLD", "BIG", "NONE"]
         assert (totals(cleared)["total"], cleared["discounts"]["applied"]) == (3000, [])
 
-    def test_says_that_order_notes_have_no_effect(self, acp):
+    def test_warns_that_order_notes_have_no_effect(self, acp):
         session_id = acp.open(order_notes="Leave it at the door.")
 
         assert state(acp.get(session_id)) == ["ready_for_payment", (None, "$.order_notes")]

@@ -105,7 +105,7 @@ class TestPage:
         assert (CONFIRMING in response.text, response["Refresh"]) == (True, "10")
         assert "Do not pay again." in response.text
 
-    def test_says_that_a_declined_checkout_has_ended(self, acme, ada):
+    def test_shows_that_a_declined_checkout_has_ended(self, acme, ada):
         session = ada.create().json()
         ada.complete(session["id"], "pm_card_chargeDeclined")
         checkout = CheckoutSession.objects.get(id=session["id"])
@@ -148,10 +148,10 @@ class TestPage:
 
 @pytest.mark.fast
 def test_no_order_state_shows_text_meant_for_the_merchant():
-    for sign in ORDER_SIGNS:
-        facts = replace(PAID, signs=frozenset({sign, Sign.SHIPPED}), unknown_verb="refund")
+    for flag in ORDER_SIGNS:
+        facts = replace(PAID, signs=frozenset({flag, Sign.SHIPPED}), unknown_verb="refund")
         status = order_status(facts, UTC)
         text = f"{status.title} {status.message} {status.advice}".lower()
 
         for word in ("buyer", "fraud", "do not ship", "to ship", "approv", "database", "differs"):
-            assert word not in text, sign
+            assert word not in text, flag

@@ -59,7 +59,7 @@ def test_only_the_buyer_files_a_request(acme, link):
     assert requests.count() == 1
 
 
-def test_only_the_buyer_reaches_the_bank_but_any_return_settles(acme, assistant):
+def test_authentication_requires_the_buyer_but_the_return_url_does_not(acme, assistant):
     tab = assistant.tab(assistant.cart(), signed_in=False)
     url = tab.pay(tab.card("challenge"))["url"]
     end(assistant)

@@ -17,7 +17,7 @@ from tests.stores import open_cart
 pytestmark = pytest.mark.slow
 
 CREATE, CAPTURE, CANCEL = (f"/v1/payment_intents{end}" for end in ("", "/*/capture", "/*/cancel"))
-NOT_ASKED = "reported no confirmation"
+NO_CHALLENGE = "reported no confirmation"
 PAID, RELEASED = ([("captured", 3000)], 1), ([("canceled", 0)], 0)
 
 
@@ -31,7 +31,7 @@ def new_tab(shop, buyer=None):
     return Tab(shop, open_cart(shop, shipping_address=ADDRESS), buyer=buyer)
 
 
-def books(shop):
+def payment_state(shop):
     payments = [(payment.status, payment.captured) for payment in shop.provider().payments()]
     return payments, len(shop.orders())
 
@@ -57,8 +57,8 @@ def test_no_money_is_taken_without_a_challenge(shop, behaviour):
     result = pay_at_stripe(new_tab(shop), behaviour)
     shop.deliver_events()
 
-    assert books(shop) == RELEASED
-    assert NOT_ASKED in result["error"]
+    assert payment_state(shop) == RELEASED
+    assert NO_CHALLENGE in result["error"]
 
 
 @pytest.mark.fast
@@ -66,7 +66,7 @@ def test_a_completed_challenge_pays_above_the_mandate(shop):
     assert pay_at_stripe(new_tab(shop), "challenge")["error"] == ""
     shop.deliver_events()
 
-    assert books(shop) == PAID
+    assert payment_state(shop) == PAID
     order = Order.objects.get(merchant=shop.id)
     assert (order.status, order.amount_captured, order.mandate_id) == ("confirmed", 3000, None)
 
@@ -76,7 +76,7 @@ def test_paying_again_above_the_mandate_still_needs_a_challenge(shop):
 
     results = [pay_at_stripe(tab, card) for card in ("frictionless", "frictionless", "challenge")]
 
-    assert [NOT_ASKED in result["error"] for result in results] == [True, True, False]
+    assert [NO_CHALLENGE in result["error"] for result in results] == [True, True, False]
     assert sum(payment.captured for payment in shop.provider().payments()) == 3000
 
 
@@ -87,7 +87,7 @@ def test_within_the_mandate_the_first_attempt_pays(acme, behaviour, spent):
 
     assert pay_at_stripe(new_tab(acme), behaviour)["error"] == ""
 
-    assert books(acme) == PAID
+    assert payment_state(acme) == PAID
     acme.order_action(acme.orders()[0]["order_id"], "refund", {"amount": 1})
     assert spent_and_held(acme, mandate) == (spent, 0)
 
@@ -98,7 +98,7 @@ def test_a_card_without_3ds_pays_only_within_the_mandate(acme, limit, expected):
 
     pay_at_stripe(new_tab(acme), "no_3ds")
 
-    assert books(acme) == expected
+    assert payment_state(acme) == expected
     assert spent_and_held(acme, mandate) == (3000 * len(acme.orders()), 0)
 
 
@@ -117,14 +117,14 @@ def test_above_the_approval_threshold_the_buyer_needs_a_challenge_or_an_approval
     tab = new_tab(acme)
 
     assert pay_at_stripe(new_tab(acme), "challenge")["error"] == ""
-    assert NOT_ASKED in pay_at_stripe(tab, "frictionless")["error"]
+    assert NO_CHALLENGE in pay_at_stripe(tab, "frictionless")["error"]
     assert "must approve" in pay_at_stripe(tab, "frictionless")["error"]
 
 
-def test_an_account_that_the_agent_could_have_made_proves_nothing(shop):
+def test_an_unconnected_buyer_account_does_not_waive_the_mandate(shop):
     pay_at_stripe(new_tab(shop, a_buyer(shop)), "frictionless")
 
-    assert books(shop) == RELEASED
+    assert payment_state(shop) == RELEASED
 
 
 @pytest.mark.parametrize(
@@ -137,7 +137,7 @@ def test_the_assistants_own_buyer_needs_no_challenge(acme, signed_in, card, expe
 
     assistant.buyer_pays(assistant.cart(), card, signed_in=signed_in)
 
-    assert books(acme) == expected
+    assert payment_state(acme) == expected
 
 
 @pytest.mark.parametrize(
@@ -147,7 +147,7 @@ def test_manual_capture_stays_with_the_merchant(shop, behaviour, expected):
     pay_at_stripe(Tab(shop, shop.checkout(capture="manual")), behaviour)
     shop.deliver_events()
 
-    assert books(shop) == expected
+    assert payment_state(shop) == expected
 
 
 @pytest.mark.parametrize(
@@ -158,7 +158,7 @@ def test_a_webhook_decides_if_the_buyer_does_not_return(shop, behaviour, expecte
 
     shop.deliver_events()
 
-    assert books(shop) == expected
+    assert payment_state(shop) == expected
 
 
 @pytest.mark.parametrize(
@@ -179,7 +179,7 @@ def test_a_lost_message_does_not_change_the_result(shop, behaviour, path, fault)
     check(shop)
 
     expected = ("succeeded", PAID) if behaviour == "challenge" else ("failed", RELEASED)
-    assert (check(shop), books(shop)) == expected
+    assert (check(shop), payment_state(shop)) == expected
 
 
 @pytest.mark.fast
@@ -191,7 +191,7 @@ def test_a_lost_capture_is_never_resent_and_the_authorisation_is_released(shop):
     charges = Operation.objects.filter(merchant=shop.id)
     charges.update(continued_at=F("continued_at") - timedelta(hours=1))
 
-    assert (check(shop), books(shop)) == ("failed", RELEASED)
+    assert (check(shop), payment_state(shop)) == ("failed", RELEASED)
 
 
 def test_nothing_is_captured_while_the_merchant_is_closed_after_a_restore(shop):
@@ -202,7 +202,7 @@ def test_nothing_is_captured_while_the_merchant_is_closed_after_a_restore(shop):
     assert check(shop) == "indeterminate"
 
     merchants.update(restored_since=None)
-    assert (check(shop), books(shop)) == ("succeeded", PAID)
+    assert (check(shop), payment_state(shop)) == ("succeeded", PAID)
 
 
 def test_a_key_that_was_first_used_under_the_mandate_cannot_leave_it(acme):
@@ -214,4 +214,4 @@ def test_a_key_that_was_first_used_under_the_mandate_cannot_leave_it(acme):
     set_limits(acme, mandate, max_total=100)
 
     assert tab.pay(token, key="same")["error"]
-    assert books(acme) == ([], 0)
+    assert payment_state(acme) == ([], 0)

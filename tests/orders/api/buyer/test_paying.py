@@ -125,7 +125,7 @@ class TestDelivery:
         assert shop.complete(cart, new_key()).json()["code"] == "amount_changed"
 
     @pytest.mark.parametrize("role", ["agent", "merchant"])
-    def test_no_token_pays_for_an_address_that_its_owner_has_not_read(self, shop, role):
+    def test_caller_must_read_a_changed_address_before_paying(self, shop, role):
         cart = open_cart(shop, role=role)
         Tab(shop, cart, f"{role}:default").submit(email=EMAIL, **ADDRESS)
         complete = partial(shop.complete, cart, new_key(), role=role, expected_amount_total=3000)
@@ -165,7 +165,7 @@ class TestDelivery:
         assert shop.get(f"/checkout/{cart}", role="agent").status == 404
 
 
-class TestTheTotalThatWasShown:
+class TestDisplayedTotal:
     def test_another_item_at_the_same_price_is_shown_first(self, shop, cart):
         add_product(shop, "CUP")
         tab = Tab(shop, cart)

@@ -1,4 +1,4 @@
-"""Everyday errands of a connected assistant, through the tools alone."""
+"""A connected assistant pays from a budget through the MCP tools."""
 
 import json
 
@@ -37,38 +37,38 @@ def pay(model, checkout, **arguments):
     return model.call("complete_checkout", checkout_id=checkout["id"], payment=SAVED, **arguments)
 
 
-def saved_in(checkout):
+def saved_handler(checkout):
     return next((row for row in checkout["payment_handlers"] if row["handler"] == "saved"), None)
 
 
 def instructions(model):
     body = {"jsonrpc": "2.0", "id": 1, "method": "initialize"}
     body["params"] = {"protocolVersion": "2025-11-25"}
-    reply = model.shop.call("POST", model.path, body, token=model.token)
-    return reply.json()["result"]["instructions"]
+    response = model.shop.call("POST", model.path, body, token=model.token)
+    return response.json()["result"]["instructions"]
 
 
-def test_orders_more_of_the_same_without_the_buyer(assistant, model):
+def test_reorders_without_the_buyer(assistant, model):
     option = {"merchant_id": model.shop.id, "countries": ["US"]}
     ShippingOption.objects.create(**option, name="Standard", amount=500)
     express = ShippingOption.objects.create(**option, name="Express", amount=1000).id
     first = cart(model, 1, shipping_address=ADDRESS, shipping_option=express, idempotency_key="1")
-    assert (saved_in(first), first["buyer"]) == (None, {"email": EMAIL})
+    assert (saved_handler(first), first["buyer"]) == (None, {"email": EMAIL})
     assert GIVE_LINK in first["next_step"]
     assert "set a budget" in first["next_step"]
     unaddressed = cart(model, 3, idempotency_key="2")
     assistant.buyer_pays(first["id"], budget="100.00")
 
     [order] = model.call("list_orders")["data"]
-    again = cart(model, order["line_items"][0]["quantity"] + 1)
-    forgot = model.call("complete_checkout", checkout_id=again["id"])
-    paid = pay(model, again, expected_amount_total=4000)
+    reorder = cart(model, order["line_items"][0]["quantity"] + 1)
+    without_payment = model.call("complete_checkout", checkout_id=reorder["id"])
+    paid = pay(model, reorder, expected_amount_total=4000)
 
-    assert (again["shipping_address"], again["shipping_option"]) == (ADDRESS, express)
-    assert "default address" in again["next_step"]
+    assert (reorder["shipping_address"], reorder["shipping_option"]) == (ADDRESS, express)
+    assert "default address" in reorder["next_step"]
     card = {"type": "card", "brand": "visa", "last4": "4242"}
-    assert saved_in(again).items() >= (card | {"left": 10_000}).items()
-    for result in (again, forgot):
+    assert saved_handler(reorder).items() >= (card | {"left": 10_000}).items()
+    for result in (reorder, without_payment):
         assert '{"handler": "saved"}' in result["next_step"]
         assert "agreed to the total" not in result["next_step"]
     assert (paid["status"], paid["order"]["buyer"]) == ("completed", {"email": EMAIL})
@@ -80,7 +80,7 @@ def test_orders_more_of_the_same_without_the_buyer(assistant, model):
     assert (budget["left"], "as `mandate`" in listed["next_step"]) == (6000, False)
 
 
-def test_hands_over_what_the_budget_does_not_cover(assistant, model):
+def test_offers_the_buyer_link_when_the_budget_cannot_pay(assistant, model):
     assistant.grant("35.00")
     cases = [
         (cart(model, 3), "mandate_limit_exceeded", "35.00 USD is left"),
@@ -88,17 +88,17 @@ def test_hands_over_what_the_budget_does_not_cover(assistant, model):
     ]
 
     for checkout, code, reason in cases:
-        refused = pay(model, checkout)
+        rejected = pay(model, checkout)
 
-        assert (code_of(refused), refused["buyer_url"]) == (code, checkout["buyer_url"])
-        assert saved_in(checkout)["left"] == 3500
+        assert (code_of(rejected), rejected["buyer_url"]) == (code, checkout["buyer_url"])
+        assert saved_handler(checkout)["left"] == 3500
         assert reason in checkout["next_step"]
-        for result in (checkout, refused):
+        for result in (checkout, rejected):
             assert GIVE_LINK in result["next_step"]
             assert "complete_checkout" not in result["next_step"]
 
 
-def test_says_that_a_budget_is_paused_or_revoked(assistant, model):
+def test_reports_a_paused_or_revoked_budget(assistant, model):
     ids = assistant.connection.id, assistant.grant().mandate_id
 
     for change, word in [
@@ -108,13 +108,13 @@ def test_says_that_a_budget_is_paused_or_revoked(assistant, model):
         change(*ids, now=timezone.now())
         checkout = cart(model)
 
-        assert saved_in(checkout) is None
+        assert saved_handler(checkout) is None
         for result in (checkout, pay(model, checkout), model.call("get_mandate")):
             assert word in result["next_step"]
 
 
 @pytest.mark.parametrize("behaviour", ["decline_later", "challenge_later"])
-def test_hands_over_when_the_bank_says_no(assistant, model, behaviour):
+def test_offers_the_buyer_link_after_a_decline_or_challenge(assistant, model, behaviour):
     consent = assistant.grant(behaviour=behaviour)
     checkout = cart(model)
 
@@ -129,26 +129,26 @@ def test_hands_over_when_the_bank_says_no(assistant, model, behaviour):
     assert consent.customer not in text
 
 
-def test_a_repeated_errand_pays_only_if_it_names_the_latest_purchase(assistant, model):
+def test_a_repeat_purchase_must_reference_the_latest_purchase(assistant, model):
     assistant.grant()
     first = cart(model, 1)
     order_id = pay(model, first, repeat_of=first["repeat_of"])["order_id"]
 
     second = cart(model, 1, buyer={"name": "Ada"})
-    refused = pay(model, second)
+    rejected = pay(model, second)
 
-    assert code_of(refused) == "repeated_purchase"
-    for result in (second, model.call("get_checkout", checkout_id=second["id"]), refused):
+    assert code_of(rejected) == "repeated_purchase"
+    for result in (second, model.call("get_checkout", checkout_id=second["id"]), rejected):
         assert first["id"] in result["next_step"]
         assert "`repeat_of`" in result["next_step"]
-    meant = pay(model, second, repeat_of=first["id"])
+    intended = pay(model, second, repeat_of=first["id"])
     assert code_of(pay(model, cart(model, 1), repeat_of=first["id"])) == "repeated_purchase"
-    assert pay(model, second)["order_id"] == meant["order_id"] != order_id
+    assert pay(model, second)["order_id"] == intended["order_id"] != order_id
     assert pay(model, first)["order_id"] == order_id
     assert len(model.shop.orders()) == 3
 
 
-def test_a_repeated_errand_does_not_pay_while_the_outcome_is_unknown(assistant, model, stripe):
+def test_a_repeat_purchase_is_rejected_while_the_outcome_is_unknown(assistant, model, stripe):
     assistant.grant()
     stripe.fault("drop_after", account=model.shop.account, method="POST")
     stripe.fault("error_before", account=model.shop.account, method="GET", times=None)
@@ -168,7 +168,7 @@ def test_a_late_settlement_does_not_renew_a_used_repeat_of(assistant, model, str
     assert code_of(pay(model, cart(model), repeat_of=first["id"])) == "repeated_purchase"
 
 
-def test_an_invented_email_and_token_do_not_end_the_errand(assistant, model):
+def test_recovers_from_an_invented_email_and_token(assistant, model):
     assistant.grant()
     checkout = cart(model, buyer={"email": "user@example.com"})
     assert '["buyer"] as `remove`' in checkout["next_step"]
@@ -206,5 +206,5 @@ def test_nothing_mentions_a_hidden_complete_checkout(assistant, model, stripe):
 
     text = json.dumps([results, others, instructions(model), instructions(keyed)])
     assert "complete_checkout" not in text
-    assert saved_in(checkouts[0]) is None
+    assert saved_handler(checkouts[0]) is None
     assert all(GIVE_LINK in checkout["next_step"] for checkout in checkouts)

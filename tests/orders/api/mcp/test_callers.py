@@ -19,9 +19,9 @@ def mail_server(monkeypatch):
     monkeypatch.setattr(settings, "SENDS_MAIL", True)
 
 
-def challenge_of(reply):
-    assert reply.status == 401, reply.content
-    return reply.headers["WWW-Authenticate"]
+def challenge_of(response):
+    assert response.status == 401, response.content
+    return response.headers["WWW-Authenticate"]
 
 
 def test_a_key_or_token_works_only_at_its_own_merchant(acme, rival, monkeypatch):

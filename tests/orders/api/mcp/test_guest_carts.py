@@ -79,8 +79,8 @@ def test_its_secret_gives_nobody_else_the_budget(acme, guest):
         changed = chat.call("update_checkout", checkout_id=cart["id"], line_items=items(MUG=5))
         assert code_of(changed) == "forbidden"
         assert "last4" not in str(chat.call("get_checkout", checkout_id=cart["id"]))
-    refused = stranger.pay_saved(cart["id"])
-    assert (code_of(refused), "last4" in str(refused)) == ("forbidden", False)
+    rejected = stranger.pay_saved(cart["id"])
+    assert (code_of(rejected), "last4" in str(rejected)) == ("forbidden", False)
     assert code_of(stranger.call("get_mandate", checkout_id=cart["id"])) == "forbidden"
 
 

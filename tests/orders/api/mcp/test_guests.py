@@ -125,10 +125,10 @@ class TestSigningIn:
         tools = chatgpt.tools()
 
         for tool, arguments in calls.items():
-            reply, result = guest.send(tool, **arguments), chatgpt.send(tool, **arguments).json()
+            response, result = guest.send(tool, **arguments), chatgpt.send(tool, **arguments).json()
             [challenge] = result["result"]["_meta"]["mcp/www_authenticate"]
-            assert (reply.status, result["result"]["isError"]) == (401, True)
-            assert "resource_metadata=" in reply.headers["WWW-Authenticate"]
+            assert (response.status, result["result"]["isError"]) == (401, True)
+            assert "resource_metadata=" in response.headers["WWW-Authenticate"]
             for name in ("resource_metadata=", "error=", "error_description="):
                 assert name in challenge
             assert tools[tool]["securitySchemes"] == [{"type": "oauth2", "scopes": ["shop"]}]
@@ -158,10 +158,17 @@ def test_hidden_completion_is_not_listed_called_or_mentioned(acme, guest):
     for token in (None, acme.keys["agent"], Assistant.of(acme).token):
         chat = Chat(acme, token)
         cart = chat.call("create_checkout", **CART)
-        refused = chat.call("complete_checkout", checkout_id=cart["checkout_id"], payment=CARD)
+        rejected = chat.call("complete_checkout", checkout_id=cart["checkout_id"], payment=CARD)
         mandates = token and chat.call("get_mandate")
 
-        assert code_of(refused) == "forbidden"
-        seen = [chat.tools(), chat.instructions(), cart, refused, mandates, chat.send("x").json()]
-        assert "complete_checkout" not in json.dumps(seen)
+        assert code_of(rejected) == "forbidden"
+        outputs = [
+            chat.tools(),
+            chat.instructions(),
+            cart,
+            rejected,
+            mandates,
+            chat.send("x").json(),
+        ]
+        assert "complete_checkout" not in json.dumps(outputs)
     assert acme.operations() == []

@@ -79,7 +79,7 @@ def test_every_order_has_the_buyers_link_except_for_other_callers(model):
     assert "order_url" not in operator.call("get_order", order_id=paid["order_id"])
 
 
-def test_says_how_to_reorder_and_who_can_cancel(model):
+def test_explains_how_to_reorder_and_who_can_cancel(model):
     buy(model, 1)
     [order] = model.call("list_orders")["data"]
 

@@ -35,11 +35,11 @@ def test_a_return_is_requested_once_and_its_refund_is_reported(acme):
         assert len(result["shipments"]) == 1
 
 
-def test_only_the_agent_of_an_order_can_ask(acme):
+def test_only_the_orders_agent_can_create_a_request(acme):
     order_id = buy_items(acme)
     other, operator = (Model(acme, token=acme.another_key(r, "x")) for r in ("agent", "operator"))
 
     assert code_of(other.call("request_cancellation", order_id=order_id)) == "not_found"
     assert code_of(operator.call("request_cancellation", order_id=order_id)) == "forbidden"
-    refused = Model(acme).call("request_return", order_id=order_id, line_items=units(1))
-    assert "request_cancellation" in refused["next_step"]
+    rejected = Model(acme).call("request_return", order_id=order_id, line_items=units(1))
+    assert "request_cancellation" in rejected["next_step"]

@@ -1,4 +1,4 @@
-"""Models that send every property, with null or blank text for those that they do not mean."""
+"""Models that send every property, with null or blank text for the unused ones."""
 
 import pytest
 
@@ -35,7 +35,7 @@ def cart(acme):
     )
 
 
-def test_schemas_have_no_free_keys_and_allow_null_for_what_is_optional():
+def test_schemas_forbid_extra_keys_and_allow_null_for_optional_fields():
     for tool in TOOLS:
         assert tool.input_schema["type"] == "object"
         for schema in objects_in(tool.input_schema):
@@ -70,7 +70,7 @@ def test_retries_that_differ_only_in_blanks_are_one_request(acme, stripe):
 
 
 @pytest.mark.parametrize("kind", [StrictModel, BlankModel])
-def test_an_update_keeps_what_it_does_not_name(acme, cart, kind):
+def test_an_update_keeps_omitted_fields(acme, cart, kind):
     before = Model(acme).call("get_checkout", checkout_id=cart)
 
     after = kind(acme).call(
@@ -82,7 +82,7 @@ def test_an_update_keeps_what_it_does_not_name(acme, cart, kind):
     assert (after["buyer"], after["line_items"][0]["quantity"]) == (EMAIL | {"name": "Ada"}, 3)
 
 
-def test_an_update_removes_what_it_lists(acme, cart):
+def test_an_update_removes_the_listed_fields(acme, cart):
     update = {"checkout_id": cart, "remove": ["shipping_address", "discount_codes", "buyer"]}
     model = StrictModel(acme)
 

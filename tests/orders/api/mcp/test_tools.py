@@ -94,7 +94,7 @@ class TestPurchase:
         )
         assert (again["status"], again["order_id"]) == ("completed", paid["order_id"])
 
-    def test_is_led_to_an_address_and_a_shipping_option(self, acme):
+    def test_prompts_for_an_address_and_a_shipping_option(self, acme):
         options, model = stock_shop(acme), Model(acme)
         checkout = model.call("create_checkout", line_items=items(MUG=2), shipping_option=None)
         assert checkout["next_step"] == f"{advice.NOT_READY} {advice.HAND_OVER}"
@@ -125,8 +125,8 @@ class TestPurchase:
 
         assert model.call("cancel_checkout", checkout_id=unpaid)["status"] == "canceled"
         assert code_of(model.complete(unpaid, new_key())) == "checkout_canceled"
-        refused = model.call("cancel_checkout", checkout_id=paid)
-        assert (code_of(refused), charges()) == ("checkout_already_completed", 1)
+        rejected = model.call("cancel_checkout", checkout_id=paid)
+        assert (code_of(rejected), charges()) == ("checkout_already_completed", 1)
 
     def test_needs_no_payment_for_a_total_of_zero(self, model):
         add_product(model.shop, "GIFT", price=0)
@@ -162,8 +162,8 @@ class TestPurchase:
         assert [row["id"] for row in model.call("get_mandate")["data"]] == [mandate]
         assert model.complete(checkout, new_key())["order"]["mandate_id"] == mandate
         assert model.call("get_mandate", mandate_id=mandate)["left"] == 1000
-        refused = model.complete(model.create(), new_key(), mandate=mandate)
-        assert (code_of(refused), charges()) == ("mandate_limit_exceeded", 1)
+        rejected = model.complete(model.create(), new_key(), mandate=mandate)
+        assert (code_of(rejected), charges()) == ("mandate_limit_exceeded", 1)
         assert code_of(model.call("get_mandate", mandate_id=others)) == "not_found"
 
 
@@ -243,16 +243,16 @@ class TestRetries:
         model.shop.catch_up()
         assert model.complete(checkout, "c", token)["status"] == "completed"
 
-    def test_from_the_start_are_noticed(self, model, charges):
+    def test_with_a_new_checkout_are_detected(self, model, charges):
         checkout = model.create()
         model.complete(checkout, "key")
 
         again = model.call("create_checkout", line_items=items(MUG=2))
-        refused = model.complete(again["id"], "key")
+        rejected = model.complete(again["id"], "key")
 
         assert checkout in again["next_step"]
-        assert (code_of(refused), charges()) == ("idempotency_key_reused", 1)
-        assert checkout in refused["error"]["message"]
+        assert (code_of(rejected), charges()) == ("idempotency_key_reused", 1)
+        assert checkout in rejected["error"]["message"]
         assert model.status("key")["checkout_id"] == checkout
         assert model.complete(again["id"], "another key")["status"] == "completed"
 

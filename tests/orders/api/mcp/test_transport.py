@@ -1,4 +1,4 @@
-"""MCP's transport: both handshakes, and a JSON-RPC error for everything that is wrong."""
+"""MCP's transport: both handshakes, and JSON-RPC errors for invalid requests."""
 
 from __future__ import annotations
 
@@ -117,7 +117,11 @@ class TestMessages:
             (200, -32602, {"body": rpc("tools/call", name="get_order", arguments=[])}),
         ]
         for status, code, changes in cases:
-            reply = acme.call(**{"method": "POST", "path": "/mcp", "body": rpc("ping"), **changes})
+            response = acme.call(
+                **{"method": "POST", "path": "/mcp", "body": rpc("ping"), **changes}
+            )
 
-            assert reply.headers["Content-Type"] == "application/json"
-            assert (reply.status, reply.json()["error"]["code"]) == (status, code), reply.content
+            assert response.headers["Content-Type"] == "application/json"
+            assert (response.status, response.json()["error"]["code"]) == (status, code), (
+                response.content
+            )

@@ -70,17 +70,18 @@ class TestDiscovery:
 
     def test_works_at_a_merchants_own_host(self, flow, rival):
         host = own_host(flow.shop)
-        there = Client(headers={"Host": host})
-        resource = there.get(f"{RESOURCE}/mcp").json()
+        host_client = Client(headers={"Host": host})
+        resource = host_client.get(f"{RESOURCE}/mcp").json()
         flow.resource = resource["resource"]
         authorization = {"Authorization": f"Bearer {flow.connect()['access_token']}"}
 
         assert flow.resource == f"http://{host}/mcp"
         assert resource["authorization_servers"] == [ISSUER]
         assert (
-            there.post("/mcp", PING, "application/json", headers=authorization).status_code == 200
+            host_client.post("/mcp", PING, "application/json", headers=authorization).status_code
+            == 200
         )
-        assert there.get(f"{RESOURCE}/merchants/{rival.id}/mcp").status_code == 404
+        assert host_client.get(f"{RESOURCE}/merchants/{rival.id}/mcp").status_code == 404
 
     def test_names_the_merchant_for_a_client_that_sends_no_resource(self, flow):
         server = Client(headers={"Host": own_host(flow.shop)}).get(SERVER).json()
@@ -93,9 +94,9 @@ class TestDiscovery:
         settings.SENDS_MAIL = "email" not in reason
         Merchant.objects.filter(id=flow.shop.id).update(accepts_buyers="email" in reason)
         let_caches_expire()
-        refusal = client.post(flow.path, PING, "application/json")
+        response = client.post(flow.path, PING, "application/json")
 
-        assert "resource_metadata" not in refusal["WWW-Authenticate"]
+        assert "resource_metadata" not in response["WWW-Authenticate"]
         assert client.get(RESOURCE + flow.path).status_code == 404
         assert reason in flow.open().text
         if not settings.SENDS_MAIL:
@@ -169,7 +170,7 @@ class TestRegistration:
             post_form("/oauth/token", form, HTTP_AUTHORIZATION=f"Basic {basic}").status_code == 200
         )
 
-    def test_refuses_what_it_does_not_support(self, acme):
+    def test_rejects_unsupported_metadata(self, acme):
         redirects = ["http://assistant.example/", "javascript:alert(1)", "https://a@b.example/", 1]
         redirects += [f"{CALLBACK} http://assistant.example/", "https://bücher.example/"]
         others = [[], "{", {"grant_types": ["password"]}]

@@ -29,7 +29,7 @@ class TestConsentPage:
         assert location.startswith(f"/account/{flow.shop.id}/sign-in?")
         assert query_of(location)["next"] == flow.url()
 
-    def test_names_everyone_and_treats_the_clients_name_as_text(self, acme):
+    def test_names_all_parties_and_escapes_the_client_name(self, acme):
         flow = Flow.registered(acme, client_name="<b>Shop\u202e\nbot</b>" + "x" * 300)
         page = flow.open()
 
@@ -82,7 +82,7 @@ class TestAuthorizationRequest:
             expected = {"error": error, "iss": ISSUER, "state": "a b&c"}
             assert return_link(flow.open(**change)).items() >= expected.items(), change
 
-    def test_gets_no_link_to_an_unregistered_address(self, flow):
+    def test_gets_no_link_to_an_unregistered_redirect_uri(self, flow):
         for change in [
             {"redirect_uri": "https://other.example/callback"},
             {"redirect_uri": f"{CALLBACK}?to=other"},

@@ -164,7 +164,7 @@ def test_a_page_that_applies_the_mandate_is_not_offered_after_its_error(stripe):
 
 
 @pytest.mark.parametrize("has_form", [True, False])
-def test_a_model_is_told_about_the_page_only_if_it_takes_payments(acme, has_form):
+def test_next_step_mentions_the_page_only_if_it_takes_payments(acme, has_form):
     if has_form:
         add_public_keys(acme)
 

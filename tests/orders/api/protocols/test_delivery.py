@@ -67,7 +67,7 @@ class TestUcp:
 
         unselected = update(type="pickup")
         assert problems(unselected) == [("missing", f"{METHOD}.selected_destination_id")]
-        assert [place["id"] for place in method(unselected)["destinations"]] == [workshop]
+        assert [location["id"] for location in method(unselected)["destinations"]] == [workshop]
         assert ucp.complete(created["id"]).json()["status"] == "incomplete"
         groups = method(update(selected_destination_id=workshop))["groups"]
         assert totals(update(type="shipping", groups=groups))["fulfillment"] == 500
@@ -76,7 +76,7 @@ class TestUcp:
         assert totals(order)["total"] == 3240
         assert order["fulfillment"]["expectations"][0]["method_type"] == "pickup"
 
-    def test_says_that_the_store_has_no_pickup(self, acme):
+    def test_reports_that_the_store_has_no_pickup(self, acme):
         stock_shop(acme, ships=False)
 
         created = Ucp.of(acme).create(cart() | {"fulfillment": {"methods": [{"type": "pickup"}]}})

@@ -40,15 +40,20 @@ def totals(document):
 
 @pytest.mark.slow
 def test_both_protocols_show_each_state_and_nothing_private(acme, stripe):
-    seen, shipments = {}, []
+    actual, shipments = {}, []
     for name, order in order_states(acme, stripe):
         in_ucp, in_acp = render(order)
         changes = [(row["type"], row["status"], row["amount"]) for row in in_acp["adjustments"]]
         refunded = totals(in_acp).get("amount_refunded", 0)
-        seen[name] = in_acp["status"], in_acp["line_items"][0]["status"], refunded, sorted(changes)
+        actual[name] = (
+            in_acp["status"],
+            in_acp["line_items"][0]["status"],
+            refunded,
+            sorted(changes),
+        )
         shipments += in_ucp["fulfillment"]["events"]
 
-        assert in_ucp["line_items"][0]["status"] == seen[name][1]
+        assert in_ucp["line_items"][0]["status"] == actual[name][1]
         assert changes == [
             (row["type"], row["status"], -totals(row)["total"]) for row in in_ucp["adjustments"]
         ]
@@ -58,7 +63,7 @@ def test_both_protocols_show_each_state_and_nothing_private(acme, stripe):
         for private in ("fraudulent", '"re_', '"dp_', '"op_', order.payment_reference):
             assert private not in json.dumps([in_ucp, in_acp])
 
-    assert seen == EXPECTED
+    assert actual == EXPECTED
     assert shipments == [shipments[0] | {"carrier": "UPS", "tracking_number": "1Z9"}] * 5
 
 

@@ -46,14 +46,14 @@ def test_a_database_that_fails_after_the_charge_leaves_it_pending(acme, buyer):
     assert acme.provider().summary().charges == 1
 
 
-def test_a_decline_is_a_decline(acme, buyer):
+def test_a_decline_is_reported_as_declined(acme, buyer):
     token = acme.token("decline", amount=3000)
 
     assert buyer.complete(buyer.open(), new_key(), token).meaning == DECLINED
 
 
 @pytest.mark.parametrize(("protocol", "hours"), [("acp", 24), ("ucp", 48)])
-def test_keys_last_as_long_as_the_protocol_asks(acme, settings, protocol, hours):
+def test_keys_last_as_long_as_the_protocol_requires(acme, settings, protocol, hours):
     settings.SARVEX_REPLAY_WINDOW = timedelta(hours=1)
     add_product(acme)
     buyer = BUYERS[protocol](acme)

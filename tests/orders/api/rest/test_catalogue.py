@@ -100,10 +100,12 @@ class TestWrites:
     def test_create_once_per_key(self, acme):
         key, body = new_key(), BODIES["shipping-options"][0]
 
-        replies = at_once(*[partial(send, acme, "POST", "shipping-options", body, key=key)] * 3)
+        responses = at_once(*[partial(send, acme, "POST", "shipping-options", body, key=key)] * 3)
         other = send(acme, "POST", "shipping-options", body | {"amount": 1}, key=key)
 
-        assert {(reply.status, reply.content) for reply in replies} == {(201, replies[0].content)}
+        assert {(response.status, response.content) for response in responses} == {
+            (201, responses[0].content)
+        }
         assert other.json()["code"] == "idempotency_key_reused"
         assert len(acme.mutations(idempotency_key=key)) == 1
         assert acme.get(f"{{m}}/idempotency-keys/{key}").status == 200
@@ -177,7 +179,7 @@ class TestListProducts:
         assert acme.get("{m}/products?cursor=x").status == 400
 
     @pytest.mark.fast
-    def test_asks_a_remote_store_outside_a_transaction(self, acme, http_store, monkeypatch):  # noqa: F811
+    def test_calls_a_remote_store_outside_a_transaction(self, acme, http_store, monkeypatch):  # noqa: F811
         store, find, in_transaction = http_store.connect(acme), HttpStore.find_products, []
         checkout = open_cart(acme, items(POSTER=2))
         StockHold.objects.create(
@@ -224,7 +226,7 @@ class TestListProducts:
         ("products", {"url": "javascript:alert(1)"}, "url"),
     ],
 )
-def test_a_change_that_could_match_nothing_is_refused(acme, collection, change, field):
+def test_rejects_invalid_regions_and_product_attributes(acme, collection, change, field):
     location = send(acme, "POST", collection, BODIES[collection][0]).headers["Location"]
 
     response = send(acme, "POST", location, change)
@@ -232,7 +234,7 @@ def test_a_change_that_could_match_nothing_is_refused(acme, collection, change, 
     assert (response.status, list(response.json()["errors"])) == (400, [field])
 
 
-def test_a_checkout_marks_pickup_and_takes_it_only_when_asked(acme):
+def test_a_checkout_offers_pickup_without_selecting_it(acme):
     add_product(acme)
     body = {"name": "Shop", "amount": 0, "pickup": True}
     option = send(acme, "POST", "shipping-options", body).json()["id"]

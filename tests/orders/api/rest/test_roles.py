@@ -65,17 +65,17 @@ ROUTES = {
     REQUESTS: Route("GET", f"{M}/orders/{{order}}/requests", ALL_ROLES, 200),
     REQUEST: Route("GET", f"{M}/orders/{{order}}/requests/{{request}}", ALL_ROLES, 200),
     **{
-        f"{REQUEST}/{verb}": Route(
-            "POST", f"{M}/orders/{{order}}/requests/{{request}}/{verb}", {MERCHANT}, own, 404, 404
+        f"{REQUEST}/{action}": Route(
+            "POST", f"{M}/orders/{{order}}/requests/{{request}}/{action}", {MERCHANT}, own, 404, 404
         )
-        for verb, own in (("decline", 200), ("accept", 409), ("approve", 409))
+        for action, own in (("decline", 200), ("accept", 409), ("approve", 409))
     },
     **{
-        f"merchants/<merchant:merchant_id>/orders/<order:order_id>/{verb}": Route(
-            "POST", f"{M}/orders/{{order}}/{verb}", {MERCHANT}, own, 404, 404
+        f"merchants/<merchant:merchant_id>/orders/<order:order_id>/{action}": Route(
+            "POST", f"{M}/orders/{{order}}/{action}", {MERCHANT}, own, 404, 404
         )
         # In request order: the order is shipped before it is refunded.
-        for verb, own in (
+        for action, own in (
             ("confirm", 409),
             ("capture", 409),
             ("ship", 200),
@@ -117,11 +117,11 @@ ROUTES = {
         "POST", f"{M}/webhook-deliveries/{{delivery}}/redeliver", {MERCHANT}, 202, 404, 404
     ),
     **{
-        f"{WEBHOOK_ENDPOINT}{verb}": Route(
-            method, f"{M}/webhook-endpoints/{{endpoint}}{verb}", {MERCHANT}, own, 404, 404
+        f"{WEBHOOK_ENDPOINT}{action}": Route(
+            method, f"{M}/webhook-endpoints/{{endpoint}}{action}", {MERCHANT}, own, 404, 404
         )
         # In request order: the endpoint is deleted last.
-        for method, verb, own in (
+        for method, action, own in (
             ("POST", "/test", 202),
             ("POST", "/rotate-secret", 200),
             ("POST", "/disable", 200),
@@ -326,8 +326,8 @@ class TestAnApiKey:
         token = shared_shop.another_key("merchant", "leaked")
         path = f"/merchants/{shared_shop.id}/orders"
 
-        def stall(execute: Any, sql: str, *rest: Any) -> Any:
-            result = execute(sql, *rest)
+        def stall(execute: Any, sql: str, *args: Any) -> Any:
+            result = execute(sql, *args)
             clock.monotonic = lambda: 1010.0
             return result
 

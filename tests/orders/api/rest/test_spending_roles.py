@@ -1,4 +1,4 @@
-"""Every spending route, as every role, at one's own merchant and at another's."""
+"""Every spending route, as every role, at the caller's merchant and at another."""
 
 import re
 
@@ -55,7 +55,7 @@ def test_the_table_has_every_method_of_its_routes():
         assert set(views[route]().allowed_methods) - {"HEAD", "OPTIONS"} == set(methods), route
 
 
-def test_roles_can_do_what_the_table_says_and_nothing_at_another_merchant(acme, rival):
+def test_roles_have_the_listed_access_and_none_at_another_merchant(acme, rival):
     payee = new_payee(acme)
     terms = {"agent": "default", "currency": "usd"}
     ids = {
@@ -85,10 +85,10 @@ def test_roles_can_do_what_the_table_says_and_nothing_at_another_merchant(acme, 
         return shop.call(method, path, body, role=role, key=new_key())
 
     for route, methods in SPENDING_ROUTES.items():
-        path, borrowed = path_of(route, ids), path_of(route, ids | {"merchant_id": rival.id})
+        path, rival_path = path_of(route, ids), path_of(route, ids | {"merchant_id": rival.id})
         for method, allowed in methods.items():
-            if borrowed.count("/") > 3:  # acme's id below the rival's own path
-                response = send(rival, method, borrowed, "merchant")
+            if rival_path.count("/") > 3:  # acme's id below the rival's own path
+                response = send(rival, method, rival_path, "merchant")
                 assert response.json()["code"] in {"not_found", "mandate_not_yours"}, route
             for role in ROLES:
                 assert send(rival, method, path, role).status == 404, (route, role)

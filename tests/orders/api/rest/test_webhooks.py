@@ -70,9 +70,9 @@ class TestAnEndpoint:
     ) -> None:
         monkeypatch.setattr(settings, "SARVEX_WEBHOOK_ALLOW_PRIVATE", False)
 
-        refused = problem(webhook_request(acme, "webhook-endpoints", body), "invalid_request")
+        error = problem(webhook_request(acme, "webhook-endpoints", body), "invalid_request")
 
-        assert list(refused["errors"]) == [field]
+        assert list(error["errors"]) == [field]
 
     def test_is_limited_to_sixteen_per_merchant(self, acme: Shop) -> None:
         for _ in range(16):
@@ -87,19 +87,19 @@ class TestAnEndpoint:
         with receiver() as shop:
             endpoint = register_endpoint(acme, url=shop.url)
             path = f"webhook-endpoints/{endpoint['id']}"
-            tried = webhook_request(acme, f"{path}/test")
+            tested = webhook_request(acme, f"{path}/test")
             rotated = webhook_request(acme, f"{path}/rotate-secret")
             send_due()
             deleted = webhook_request(acme, path, method="DELETE")
             acme.bought()
             send_due()
 
-        assert (tried.status, rotated.status, deleted.status) == (202, 200, 200)
+        assert (tested.status, rotated.status, deleted.status) == (202, 200, 200)
         [received] = shop.received
         for secret in (endpoint["secret"], rotated.json()["secret"]):
             event = Webhook(secret).verify(received.body, received.headers)
         assert (event["type"], event["data"]["sequence"]) == ("webhook.test", None)
-        assert received.headers["webhook-id"] == tried.json()["event_id"]
+        assert received.headers["webhook-id"] == tested.json()["event_id"]
         assert deleted.json() == {
             "object": "webhook_endpoint",
             "id": endpoint["id"],
@@ -157,14 +157,14 @@ class TestEvents:
         while publish_events():
             pass
 
-        last, seen = 0, []
+        last, all_events = 0, []
         while events := first_page(acme, f"events?after={last}&limit=2"):
-            seen += events
+            all_events += events
             last = events[-1]["sequence"]
 
-        assert [event["sequence"] for event in seen] == list(range(1, last + 1))
-        assert {event["data"]["merchant_id"] for event in seen} == {acme.id}
-        assert seen == first_page(acme, "events?limit=100")
+        assert [event["sequence"] for event in all_events] == list(range(1, last + 1))
+        assert {event["data"]["merchant_id"] for event in all_events} == {acme.id}
+        assert all_events == first_page(acme, "events?limit=100")
 
     @pytest.mark.parametrize("after", ["-1", "x", "1.0", "9" * 30])
     def test_after_must_be_a_number(self, acme: Shop, after: str) -> None:

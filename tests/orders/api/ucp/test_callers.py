@@ -162,14 +162,14 @@ def test_another_agent_does_not_see_the_unselected_destinations(shop):
     checkout_id = open_cart(shop, role="merchant")
     owner.update(checkout_id, body)
 
-    seen = replace(owner, api_key=shop.another_key("agent", "other")).get(checkout_id)
+    response = replace(owner, api_key=shop.another_key("agent", "other")).get(checkout_id)
 
-    assert seen.json()["id"] == checkout_id
-    assert b"Quay" not in seen.content
+    assert response.json()["id"] == checkout_id
+    assert b"Quay" not in response.content
     assert b"Quay" in owner.get(checkout_id).content
 
 
-def test_negotiation_decides_what_a_response_has(shop):
+def test_responses_include_only_negotiated_capabilities(shop):
     document = Ucp.of(shop, profile(PREVIOUS, [CHECKOUT, ORDER])).create().json()
     assert document["ucp"]["capabilities"] == {CHECKOUT: [{"version": PREVIOUS}]}
     assert "discounts" not in document

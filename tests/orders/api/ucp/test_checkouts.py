@@ -119,8 +119,8 @@ def test_a_partial_address_gets_options_but_cannot_be_paid_for(acme):
     assert (created["status"], problems(created)) == ("incomplete", missing)
     options = created["fulfillment"]["methods"][0]["groups"][0]["options"]
     assert [option["title"] for option in options] == ["Standard", "Express"]
-    refused = ucp.complete(created["id"]).json()
-    assert (refused["status"], problems(refused)) == ("incomplete", missing)
+    rejected = ucp.complete(created["id"]).json()
+    assert (rejected["status"], problems(rejected)) == ("incomplete", missing)
     assert acme.complete(created["id"], "native").json()["code"] == "checkout_not_ready"
     abroad = ucp.update(created["id"], cart(address=ADDRESS | {"address_country": "FR"})).json()
     assert problems(abroad) == [("address_undeliverable", f"{METHOD}.destinations[0]")]

@@ -40,9 +40,9 @@ def tools(acme):
     return UcpTools(Ucp.of(acme))
 
 
-def error_of(reply):
-    error = reply.json()["error"]
-    return reply.status, error["code"], error["data"]["code"]
+def error_of(response):
+    error = response.json()["error"]
+    return response.status, error["code"], error["data"]["code"]
 
 
 @pytest.mark.parametrize(("mode", "version"), [("auto", LATEST), ("legacy", PREVIOUS)])
@@ -118,5 +118,5 @@ def test_protocol_errors_are_json_rpc_errors_and_have_no_effect(tools):
         (tools.send("cancel_checkout", 7, id=checkout), (400, -32602, "idempotency_key_invalid")),
     ]
 
-    assert [error_of(reply) for reply, _ in cases] == [expected for _, expected in cases]
+    assert [error_of(response) for response, _ in cases] == [expected for _, expected in cases]
     assert [row.status for row in CheckoutSession.objects.filter(merchant_id=shop.id)] == ["open"]

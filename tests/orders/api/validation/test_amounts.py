@@ -42,11 +42,11 @@ class TestAnAmount:
 
     def test_invalid_value_leaves_the_key_unused(self, acme: Shop, stripe: SandboxControl) -> None:
         key = new_key()
-        refused = create(acme, raw=with_field(BASKET, "tax_amount", "-1"), key=key)
+        rejected = create(acme, raw=with_field(BASKET, "tax_amount", "-1"), key=key)
 
         response = create(acme, BASKET, key=key)
 
-        problem(refused, "invalid_request")
+        problem(rejected, "invalid_request")
         assert (response.status, response.replayed) == (201, False)
 
 

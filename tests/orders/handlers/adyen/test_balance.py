@@ -47,7 +47,7 @@ def parse(text):
 
 
 @pytest.mark.parametrize("settlement_currency", [None, "EUR"])
-def test_equals_adyens_books_however_often_it_is_read(stripe, shop, adyen, settlement_currency):
+def test_matches_adyens_ledger_after_repeated_reads(stripe, shop, adyen, settlement_currency):
     adyen.configure(settlement_currency=settlement_currency)
     stripe.shift_clock(-2 * DAY)
     refunded, disputed = sell(shop), sell(shop)

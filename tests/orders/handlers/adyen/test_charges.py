@@ -1,4 +1,4 @@
-"""Charges at Adyen: tokens, amounts, errors, and the end of an unknown charge."""
+"""Charges at Adyen: tokens, amounts, errors, and unknown outcomes."""
 
 from __future__ import annotations
 
@@ -130,7 +130,7 @@ class TestDeclines:
         assert b"fraud" not in response.content.lower()
         assert last_operation(shop).decline_code == "fraudulent"
 
-    def test_a_lost_refusal_arrives_by_webhook(self, shop):
+    def test_a_lost_decline_arrives_by_webhook(self, shop):
         unknown_charge(shop, behaviour="decline")
         shop.deliver_events()
 
@@ -150,7 +150,7 @@ class TestDeclines:
         ({"status": 200, "body": '{"resultCode": "Authorised"}'}, "indeterminate", "unreadable"),
     ],
 )
-def test_errors_are_final_only_where_adyen_says_so(shop, fault, status, code):
+def test_only_documented_errors_are_final(shop, fault, status, code):
     shop.provider().fault("error_before", kind="charge", **fault)
     pay(shop, shop.token())
 
@@ -269,7 +269,7 @@ class TestUnknownCharge:
     @pytest.mark.parametrize(
         ("is_captured", "status"), [(False, "indeterminate"), (True, "succeeded")]
     )
-    def test_a_doubtful_cancellation_does_not_fail_the_charge(self, shop, is_captured, status):
+    def test_an_ambiguous_cancellation_does_not_fail_the_charge(self, shop, is_captured, status):
         unknown_charge(shop)
         look_up(shop, after=PAST_THE_WEBHOOK_DELAY)
         fields = {"merchantReference": sent_charges(shop)[0]["reference"]}

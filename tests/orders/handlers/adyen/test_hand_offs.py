@@ -1,4 +1,4 @@
-"""3-D Secure at Adyen: the redirect, the second request, and the end of an abandoned challenge."""
+"""3-D Secure at Adyen: the redirect, the second request, and abandoned challenges."""
 
 from __future__ import annotations
 
@@ -106,7 +106,7 @@ class TestChallenge:
         assert (response.status, response.json()["code"]) == (402, "payment_requires_action")
 
     @pytest.mark.fast
-    def test_the_page_can_ask_for_one_but_an_earlier_releases_request_is_unchanged(self, shop):
+    def test_the_page_can_request_a_challenge_without_changing_legacy_requests(self, shop):
         released = ChargeRequest(
             handler_key="released",
             amount=3500,

@@ -29,11 +29,11 @@ def discrepancy(order_id):
     return Order.objects.get(id=order_id).provider_differs
 
 
-@pytest.mark.parametrize("verb", ["capture", "void", "refund"])
-def test_a_modification_is_pending_until_its_webhook(shop, verb):
-    order = bought(shop, capture="automatic" if verb == "refund" else "manual")
+@pytest.mark.parametrize("action", ["capture", "void", "refund"])
+def test_a_modification_is_pending_until_its_webhook(shop, action):
+    order = bought(shop, capture="automatic" if action == "refund" else "manual")
 
-    assert shop.order_action(order, verb).status == 202
+    assert shop.order_action(order, action).status == 202
     operation = look_up(shop, after=3600)
     assert (operation.status, operation.waiting_for) == ("indeterminate", "provider")
 
@@ -89,7 +89,7 @@ class TestCapture:
         assert last_operation(shop).status == "failed"
         assert shop.order(order)["status"] == "cancelled"
 
-    def test_is_not_declined_by_the_expiry_of_its_rest(self, shop):
+    def test_is_not_declined_when_the_uncaptured_amount_expires(self, shop):
         order = bought(shop, capture="manual")
         shop.order_action(order, "capture", {"amount": 2000})
         expiry = signed_item(shop, eventCode="EXPIRE", pspReference=payment_of(shop, order))
@@ -148,7 +148,7 @@ class TestRefund:
 
 
 @pytest.mark.parametrize(("won", "status"), [(True, "won"), (False, "lost")])
-def test_a_chargeback_is_followed_to_its_end(shop, won, status):
+def test_a_chargeback_is_tracked_until_it_is_won_or_lost(shop, won, status):
     order = bought(shop)
     dispute = shop.provider().dispute(payment_of(shop, order))
     shop.deliver_events()

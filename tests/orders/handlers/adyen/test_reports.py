@@ -62,7 +62,7 @@ def reconcile(shop):
     """Publish the reports and reconcile up to their end; return the kinds of discrepancy."""
     shop.catch_up()
     end = handler_of(shop).listed_until(timezone.now())
-    found = reconcile_provider(
+    discrepancies = reconcile_provider(
         merchant=Merchant.objects.get(id=shop.id),
         handler="adyen",
         begin=end - 5 * DAY,
@@ -70,7 +70,7 @@ def reconcile(shop):
         actor="system:tests",
         counts=Comparison(),
     )
-    return [(difference.kind, difference.mended) for difference in found]
+    return [(discrepancy.kind, discrepancy.mended) for discrepancy in discrepancies]
 
 
 def announce(shop, day, **fields):
@@ -151,7 +151,7 @@ class TestFile:
         ],
         ids=range(10),
     )
-    def test_a_doubtful_file_is_rejected_with_the_cause(self, text, message):
+    def test_a_malformed_file_is_rejected_with_the_cause(self, text, message):
         with pytest.raises(MalformedReport, match=message):
             parse(text)
 

@@ -1,4 +1,4 @@
-"""Saving the buyer's card with a payment, and charging it in their absence."""
+"""Saving the buyer's card with a payment, and charging it off-session."""
 
 from __future__ import annotations
 
@@ -93,7 +93,7 @@ def test_an_account_that_cannot_save_tells_the_buyer(shop, assistant):
     assert [payment.captured for payment in adyen.payments()] == [1500]
 
 
-def test_removal_succeeds_only_if_adyen_says_so(shop, assistant, consent):
+def test_removal_succeeds_only_if_adyen_confirms_it(shop, assistant, consent):
     vault = handler_of(shop).vault()
     for fault in ({"status": 403}, {"status": 422}, {"status": 200, "body": "{}"}):
         shop.provider().fault("error_before", method="DELETE", **fault)

@@ -71,7 +71,7 @@ def test_other_accounts_items_are_acknowledged_but_not_stored(shop):
     assert not stored(shop).exists()
 
 
-def test_other_business_and_unknown_events_never_stay_pending(shop):
+def test_unrelated_and_unknown_events_never_stay_pending(shop):
     codes = ["REFUND", "CHARGEBACK", "CAPTURE_FAILED", "NOTIFICATION_OF_FRAUD", "NEW_EVENT"]
     items = [signed_item(shop, eventCode=code, originalReference=f"P{code}") for code in codes]
     fraction = {"currency": "CLP", "value": 150}

@@ -1,9 +1,11 @@
-"""Steps that the Braintree tests share."""
+"""Shared setup and assertions for the Braintree tests."""
 
 from __future__ import annotations
 
 import json
 from datetime import UTC, datetime, timedelta
+
+from orders.reconciliation.discrepancies import Comparison
 
 from orders.clock import database_now
 from orders.handlers.base import ChargeRequest
@@ -11,7 +13,6 @@ from orders.handlers.registry import handler_for
 from orders.merchants.credentials import save_credentials
 from orders.models import Merchant
 from orders.payments import look_up
-from orders.reconciliation.differences import Comparison
 from orders.reconciliation.reconcile_provider import reconcile_provider
 from tests.threads import at_once
 
@@ -60,7 +61,7 @@ def look_up_later(shop, seconds=3600):
     return shop.operations()[0]
 
 
-def differences(shop, begin=-HOUR, end=HOUR):
+def discrepancies(shop, begin=-HOUR, end=HOUR):
     """Reconcile a period around now."""
     now = datetime.now(UTC)
     found = reconcile_provider(
@@ -71,7 +72,7 @@ def differences(shop, begin=-HOUR, end=HOUR):
         actor="system:tests",
         counts=Comparison(),
     )
-    return [(difference.kind, difference.mended) for difference in found]
+    return [(discrepancy.kind, discrepancy.mended) for discrepancy in found]
 
 
 def interleave(shop, kind, request, meanwhile):

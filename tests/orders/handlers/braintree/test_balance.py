@@ -38,7 +38,7 @@ def assert_stopped(shop, message):
 
 
 @pytest.mark.parametrize("options", [{}, {"settlement_currency": "EUR", "interchange_plus": True}])
-def test_equals_braintrees_books_however_often_it_is_read(stripe, shop, braintree, options):
+def test_matches_braintrees_ledger_after_repeated_reads(stripe, shop, braintree, options):
     braintree.configure(**options)
     stripe.shift_clock(-(DAYS + 1) * DAY)
     refunded, disputed = sell(shop), sell(shop)

@@ -1,4 +1,4 @@
-"""Which responses prove that a charge moved nothing."""
+"""Classification of Braintree's error responses."""
 
 from __future__ import annotations
 
@@ -66,10 +66,10 @@ def error(error_class, code=None, path=("chargePaymentMethod",)):
     ],
 )
 def test_classifies(status, errors, without_key, with_key):
-    reply = Reply(status, None, errors, "")
+    response = Reply(status, None, errors, "")
 
-    assert class_of(reply.outcome(has_key=False)) == without_key
-    assert class_of(reply.outcome(has_key=True)) == with_key
+    assert class_of(response.outcome(has_key=False)) == without_key
+    assert class_of(response.outcome(has_key=True)) == with_key
 
 
 def test_a_server_error_does_not_hide_a_taken_key():
@@ -152,9 +152,9 @@ class TestAChargeWithAFailedField:
 
 
 @pytest.mark.parametrize(
-    ("verb", "capture"), [("capture", False), ("void", False), ("refund", True)]
+    ("kind", "capture"), [("capture", False), ("void", False), ("refund", True)]
 )
-def test_a_modification_with_an_unreadable_result_waits_a_day(shop, braintree, verb, capture):
+def test_a_modification_with_an_unreadable_result_waits_a_day(shop, braintree, kind, capture):
     handler = handler_of(shop)
     payment = handler.charge(charge_request(shop.token(), capture=capture)).reference
     request = ModificationRequest(
@@ -165,10 +165,10 @@ def test_a_modification_with_an_unreadable_result_waits_a_day(shop, braintree, v
         metadata={"sarvex_operation": "op_2"},
         begin_within=timedelta(seconds=30),
     )
-    body = {"data": {verb: {"transaction": {"legacyId": payment, "amount": None}}}}
-    braintree.fault("error_before", kind=verb, status=200, body=json.dumps(body))
+    body = {"data": {kind: {"transaction": {"legacyId": payment, "amount": None}}}}
+    braintree.fault("error_before", kind=kind, status=200, body=json.dumps(body))
 
-    assert class_of(getattr(handler, verb)(request)) == MAY_COMPLETE_LATE
+    assert class_of(getattr(handler, kind)(request)) == MAY_COMPLETE_LATE
 
 
 def test_a_malformed_response_is_unknown(shop, braintree):

@@ -81,7 +81,7 @@ class TestSdkSamples:
 
         assert amounts_of(shop, order) == (3500, 0)
 
-    def test_other_business_and_the_check_leave_nothing_pending(self, shop, braintree):
+    def test_unrelated_and_check_events_leave_nothing_pending(self, shop, braintree):
         keys = braintree.credentials()
         kinds = ["check", "dispute_opened", "refund_failed", "transaction_settled", "disbursement"]
 
@@ -92,18 +92,18 @@ class TestSdkSamples:
         assert processed.count() == len(kinds)
 
 
-WORKED = b"PG5vdGlmaWNhdGlvbi8+\n"  # <notification/>, which verifies but has no kind
+EMPTY_NOTIFICATION = b"PG5vdGlmaWNhdGlvbi8+\n"  # <notification/>, which verifies but has no kind
 DIGEST = "88192072e72334c8daa6dd7736d87e9f51dd204b"
 
 
 @pytest.mark.parametrize(
     ("body", "reason"),
     [
-        (signed(WORKED, f"pub|{DIGEST}"), "unreadable"),
-        (signed(WORKED.strip(), f"old|00&pub|{DIGEST}"), "unreadable"),
-        (signed(WORKED, f"other|{DIGEST}"), "wrong_signature"),
-        (signed(b"A" + WORKED, f"pub|{DIGEST}"), "wrong_signature"),
-        (signed(WORKED, "pub|é|"), "wrong_signature"),
+        (signed(EMPTY_NOTIFICATION, f"pub|{DIGEST}"), "unreadable"),
+        (signed(EMPTY_NOTIFICATION.strip(), f"old|00&pub|{DIGEST}"), "unreadable"),
+        (signed(EMPTY_NOTIFICATION, f"other|{DIGEST}"), "wrong_signature"),
+        (signed(b"A" + EMPTY_NOTIFICATION, f"pub|{DIGEST}"), "wrong_signature"),
+        (signed(EMPTY_NOTIFICATION, "pub|é|"), "wrong_signature"),
         (signed(base64.b64encode(b"<not-xml"), "pub|00"), "wrong_signature"),
         (signed(base64.b64encode(b"<not-xml")), "unreadable"),
         (signed(b"A"), "unreadable"),

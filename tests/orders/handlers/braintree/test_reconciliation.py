@@ -12,14 +12,14 @@ from tests.orders.handlers.braintree.steps import (
     HOUR,
     amounts_of,
     charge_request,
-    differences,
+    discrepancies,
     handler_of,
     payment_of,
 )
 
 pytestmark = pytest.mark.slow
 
-MENDED = [("order_differed", True)]
+REPAIRED = [("order_differed", True)]
 
 
 @pytest.fixture
@@ -49,22 +49,22 @@ def test_finds_a_change_to_an_older_payment(
     order, period = shop.buy(capture=capture), days_later()
     braintree.act(action, payment=payment_of(shop, order), **arguments)
 
-    assert differences(shop, *period) == MENDED
+    assert discrepancies(shop, *period) == REPAIRED
     assert (Order.objects.get(id=order).payment_status, *amounts_of(shop, order)) == expected
-    assert differences(shop, *period) == []
+    assert discrepancies(shop, *period) == []
     assert braintree.events() == []
 
 
-def test_finds_a_dispute_and_its_end(shop, braintree, days_later):
+def test_finds_a_dispute_and_its_outcome(shop, braintree, days_later):
     order = shop.buy()
     dispute = braintree.dispute(payment_of(shop, order))
-    assert differences(shop) == MENDED
+    assert discrepancies(shop) == REPAIRED
     assert shop.order(order)["amount_disputed"] == 3500
 
     period = days_later()
     braintree.end_dispute(dispute, won=True)
 
-    assert differences(shop, *period) == MENDED
+    assert discrepancies(shop, *period) == REPAIRED
     assert shop.order(order)["amount_disputed"] == 0
 
 
@@ -73,7 +73,7 @@ def test_flags_a_declined_settlement(shop, braintree, days_later):
     order, period = shop.buy(), days_later()
     braintree.act("decline_settlement", payment=payment_of(shop, order))
 
-    assert differences(shop, *period) == [("order_differed", False)]
+    assert discrepancies(shop, *period) == [("order_differed", False)]
     assert Order.objects.get(id=order).provider_differs.startswith("capture failed")
 
 
@@ -85,7 +85,7 @@ def test_finds_a_refund_that_failed_later(shop, braintree, days_later):
     period = days_later()
     braintree.end_refund(shop.operations()[0]["reference"], succeeded=False)
 
-    assert differences(shop, *period) == MENDED
+    assert discrepancies(shop, *period) == REPAIRED
     assert amounts_of(shop, order) == (3500, 0)
 
 

@@ -10,7 +10,7 @@ from orders.handlers.base import Result, Reversal
 from orders.handlers.braintree.outcomes import refund_outcome
 from tests.orders.handlers.braintree.steps import (
     amounts_of,
-    differences,
+    discrepancies,
     interleave,
     look_up_later,
     payment_of,
@@ -31,7 +31,7 @@ class TestBeforeSettlement:
         assert shop.operations()[0]["reference"] == payment_of(shop, order)
         assert '"VOIDED"' in braintree.requests(kind="refund")[0]["response"]
         shop.let_time_pass(3600)
-        assert differences(shop) == []
+        assert discrepancies(shop) == []
         assert amounts_of(shop, order) == (3500, 3500)
 
     def test_a_partial_capture_is_refunded_in_full(self, shop):
@@ -39,7 +39,7 @@ class TestBeforeSettlement:
         shop.order_action(order, "capture", {"amount": 2000})
 
         assert shop.order_action(order, "refund", {"amount": 2000}).status == 200
-        assert differences(shop) == []
+        assert discrepancies(shop) == []
         assert amounts_of(shop, order) == (2000, 2000)
 
     @pytest.mark.usefixtures("either_account")
@@ -71,7 +71,7 @@ class TestBeforeSettlement:
         shop.order_action(order, "refund", {"amount": 3500})
 
         assert shop.operations()[0]["error"]["code"] == "charge_already_refunded"
-        differences(shop)
+        discrepancies(shop)
         assert amounts_of(shop, order) == (3500, 3500)
 
 
@@ -88,7 +88,7 @@ class TestRace:
         operation = look_up_later(shop)
         assert operation["status"] == "succeeded"
         assert operation["reference"] != payment_of(shop, order)
-        assert differences(shop) == []
+        assert discrepancies(shop) == []
         assert amounts_of(shop, order) == (3500, 3500)
 
     @pytest.mark.fast
@@ -128,14 +128,14 @@ class TestLostRequest:
         assert shop.order_action(order, "refund", {"amount": 2000}).status >= 400
         assert len(braintree.requests(kind="refund")) == 1
 
-    @pytest.mark.parametrize("verb", ["capture", "void"])
-    def test_an_absent_capture_or_void_can_be_retried(self, shop, braintree, verb):
+    @pytest.mark.parametrize("action", ["capture", "void"])
+    def test_an_absent_capture_or_void_can_be_retried(self, shop, braintree, action):
         order, key = shop.buy(capture="manual"), new_key()
-        braintree.fault("drop_before", kind=verb)
-        shop.order_action(order, verb, key=key)
+        braintree.fault("drop_before", kind=action)
+        shop.order_action(order, action, key=key)
 
         assert look_up_later(shop)["status"] == "failed"
-        assert shop.order_action(order, verb, key=key).status == 200
+        assert shop.order_action(order, action, key=key).status == 200
 
     @pytest.mark.usefixtures("either_account")
     def test_a_refund_is_not_repeated_after_a_database_restore(self, shop, braintree):

@@ -98,12 +98,12 @@ class TestSetting:
 
 
 class TestBuyersPage:
-    def test_requires_it_only_where_the_account_has_it(self, shop, braintree):
-        with_it = charge(shop, shop.token("unverified"), browser=BROWSER)
+    def test_requires_3ds_only_if_the_account_supports_it(self, shop, braintree):
+        with_3ds = charge(shop, shop.token("unverified"), browser=BROWSER)
         braintree.configure(three_d_secure=False)
-        without_it = charge(shop, shop.token("unverified"), browser=BROWSER)
+        without_3ds = charge(shop, shop.token("unverified"), browser=BROWSER)
 
-        assert (with_it.result, without_it.result) == (Result.DECLINED, Result.SUCCEEDED)
+        assert (with_3ds.result, without_3ds.result) == (Result.DECLINED, Result.SUCCEEDED)
 
     def test_sends_nothing_if_the_account_cannot_be_read(self, shop, braintree):
         braintree.fault("error_before", kind="read", status=500)

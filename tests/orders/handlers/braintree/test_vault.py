@@ -79,7 +79,7 @@ def test_bank_can_decline_a_card_that_was_saved(shop, behaviour, requires_action
     assert (outcome.result, outcome.requires_action) == (Result.DECLINED, requires_action)
 
 
-def test_a_failed_request_or_another_account_does_not_show_a_card_to_be_gone(shop, braintree):
+def test_removal_fails_on_a_provider_error_or_with_another_account(shop, braintree):
     method, rival = save(shop), open_shop("rival", handlers=("braintree",))
     braintree.fault("error_before", kind="other", status=500)
 

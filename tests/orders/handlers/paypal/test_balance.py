@@ -23,7 +23,7 @@ def yesterday(stripe):
 
 
 @pytest.mark.parametrize("settlement_currency", [None, "EUR"])
-def test_equals_paypals_books_however_often_it_is_read(
+def test_matches_paypals_ledger_after_repeated_reads(
     stripe, shop, paypal, yesterday, settlement_currency
 ):
     paypal.configure(settlement_currency=settlement_currency)

@@ -318,6 +318,6 @@ class TestCurrencies:
     @pytest.mark.parametrize(
         "changes", [{"currency": "kwd"}, {"currency": "huf", "shipping_amount": 550}]
     )
-    def test_rejects_what_paypal_cannot_express(self, shop, paypal, changes):
+    def test_rejects_unsupported_currencies_and_amounts(self, shop, paypal, changes):
         assert problem(pay(shop, shop.token(), **changes)) == (400, "invalid_request")
         assert paypal.requests() == []

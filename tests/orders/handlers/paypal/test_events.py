@@ -114,7 +114,7 @@ class TestBody:
         assert {send(body) for body in [[], None, *(valid | item for item in changes)]} == {400}
         assert not stored(shop).exists()
 
-    def test_is_acknowledged_if_it_is_about_other_business(self, shop, send):
+    def test_is_acknowledged_if_unrelated_to_sarvex(self, shop, send):
         foreign = [{"seller_transaction_id": "4L335234718889942"}]
         events = [
             ("BILLING.SUBSCRIPTION.CREATED", {"id": "I-1"}),

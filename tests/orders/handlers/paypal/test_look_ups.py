@@ -38,12 +38,12 @@ class TestRepeatedKey:
         assert (outcome.result, outcome.code) == (Result.UNKNOWN, "other_payment")
         assert paypal.summary().charges == 1
 
-    @pytest.mark.parametrize("verb", ["capture", "void", "refund"])
-    def test_is_no_success_for_another_payment(self, handler, paid, verb):
-        first, send = modification(paid(capture=verb == "refund")), getattr(handler, verb)
+    @pytest.mark.parametrize("kind", ["capture", "void", "refund"])
+    def test_is_no_success_for_another_payment(self, handler, paid, kind):
+        first, send = modification(paid(capture=kind == "refund")), getattr(handler, kind)
         assert send(first).result is Result.SUCCEEDED
 
-        outcome = send(replace(first, payment=paid(capture=verb == "refund")))
+        outcome = send(replace(first, payment=paid(capture=kind == "refund")))
 
         assert (outcome.result, outcome.code) == (Result.UNKNOWN, "other_payment")
 
@@ -86,14 +86,14 @@ class TestConflict:
 
         assert handler.charge(charge_request(shop.token())).result is Result.UNKNOWN
 
-    @pytest.mark.parametrize("verb", ["capture", "void"])
+    @pytest.mark.parametrize("kind", ["capture", "void"])
     def test_reports_a_capture_made_after_the_first_read(
-        self, stripe, shop, paypal, handler, paid, verb
+        self, stripe, shop, paypal, handler, paid, kind
     ):
         request = modification(paid(capture=False))
-        paypal.gate(shop.id, kind=verb)
+        paypal.gate(shop.id, kind=kind)
         with Threads() as threads:
-            sent = threads.submit(getattr(handler, verb), request)
+            sent = threads.submit(getattr(handler, kind), request)
             stripe.waiting_at(shop.id, at_least=1)
             paypal.act("capture_outside", payment=request.payment, amount=1000)
             stripe.open_gate(shop.id)

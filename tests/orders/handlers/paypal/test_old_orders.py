@@ -119,13 +119,13 @@ def test_an_unresolved_charge_gets_its_order(shop, paypal, behaviour):
     assert len(shop.orders()) == 1
 
 
-@pytest.mark.parametrize("is_the_rest", [False, True])
+@pytest.mark.parametrize("is_final_refund", [False, True])
 def test_a_refund_that_only_the_capture_shows_stays_unknown(
-    stripe, shop, paypal, monkeypatch, is_the_rest
+    stripe, shop, paypal, monkeypatch, is_final_refund
 ):
     order_id = shop.buy()
     purge(shop, order_id)
-    if is_the_rest:
+    if is_final_refund:
         shop.order_action(order_id, "refund", {"amount": 3000})
     paypal.fault("drop_after", kind="refund")
     assert shop.order_action(order_id, "refund", {"amount": 500}).status == 202

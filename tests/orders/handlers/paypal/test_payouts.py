@@ -41,14 +41,14 @@ class TestDestination:
             ("ER87FV8ER63HJ", "ER87FV8ER63HJ"),
         ],
     )
-    def test_has_one_spelling(self, given, canonical):
+    def test_is_normalised(self, given, canonical):
         assert PayPalPayouts.clean_destination(given) == canonical
 
     @pytest.mark.parametrize(
         "given",
         ["", "ada@", "ada@exämple.com", f"{'a' * 120}@example.com", "4085551234", "0044207946095"],
     )
-    def test_rejects_what_paypal_would_reject_or_misread(self, given):
+    def test_rejects_invalid_or_ambiguous_destinations(self, given):
         with pytest.raises(InvalidDestination):
             PayPalPayouts.clean_destination(given)
 
@@ -92,7 +92,7 @@ class TestSending:
 
         assert (outcome.result, outcome.misconfigured) == (NOT_SENT, True)
 
-    def test_does_not_begin_late(self, shop):
+    def test_is_not_sent_after_its_deadline(self, shop):
         batch_in(shop)
 
         outcome = payouts_of(shop).send_payout(payout_request(shop, begin_within=timedelta(0)))
@@ -258,7 +258,7 @@ class TestListing:
         assert self.listed(shop, hours_ago=2) == []
 
     @pytest.mark.parametrize("path", ["/v1/notifications/*", "/v1/payments/payouts/*"])
-    def test_never_skips_what_it_cannot_read(self, shop, paypal, path):
+    def test_raises_on_an_unreadable_response(self, shop, paypal, path):
         batch_in(shop)
         paypal.fault("error_before", method="GET", path=path, status=200, body="{}")
 

@@ -25,7 +25,7 @@ def reconcile(stripe, shop):
     """Reconcile everything that is listed five hours from now."""
     now = timezone.now()
     stripe.shift_clock(5 * 3600)
-    differences = reconcile_provider(
+    discrepancies = reconcile_provider(
         merchant=Merchant.objects.get(id=shop.id),
         handler="paypal",
         begin=now - HOUR,
@@ -33,7 +33,7 @@ def reconcile(stripe, shop):
         actor="system:tests",
         counts=Comparison(),
     )
-    return [(difference.kind, difference.mended) for difference in differences]
+    return [(discrepancy.kind, discrepancy.mended) for discrepancy in discrepancies]
 
 
 def listed(shop, since=HOUR):

@@ -1,4 +1,4 @@
-"""Saving the buyer's PayPal wallet with a payment, and charging it in their absence."""
+"""Saving the buyer's PayPal wallet with a payment, and charging it off-session."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def consent(assistant):
 
 
 def saved_wallet(shop, *, capture=True, **button):
-    """Pay with an order that asks to save the wallet, and return what it saved."""
+    """Pay with an order that asks to save the wallet, and return the saved method."""
     handler, redirect = handler_of(shop), start(shop, capture=capture, saves_method=True)
     press(redirect, **button or {"choice": "complete"})
     paid = handler.charge(charge_request(redirect.token, capture=capture, saves_method=True))
@@ -195,7 +195,7 @@ class TestCharging:
         assert captured(paypal) == [1500, 3000]
 
 
-def test_removal_succeeds_only_if_paypal_says_so(shop, paypal):
+def test_removal_succeeds_only_if_paypal_confirms_it(shop, paypal):
     vault, method = handler_of(shop).vault(), saved_wallet(shop)
     for fault in ({"status": 403}, {"status": 404, "html": True}, {"status": 200, "body": "{}"}):
         paypal.fault("error_before", method="DELETE", **fault)

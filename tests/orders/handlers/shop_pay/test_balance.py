@@ -27,7 +27,7 @@ def read(shop):
     return BalanceTransaction.objects.filter(merchant=shop.id)
 
 
-def test_equals_shopifys_books_and_names_refunds_and_payouts(shop, an_hour_ago):
+def test_matches_shopifys_ledger_and_links_refunds_and_payouts(shop, an_hour_ago):
     control, order_id = shop.provider(), shop.buy()
     payment = shop.order(order_id)["payment"]["reference"]
     refund = control.refund_outside(payment, 500)
@@ -38,9 +38,9 @@ def test_equals_shopifys_books_and_names_refunds_and_payouts(shop, an_hour_ago):
 
     rows = read(shop)
 
-    books = [tuple(entry[name] for name in FIELDS) for entry in control.act("books")["entries"]]
-    assert Counter(rows.values_list(*FIELDS)) == Counter(books)
-    assert len(books) == 7
+    ledger = [tuple(entry[name] for name in FIELDS) for entry in control.act("books")["entries"]]
+    assert Counter(rows.values_list(*FIELDS)) == Counter(ledger)
+    assert len(ledger) == 7
     assert rows.filter(kind="refund").values_list("source", "payout").get() == (refund, failed)
     returned = rows.get(category="payout_reversal")
     assert (returned.source, returned.payout, returned.net) == (failed, paid, 2868)

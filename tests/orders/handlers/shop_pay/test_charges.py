@@ -294,7 +294,7 @@ class TestAUsedKey:
         assert shop.orders()[0]["payment"]["reference"] == paid.reference
         assert shop.provider().summary().charges == 1
 
-    def test_does_not_make_another_operations_receipt_ours(self, shop):
+    def test_does_not_adopt_another_operations_receipt(self, shop):
         handler = handler_of(shop)
         paid = handler.charge(charge_request(shop.token()))
 

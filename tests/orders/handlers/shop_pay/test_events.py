@@ -35,7 +35,7 @@ def with_header(event, name, value):
 
 def reconcile(shop):
     now, counts = datetime.now(UTC), Comparison()
-    differences = reconcile_provider(
+    discrepancies = reconcile_provider(
         merchant=Merchant.objects.get(id=shop.id),
         handler="shop_pay",
         begin=now - HOUR,
@@ -43,7 +43,7 @@ def reconcile(shop):
         actor="system:tests",
         counts=counts,
     )
-    return list(differences), counts
+    return list(discrepancies), counts
 
 
 class TestAnEvent:
@@ -81,7 +81,7 @@ class TestAnEvent:
         assert [shop.deliver(event).status for event in events] == [400] * 12
         assert not ProviderEvent.objects.filter(merchant=shop.id).exists()
 
-    def test_about_other_business_ends_at_once(self, shop):
+    def test_unrelated_to_sarvex_is_processed_immediately(self, shop):
         events = [
             signed(shop, "orders/create", b'{"id": 1, "name": "#1001", "email": "a@example.com"}'),
             signed(shop, "refunds/create", b'{"id": 2, "order_id": 1}'),
@@ -150,9 +150,9 @@ class TestReconciliation:
         pay(shop, shop.token("decline"))
         shop.order_action(authorize(shop)[0], "void")
 
-        differences, counts = reconcile(shop)
+        discrepancies, counts = reconcile(shop)
 
-        assert (differences, counts.read, counts.ours) == ([], 3, 2)
+        assert (discrepancies, counts.read, counts.ours) == ([], 3, 2)
 
     def test_finds_changes_to_older_payments(self, shop, stripe):
         refunded, disputed, _ = (shop.order(shop.buy())["payment"]["reference"] for _ in range(3))
@@ -172,9 +172,9 @@ class TestReconciliation:
     def test_resolves_a_charge_whose_response_and_events_were_lost(self, shop):
         pay(shop, shop.token("drop_after"))
 
-        (difference,), _ = reconcile(shop)
+        (discrepancy,), _ = reconcile(shop)
 
-        assert (difference.kind, difference.mended) == ("outcome_was_unknown", True)
+        assert (discrepancy.kind, discrepancy.mended) == ("outcome_was_unknown", True)
 
     def test_stops_if_disputes_cannot_be_read(self, shop):
         shop.provider().configure(denied_fields=["disputes"])

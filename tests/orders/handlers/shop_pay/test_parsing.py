@@ -116,11 +116,11 @@ def test_invalid_variables_are_declined():
     assert class_of(outcome_of_errors(errors, {})) == DECLINED
 
 
-@pytest.mark.parametrize(("available", "pause"), [(900, 0), (200, 2), (-5000, 10), (None, 0)])
-def test_paging_waits_for_the_rate_limit(available, pause):
+@pytest.mark.parametrize(("available", "delay"), [(900, 0), (200, 2), (-5000, 10), (None, 0)])
+def test_paging_waits_for_the_rate_limit(available, delay):
     bucket = {"currentlyAvailable": available, "restoreRate": 100.0}
 
-    assert throttle_pause({"requestedQueryCost": 400, "throttleStatus": bucket}) == pause
+    assert throttle_pause({"requestedQueryCost": 400, "throttleStatus": bucket}) == delay
 
 
 @pytest.mark.parametrize(

@@ -58,14 +58,14 @@ def probe(shop, *arguments, person=None, meanwhile=None):
     `person(prompt)` does a browser step. For `prompt["fields"]` it returns the `token` and `risk`
     of the handler's script, and for `prompt["url"]` the URL to which the provider sends it back.
     """
-    rows, pauses = ProbeRun.objects.filter(merchant=shop.id, handler=shop.handler), []
+    rows, delays = ProbeRun.objects.filter(merchant=shop.id, handler=shop.handler), []
     failures = []
 
     def sleep(seconds):
-        pauses.append(seconds)
+        delays.append(seconds)
         try:
             if (row := rows.get()).prompt:
-                pauses.append(300)
+                delays.append(300)
                 _reply(row, person(row.prompt))
             else:
                 (meanwhile or shop.deliver_events)()
@@ -80,7 +80,7 @@ def probe(shop, *arguments, person=None, meanwhile=None):
         override_settings(SARVEX_URL=settings.SARVEX_URL or "https://testserver"),
     ):
         patch.setattr(attempts, "sleep", sleep)
-        patch.setattr(attempts, "monotonic", lambda: sum(pauses))
+        patch.setattr(attempts, "monotonic", lambda: sum(delays))
         path = Path(folder, "transcript.json")
         flags = [
             "--browser" if person else "--probes",
@@ -122,7 +122,7 @@ def pass_challenge(url):
 def assert_left_no_trace(shop):
     shop.catch_up()
     now = datetime.now(UTC)
-    differences = reconcile_provider(
+    discrepancies = reconcile_provider(
         merchant=Merchant.objects.get(id=shop.id),
         handler=shop.handler,
         begin=now - timedelta(minutes=5),
@@ -130,7 +130,7 @@ def assert_left_no_trace(shop):
         actor="system:test",
         counts=Comparison(),
     )
-    assert list(differences) == []
+    assert list(discrepancies) == []
     for model in (Finding, Operation, OrphanCharge, OrphanPayout):
         assert not model.objects.filter(merchant=shop.id).exists(), model
     assert not ProviderEvent.objects.filter(merchant=shop.id, processed_at=None).exists()

@@ -47,7 +47,7 @@ def test_each_stage_confirms_its_probes(shop):
     assert not any(secret in report.transcript for secret in (token, "4012888", "@example.com"))
 
 
-def test_a_person_approves_the_orders_of_an_account_without_cards(shop):
+def test_orders_are_approved_in_the_browser_if_the_account_has_no_cards(shop):
     shop.provider().configure(cards=False, vaults_late=True)
 
     report = probe(shop, person=approve, meanwhile=shop.catch_up)

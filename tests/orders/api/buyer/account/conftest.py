@@ -7,7 +7,7 @@ from tests.orders.mails.conftest import mails  # noqa: F401
 
 @pytest.fixture(autouse=True)
 def queues_mail(monkeypatch):
-    """Mails are queued, and stay so unless the test has the `mails` fixture."""
+    """Queue emails without sending them, unless the test has the `mails` fixture."""
     monkeypatch.setattr(settings, "SENDS_MAIL", True)
     monkeypatch.setattr(settings, "OUTBOX_APART", ["mail.due", "mail.queued"])
 

@@ -85,9 +85,9 @@ class TestTheAccountPage:
         budget = assistant.grant("2000").mandate
         ada = account_of(assistant)
 
-        for typed in ("", "abc", "-5", "0", "2000.01", "10 EUR", "1.2345"):
-            assert "The limit was not changed" in ada.submit("Lower limit", limit=typed)
-            assert f'value="{typed}" aria-invalid' in ada.response.text
+        for value in ("", "abc", "-5", "0", "2000.01", "10 EUR", "1.2345"):
+            assert "The limit was not changed" in ada.submit("Lower limit", limit=value)
+            assert f'value="{value}" aria-invalid' in ada.response.text
         assert "of 1,234.50 USD" in double_click(ada, "Lower limit", limit=" $1.234,5 ")
         assert "of 999.50 USD" in ada.submit("Lower limit", limit="９９９．５")
 
@@ -114,7 +114,7 @@ class TestTheAccountPage:
         authentication.forget()  # a process trusts a token for five seconds
         assert assistant.send("list_orders").status == 401
 
-    def test_says_that_a_stop_came_too_late(self, acme, assistant, stripe):
+    def test_reports_payments_started_before_a_disconnect(self, acme, assistant, stripe):
         assistant.grant()
         assistant.pay_saved(manually_captured_cart(assistant))
         fault = stripe.fault("drop_after", account=acme.account, method="POST", times=None)
@@ -131,7 +131,7 @@ class TestTheAccountPage:
         look_up(Operation.objects.get(checkout=unknown).id, actor="system:test", now=timezone.now())
         assert "30.00 USD started before the budget was stopped, and went" in ada.go(ada.home)
 
-    def test_says_whether_a_method_is_being_saved_or_was_not(self, acme, assistant):
+    def test_shows_pending_and_failed_attempts_to_save_a_method(self, acme, assistant):
         assistant.buyer_pays(assistant.cart(), "decline", budget="70")
         assert "70.00" not in account_of(assistant).text
 

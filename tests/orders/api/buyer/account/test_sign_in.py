@@ -30,7 +30,7 @@ def is_signed_in(browser):
     return bool(browser.client.cookies.get(sessions.cookie_name(browser.shop.id)))
 
 
-def let_pass(shop, **duration):
+def backdate_codes(shop, **duration):
     codes = SignInCode.objects.filter(merchant=shop.id)
     codes.update(created_at=F("created_at") - timedelta(**duration))
 
@@ -67,8 +67,8 @@ class TestSigningIn:
         assert code.replace(" ", "") not in stored
 
     def test_finds_one_account_for_each_spelling_of_a_domain(self, acme):
-        for typed in ("Jo@Straße.de", "jo@xn--strae-oqa.de"):
-            jo = request_from(acme, "192.0.2.1", typed)
+        for email in ("Jo@Straße.de", "jo@xn--strae-oqa.de"):
+            jo = request_from(acme, "192.0.2.1", email)
             jo.submit("Sign in", code=mailed_codes(acme, "jo@straße.de")[-1])
             assert is_signed_in(jo)
 
@@ -77,8 +77,8 @@ class TestSigningIn:
     def test_explains_an_invalid_email_and_keeps_it(self, acme):
         ada = BuyerBrowser(acme)
 
-        for typed in ("", "a\0@example.com", f"{'a' * 300}@example.com", "ada@gmail"):
-            assert "Enter a valid email address" in ada.request_code(typed)
+        for email in ("", "a\0@example.com", f"{'a' * 300}@example.com", "ada@gmail"):
+            assert "Enter a valid email address" in ada.request_code(email)
 
         assert 'value="ada@gmail"' in ada.response.text
 
@@ -138,12 +138,12 @@ class TestACode:
     @pytest.mark.fast
     def test_expires_and_is_pruned(self, acme):
         ada = request_from(acme, "192.0.2.1")
-        let_pass(acme, minutes=11)
+        backdate_codes(acme, minutes=11)
 
         assert "no longer valid" in ada.submit("Sign in", code=mailed_codes(acme)[0])
 
         for hours, remaining in ((23, 1), (1, 0)):
-            let_pass(acme, hours=hours)
+            backdate_codes(acme, hours=hours)
             prune(actor="system:test", now=timezone.now())
             assert SignInCode.objects.filter(merchant=acme.id).count() == remaining
 
@@ -164,7 +164,7 @@ class TestACode:
     def test_is_sent_once_for_a_double_click_and_survives_a_later_one(self, acme):
         ada = request_from(acme, "192.0.2.1")
         ada.request_code()
-        let_pass(acme, minutes=1)
+        backdate_codes(acme, minutes=1)
         ada.submit("Send a new code")
 
         first, _ = mailed_codes(acme)
@@ -193,7 +193,7 @@ class TestSending:
         assert len(mailed_codes(acme)) == 5
         assert "Try again in 60 minutes" in request_from(acme, "192.0.2.2").text
         assert request_from(acme, "192.0.2.1").status == 200
-        let_pass(acme, hours=1)
+        backdate_codes(acme, hours=1)
         assert request_from(acme, "192.0.2.2").status == 200
 
     def test_is_limited_for_one_network(self, acme, monkeypatch):
