@@ -113,7 +113,7 @@ class IssuedCard:
         return spent_and_held(self.shop, self.mandate)
 
     def authorizations(self):
-        """Return them oldest first."""
+        """Return the card's authorisations, oldest first."""
         return self.shop.get(f"{{m}}/cards/{self.id}/authorizations?limit=100").json()["data"][::-1]
 
     def post(self, action, body=None, *, key="", role="merchant", headers=None):
@@ -126,7 +126,7 @@ class IssuedCard:
         assert self.shop.call("POST", path, limits, role="merchant", key=new_key()).status == 200
 
     def remove_backstop(self):
-        """Let every payment reach Sarvex, until it next reads the card. Returns the card."""
+        """Remove Stripe's spending limits until Sarvex next reads the card. Return the card."""
         self.issuing.update_card(self.reference, spending_controls={"spending_limits": ""})
         return self
 

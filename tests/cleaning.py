@@ -37,15 +37,15 @@ class Snapshot:
             for_each_table("ALTER TABLE {} ENABLE TRIGGER USER")
 
     def _filled_tables(self):
-        filled = _ask_each(self.tables, "EXISTS (SELECT FROM {})")
+        filled = _query_each(self.tables, "EXISTS (SELECT FROM {})")
         return [table for table in self.tables if filled[table]]
 
 
 def _read(tables):
-    return _ask_each(tables, "(SELECT json_agg(t ORDER BY t)::text FROM {} t)")
+    return _query_each(tables, "(SELECT json_agg(t ORDER BY t)::text FROM {} t)")
 
 
-def _ask_each(tables, expression):
+def _query_each(tables, expression):
     with connection.cursor() as cursor:
         cursor.execute(f"SELECT {', '.join(map(expression.format, tables))}")
         return dict(zip(tables, cursor.fetchone(), strict=True))

@@ -89,7 +89,7 @@ def cheap_passwords() -> Iterator[None]:
 
 @pytest.fixture(scope="session", autouse=True)
 def no_auth_failure_limit() -> Iterator[None]:
-    """Turn off the only limit that tests would share, as they all come from one address."""
+    """Turn off the only limit that tests would share, as they all come from one IP."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(settings, "SARVEX_AUTH_FAILURE_LIMIT", 0)
         patch.setenv("SARVEX_AUTH_FAILURE_LIMIT", "0")

@@ -39,7 +39,7 @@ class Roles:
     database: str
 
     def url(self, role: str) -> str:
-        return _signed_in(database_url_of(self.database), role, PASSWORD)
+        return _with_credentials(database_url_of(self.database), role, PASSWORD)
 
     def execute(self, session: psycopg.Connection, script: str) -> None:
         names = {"sarvex_owner": self.owner, "sarvex_app": self.app, "sarvex": self.database}
@@ -106,12 +106,12 @@ def _connected_as(user: str, password: str) -> Iterator[None]:
 
 def superuser_url() -> str:
     """On a server that the environment names, the tests' own role must be a superuser."""
-    places, url = places_of(Path(os.environ["SARVEX_HOME"])), os.environ["DATABASE_URL"]
-    if not postgres.running(places):
+    paths, url = places_of(Path(os.environ["SARVEX_HOME"])), os.environ["DATABASE_URL"]
+    if not postgres.running(paths):
         return url
-    return _signed_in(url, postgres.OWNER, postgres._passwords(places)[postgres.OWNER])
+    return _with_credentials(url, postgres.OWNER, postgres._passwords(paths)[postgres.OWNER])
 
 
-def _signed_in(url: str, user: str, password: str) -> str:
+def _with_credentials(url: str, user: str, password: str) -> str:
     parts = urlsplit(url)
     return parts._replace(netloc=f"{user}:{password}@{parts.netloc.rpartition('@')[2]}").geturl()

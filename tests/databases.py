@@ -148,7 +148,7 @@ def switch_timeline() -> None:
 
 
 def forget_database() -> None:
-    """Write the buffered rows, and forget names and a timeline that the next database lacks."""
+    """Flush buffered rows, and clear the caches that belong to the current database."""
     # This module loads before Django.
     from idempotency import request_log
     from orders.search import similar_names

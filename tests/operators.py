@@ -26,7 +26,7 @@ ADMIN_PASSWORD = "p@ss/w:rd#1"
 @dataclass
 class Operator:
     folder: Path
-    name: str  # of the database, and the start of each role's
+    name: str  # the database's name, and the prefix of each role's name
     superuser: psycopg.Connection
 
     def admin_url(self, database=None):

@@ -27,18 +27,18 @@ IDLE = {psutil.STATUS_STOPPED, psutil.STATUS_ZOMBIE}
 
 @dataclass
 class Server:
-    places: Places
+    paths: Places
     running: postgres.RunningPostgres
 
     @property
     def url(self) -> str:
-        return postgres.url(self.places, self.running)
+        return postgres.url(self.paths, self.running)
 
     def as_superuser(self, *statements: str) -> None:
         with psycopg.connect(
             self.url,
             user=postgres.OWNER,
-            password=postgres._passwords(self.places)[postgres.OWNER],
+            password=postgres._passwords(self.paths)[postgres.OWNER],
             dbname="postgres",
             autocommit=True,
         ) as session:
@@ -46,9 +46,9 @@ class Server:
                 session.execute(statement)
 
     def restart_as_standby(self) -> None:
-        postgres.stop(self.places)
-        (self.places.postgres_data / "standby.signal").touch()
-        self.running = postgres.start(self.places, tethered=True)
+        postgres.stop(self.paths)
+        (self.paths.postgres_data / "standby.signal").touch()
+        self.running = postgres.start(self.paths, tethered=True)
 
     def freeze(self) -> None:
         """Stop every process of the server. The kernel still accepts and acknowledges."""
@@ -78,12 +78,12 @@ def _stop(process: psutil.Process) -> None:
 @contextmanager
 def own_postgres(home: Path) -> Iterator[Server]:
     """Run a server with a copy of this process's database, which is faster than migrating."""
-    places = places_of(home)
+    paths = places_of(home)
     with patch.dict(postgres.SETTINGS, fsync="off"):
-        server = Server(places, postgres.start(places, tethered=True))
+        server = Server(paths, postgres.start(paths, tethered=True))
         try:
             connect_cheaply(server.url)
-            programs = postgres_programs(places)
+            programs = postgres_programs(paths)
             source = database_url_of(connection.settings_dict["NAME"])
             dump = subprocess.check_output([programs / "pg_dump", "--no-owner", "--no-acl", source])
             load = [
@@ -97,7 +97,7 @@ def own_postgres(home: Path) -> Iterator[Server]:
             yield server
         finally:
             server.thaw()
-            postgres.stop(places)
+            postgres.stop(paths)
 
 
 @contextmanager

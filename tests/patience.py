@@ -1,4 +1,4 @@
-"""How long a test, or one wait in it, may take before it counts as hanging."""
+"""The timeout for a test and for each wait within it."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from tests import proof
 PATIENCE = float(os.environ.get("SARVEX_TEST_PATIENCE") or (900 if proof.IS_FULL else 120))
 
 
-def eventually(holds):
-    """Return as soon as `holds()` is true."""
+def eventually(condition):
+    """Return as soon as `condition()` is true."""
     deadline = time.monotonic() + PATIENCE
-    while not holds():
+    while not condition():
         assert time.monotonic() < deadline, "the condition never became true"
         time.sleep(0.05)

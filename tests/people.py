@@ -58,10 +58,10 @@ class Person:
         return client
 
     def at(self, url: str) -> Person:
-        """Return the same person, signed in over HTTP."""
-        person = replace(self, url=url)
-        person.session.cookies.set(settings.SESSION_COOKIE_NAME, self.session_id)
-        return person
+        """Return the same user, signed in over HTTP."""
+        user = replace(self, url=url)
+        user.session.cookies.set(settings.SESSION_COOKIE_NAME, self.session_id)
+        return user
 
     def enter(self, visitor: Visitor) -> None:
         """Sign a real browser in with the user's session.
@@ -97,7 +97,7 @@ class Person:
         return {**filled_in(page), **password, **typed}
 
     def confirm(self, path: str, form: dict[str, str]) -> Page:
-        """Send a form together with the person's password."""
+        """Send a form together with the user's password."""
         return self.send(path, {**form, PASSWORD_FIELD: self.password})
 
     def send(self, path: str, form: dict[str, str]) -> Page:
@@ -134,9 +134,9 @@ class Form:
         If that page shows the form again, its fields are sent the next time.
         """
         page = self.person.send(self.path, self.fields)
-        shown = filled_in(page.text)
-        if "intent" in shown:
-            self.fields |= shown
+        fields = filled_in(page.text)
+        if "intent" in fields:
+            self.fields |= fields
         return page
 
 

@@ -65,7 +65,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_collection() -> Generator[None, object, object]:
-    """Spare the garbage collector the modules and tests, which live until the run ends."""
+    """Exclude collected modules and tests from garbage collection: they live for the whole run."""
     gc.disable()
     try:
         return (yield)
@@ -127,23 +127,23 @@ def _prepare_run() -> None:
     sys.dont_write_bytecode = False
     home = _free_slot()
     shutil.rmtree(metrics_folder(home), ignore_errors=True)  # old counts slow every process start
-    given = {name: bool(os.environ.get(name)) for name in ("DATABASE_URL", "REDIS_URL")}
-    if not all(given.values()):
+    configured = {name: bool(os.environ.get(name)) for name in ("DATABASE_URL", "REDIS_URL")}
+    if not all(configured.values()):
         _started.append(home)
         try:
             with patch.dict(postgres.SETTINGS, _POSTGRES_SETTINGS):
-                found = servers.start(
+                endpoints = servers.start(
                     home,
                     kept=False,
-                    database=not given["DATABASE_URL"],
-                    redis=not given["REDIS_URL"],
+                    database=not configured["DATABASE_URL"],
+                    redis=not configured["REDIS_URL"],
                 )
-        except Refused as refusal:
-            raise pytest.UsageError(f"the tests' servers: {refusal}") from None
-        if not given["DATABASE_URL"]:
-            databases.connect_cheaply(found.database_url)
-        os.environ.setdefault("DATABASE_URL", found.database_url)
-        os.environ.setdefault("REDIS_URL", found.redis_url)
+        except Refused as error:
+            raise pytest.UsageError(f"the tests' servers: {error}") from None
+        if not configured["DATABASE_URL"]:
+            databases.connect_cheaply(endpoints.database_url)
+        os.environ.setdefault("DATABASE_URL", endpoints.database_url)
+        os.environ.setdefault("REDIS_URL", endpoints.redis_url)
     os.environ.setdefault("PYTEST_TIMEOUT", str(PATIENCE))
     os.environ["SARVEX_HOME"] = str(home)
     os.environ["SECRET_KEY"] = "only-for-tests-" + "0123456789abcdef" * 4

@@ -1,4 +1,4 @@
-"""Read a provider's balance as the worker does, and compare it with the simulator's books."""
+"""Read a provider's balance as the worker does, and compare it with the simulator's ledger."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ FIELDS = ("kind", "currency", "gross", "fee", "payment")
 
 
 def read(shop, *, days_ago=None):
-    """Continue the reading, or restart it some days ago. Return its progress."""
+    """Continue the balance sync, or restart it from `days_ago`. Return its progress."""
     reading = {"merchant_id": shop.id, "handler": shop.handler}
     if days_ago is not None:
         begin = timezone.now() - timedelta(days=days_ago)

@@ -57,11 +57,11 @@ def at_once(*calls: Callable[[], Result]) -> list[Result]:
         return list(threads.map(call_together, calls))
 
 
-def connections_kept(patience: float = PATIENCE) -> int:
+def connections_kept(timeout: float = PATIENCE) -> int:
     """Wait for connections to return to the pool, and return how many have not."""
     pool = cast("DatabaseWrapper", connection).pool
     assert isinstance(pool, ConnectionPool)
-    deadline = time.monotonic() + patience
+    deadline = time.monotonic() + timeout
     while (in_use := _in_use(pool)) and time.monotonic() < deadline:
         time.sleep(0.02)
     return in_use

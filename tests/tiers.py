@@ -66,8 +66,8 @@ def pytest_collectstart(collector):
 def pytest_collection_modifyitems(config, items):
     tiers, kept, left_out = selected(config), [], []
     for item in items:
-        is_too_deep = item.get_closest_marker(FULL_PROOF) and not proof.IS_FULL
-        (kept if _tier_of(item) in tiers and not is_too_deep else left_out).append(item)
+        needs_full_proof = item.get_closest_marker(FULL_PROOF) and not proof.IS_FULL
+        (kept if _tier_of(item) in tiers and not needs_full_proof else left_out).append(item)
     config.hook.pytest_deselected(items=left_out)
     items[:] = kept
 
@@ -96,7 +96,7 @@ def _tier_of(item):
         for marker in reversed(node.own_markers):  # a parameter's markers come last
             if marker.name not in TIERS:
                 continue
-            # Otherwise no tier would run the test: its own skips the file.
+            # Otherwise no tier would run the test: its own tier skips the file.
             if marker.name not in _tiers_in(item.path):
                 raise pytest.UsageError(f"{item.nodeid}: write its tier's marker in its own file")
             return marker.name

@@ -1,7 +1,7 @@
 """The handlers that the contract suite, the crash matrix and the random histories run.
 
 A variant is a handler with one kind of account. It records how the provider behaves where the
-handler's own declarations do not say. This module must load before Django does.
+handler does not declare it. This module must load before Django does.
 """
 
 from __future__ import annotations

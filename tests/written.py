@@ -34,7 +34,7 @@ def written_by(shop: Shop, send: Callable[[], Reply]) -> str:
     Ids are numbered in order of first appearance, and timestamps become `<time>`.
     """
     before = _rows(shop)
-    reply = send()
+    response = send()
     after = _rows(shop)
     assert not before.keys() - after.keys(), "a request deletes nothing"
     changes = [
@@ -42,8 +42,8 @@ def written_by(shop: Shop, send: Callable[[], Reply]) -> str:
         for (table, key), row in after.items()
         if (changed := _change(before.get((table, key)), row))
     ]
-    headers = "".join(f"{name}: {value}\n" for name, value in sorted(reply.headers.items()))
-    response_text = f"{reply.status}\n{headers}{reply.content.decode()}\n"
+    headers = "".join(f"{name}: {value}\n" for name, value in sorted(response.headers.items()))
+    response_text = f"{response.status}\n{headers}{response.content.decode()}\n"
     return _numbered([response_text, *sorted(changes, key=_without_ids)], shop)
 
 

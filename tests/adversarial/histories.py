@@ -28,7 +28,7 @@ DAY = 86_400
 class Request:
     """A client's request, which it can repeat under the same key."""
 
-    verb: str
+    endpoint: str
     subject: str  # a checkout or an order
     body: dict
     key: str
@@ -63,7 +63,7 @@ class History:
         self._pay(self.shop.checkout(capture=self.random.choice(self.capture_modes)))
 
     def pay_again(self):
-        checkouts = [request.subject for request in self.requests if request.verb == "complete"]
+        checkouts = [request.subject for request in self.requests if request.endpoint == "complete"]
         self._pay(self.random.choice(checkouts))
 
     def capture(self):
@@ -113,7 +113,7 @@ class History:
         self.log.append("the provider settles")
 
     def deliver_some_events(self):
-        """Deliver recent events out of order. Some come twice, and others stay away for now."""
+        """Deliver recent events out of order. Some are duplicated, and others delayed."""
         if events := self.provider.events()[-8:]:
             self._deliver(self.random.choices(events, k=self.random.randint(1, 5)))
 
@@ -128,7 +128,7 @@ class History:
         delivery.deliver_due(at_most=timedelta(minutes=1))
 
     def finish(self):
-        """Let every event arrive and every operation end, with staff only where it takes them."""
+        """Deliver every event and resolve every operation, manually only where required."""
         self._catch_up()
         for operation in self._unresolved():
             self.log.append(f"staff mark {operation.type} {operation.id} as failed")
@@ -144,7 +144,7 @@ class History:
 
     def reconcile(self):
         now, hour = datetime.now(UTC), timedelta(hours=1)
-        differences = reconcile_provider(
+        discrepancies = reconcile_provider(
             merchant=Merchant.objects.get(id=self.shop.id),
             handler=self.shop.handler,
             begin=now - hour,
@@ -152,7 +152,7 @@ class History:
             actor="system:test",
             counts=Comparison(),
         )
-        self.log += [f"reconciliation: {difference.line()}" for difference in differences]
+        self.log += [f"reconciliation: {discrepancy.line()}" for discrepancy in discrepancies]
 
     def refunded_in_dashboard(self):
         amounts = Counter()
@@ -202,14 +202,14 @@ class History:
         token = self.shop.token(self.random.choice(behaviours))
         self._start("complete", checkout, {"token": token})
 
-    def _modify(self, verb, body, *, captured):
+    def _modify(self, endpoint, body, *, captured):
         orders = list(Order.objects.filter(merchant=self.shop.id).order_by("id"))
         suitable = [order for order in orders if bool(order.amount_captured) == captured]
         if orders:
-            self._start(verb, self.random.choice(suitable or orders).id, body)
+            self._start(endpoint, self.random.choice(suitable or orders).id, body)
 
-    def _start(self, verb, subject, body):
-        self.requests.append(Request(verb, subject, body, new_key(verb)))
+    def _start(self, endpoint, subject, body):
+        self.requests.append(Request(endpoint, subject, body, new_key(endpoint)))
         self._send(self.requests[-1])
 
     def _send(self, request):
@@ -217,11 +217,11 @@ class History:
         if fault:
             self.provider.fault(fault, kind=["charge", "capture", "void", "refund"])
         before = self._totals()
-        if request.verb == "complete":
+        if request.endpoint == "complete":
             response = self.shop.complete(request.subject, request.key, request.body["token"])
         else:
             response = self.shop.order_action(
-                request.subject, request.verb, request.body, key=request.key
+                request.subject, request.endpoint, request.body, key=request.key
             )
         if fault:
             self.provider.sandbox.clear_faults()

@@ -48,7 +48,7 @@ CRASHES = [
     (locks, "order"), (provider_changes, "write"),
 ]  # fmt: skip
 FAULTS = ["drop_before", "drop_after", "error_after", "empty", "rate_limited", "in_use"]
-VERBS: list[tuple[str, dict[str, int] | None]] = [
+ORDER_ACTIONS: list[tuple[str, dict[str, int] | None]] = [
     ("capture", None), ("void", None), ("confirm", None), ("ship", None),
     ("refund", None), ("refund", {"amount": 1200}), ("refund", {"amount": 3000}),
 ]  # fmt: skip
@@ -57,7 +57,7 @@ EXAMPLES = proof.times(quick=10, full=200)
 Request = tuple[str, str, str]
 
 
-class Died(BaseException):
+class SimulatedCrash(BaseException):
     """Simulates the death of a process. Application code does not catch it."""
 
 
@@ -98,12 +98,12 @@ class AnyOrder(RuleBasedStateMachine):
         self.check_response(request[1], self.send(request, is_sync=is_sync))
 
     @rule(request=requests, crash=st.sampled_from(CRASHES), after=st.booleans())
-    def complete_and_die(self, request: Request, crash: tuple[Any, str], after: bool) -> None:
-        self.dying(lambda: self.send(request), crash, after=after)
+    def complete_and_crash(self, request: Request, crash: tuple[Any, str], after: bool) -> None:
+        self.call_and_crash(lambda: self.send(request), crash, after=after)
 
     @rule(
         request=requests,
-        action=st.sampled_from(VERBS),
+        action=st.sampled_from(ORDER_ACTIONS),
         is_sync=st.booleans(),
         times=st.integers(1, 2),
     )
@@ -117,12 +117,12 @@ class AnyOrder(RuleBasedStateMachine):
 
     @rule(
         request=requests,
-        action=st.sampled_from(VERBS),
+        action=st.sampled_from(ORDER_ACTIONS),
         crash=st.sampled_from(CRASHES),
         after=st.booleans(),
         again=st.booleans(),
     )
-    def act_on_order_and_die(
+    def act_on_order_and_crash(
         self,
         request: Request,
         action: tuple[str, dict[str, int] | None],
@@ -132,7 +132,7 @@ class AnyOrder(RuleBasedStateMachine):
     ) -> None:
         key = new_key("verb")
         for order_id in self.orders_of(request):
-            self.dying(lambda: self.send_action(order_id, action, key), crash, after=after)  # noqa: B023
+            self.call_and_crash(lambda: self.send_action(order_id, action, key), crash, after=after)  # noqa: B023
             if again:
                 self.check_response(key, self.send_action(order_id, action, key))
 
@@ -167,9 +167,9 @@ class AnyOrder(RuleBasedStateMachine):
             assert self.shop.post_event(event).status == 200
 
     @rule(crash=st.sampled_from(CRASHES), after=st.booleans())
-    def deliver_provider_events_and_die(self, crash: tuple[Any, str], after: bool) -> None:
+    def deliver_provider_events_and_crash(self, crash: tuple[Any, str], after: bool) -> None:
         for event in self.sandbox.events(self.shop.account):
-            self.dying(lambda: self.shop.post_event(event), crash, after=after)  # noqa: B023
+            self.call_and_crash(lambda: self.shop.post_event(event), crash, after=after)  # noqa: B023
 
     @rule(checkout=checkouts)
     def cancel_the_checkout(self, checkout: str) -> None:
@@ -235,8 +235,8 @@ class AnyOrder(RuleBasedStateMachine):
     @invariant()
     def refunds_do_not_exceed_captures(self) -> None:
         for order in Order.objects.filter(merchant_id=self.shop.id):
-            ours = order.amount_refunded - order.amount_refunded_externally
-            assert 0 <= ours + order.amount_refund_pending <= order.amount_captured
+            refunded_by_sarvex = order.amount_refunded - order.amount_refunded_externally
+            assert 0 <= refunded_by_sarvex + order.amount_refund_pending <= order.amount_captured
 
     def teardown(self) -> None:
         """Finish all pending work, and check that the amounts match the provider's exactly."""
@@ -293,20 +293,22 @@ class AnyOrder(RuleBasedStateMachine):
             except SandboxRefused:
                 continue
 
-    def dying(self, call: Callable[[], Reply], crash: tuple[Any, str], *, after: bool) -> None:
+    def call_and_crash(
+        self, call: Callable[[], Reply], crash: tuple[Any, str], *, after: bool
+    ) -> None:
         """Make a call that crashes just before or after the function named by `crash`."""
         module, name = crash
         real = getattr(module, name)
 
-        def dying(*args: Any, **kwargs: Any) -> Any:
+        def crashing(*args: Any, **kwargs: Any) -> Any:
             if after:
                 real(*args, **kwargs)
-            raise Died
+            raise SimulatedCrash
 
-        setattr(module, name, dying)
+        setattr(module, name, crashing)
         try:
             call()
-        except Died:
+        except SimulatedCrash:
             pass
         finally:
             setattr(module, name, real)

@@ -83,7 +83,7 @@ class TestConcurrentKeysForOneCheckout:
         assert len(acme.orders()) == 1
 
 
-MANY = proof.times(quick=60, full=200)
+CHECKOUTS = proof.times(quick=60, full=200)
 
 
 class TestConcurrentCheckouts:
@@ -93,16 +93,16 @@ class TestConcurrentCheckouts:
         from concurrent.futures import ThreadPoolExecutor
 
         shop = acme.at(web)
-        checkouts = [acme.checkout() for _ in range(MANY)]
+        checkouts = [acme.checkout() for _ in range(CHECKOUTS)]
 
         with ThreadPoolExecutor(50) as pool:
             responses = list(
                 pool.map(lambda checkout: shop.complete(checkout, new_key()), checkouts)
             )
 
-        assert Counter(response.status for response in responses) == {200: MANY}
-        assert len({response.json()["order_id"] for response in responses}) == MANY
-        assert stripe.summary(acme.account).charges == MANY
+        assert Counter(response.status for response in responses) == {200: CHECKOUTS}
+        assert len({response.json()["order_id"] for response in responses}) == CHECKOUTS
+        assert stripe.summary(acme.account).charges == CHECKOUTS
 
 
 class TestFiftyWaiters:
@@ -118,13 +118,13 @@ class TestFiftyWaiters:
         with ThreadPoolExecutor(50) as pool:
             waiting = [pool.submit(shop.complete, checkout, key) for _ in range(50)]
             assert stripe.waiting_at("slow", at_least=1) == 1
-            alive = requests.get(f"{web}/healthz", timeout=PATIENCE)
+            health = requests.get(f"{web}/healthz", timeout=PATIENCE)
             other = rival.at(web).complete(rival.checkout(), new_key())
             assert not any(future.done() for future in waiting)
             stripe.open_gate("slow")
             responses = [future.result() for future in waiting]
 
-        assert alive.status_code == 200
+        assert health.status_code == 200
         assert other.status == 200
         assert {response.status for response in responses} == {200}
         assert stripe.summary(acme.account).charges == 1

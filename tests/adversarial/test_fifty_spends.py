@@ -52,8 +52,8 @@ class Spends:
             payment = self.issuing.authorize(reference, AMOUNT)
             if payment["approved"]:
                 return "spent"
-            [ours] = [a for a in card.authorizations() if a["reference"] == payment["id"]]
-            return ours["requests"][0]["reason"]
+            [recorded] = [a for a in card.authorizations() if a["reference"] == payment["id"]]
+            return recorded["requests"][0]["reason"]
 
         return pay
 
@@ -84,7 +84,7 @@ TOTAL = {"max_total": 4 * AMOUNT - 1}
         pytest.param(KINDS[::-1], {"max_purchases": 3}, id="mixed_by_count"),
     ],
 )
-def test_three_move_and_47_are_refused(web, stripe, kinds, limit):
+def test_three_succeed_and_47_exceed_the_limit(web, stripe, kinds, limit):
     shop = open_shop("acme", handlers=("stripe", "paypal")).at(web)
     spends = Spends(shop, limit)
 

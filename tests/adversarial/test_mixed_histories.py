@@ -43,16 +43,18 @@ class MixedHistory:
             self.purchase: 8, self.pay_again: 2, self.retry: 3, self.refund: 2,
             self.change_limit: 3, self.switch_provider: 1, self.catch_up: 1,
         }  # fmt: skip
-        self.change_limit(room=[4 * PRICE])
+        self.change_limit(headroom=[4 * PRICE])
         for _ in range(2):  # so that every history sells in both modes
             self._pay(
-                self._entry_point(), handler=self.random.choice(self._offered()), how="succeed"
+                self._entry_point(),
+                handler=self.random.choice(self._offered()),
+                fixed_behaviour="succeed",
             )
         for action in self.random.choices(list(actions), list(actions.values()), k=steps):
             action()
 
     def go_live(self):
-        """The other providers' payments stay in progress. These accounts' must end first."""
+        """Switch two providers to live mode, after resolving only their pending payments."""
         handlers = self.random.sample(HANDLERS[1:], 2)
         self.catch_up(handlers)
         for handler in handlers:
@@ -82,8 +84,8 @@ class MixedHistory:
             self.log.append(f"refund {order['order_id']} {body}: {response.status}")
             assert response.status in (200, 202, 409), response.content
 
-    def change_limit(self, room=(-700, PRICE, 4 * PRICE, 6 * PRICE)):
-        self.limit = max(self._used() + self.random.choice(room), 1)
+    def change_limit(self, headroom=(-700, PRICE, 4 * PRICE, 6 * PRICE)):
+        self.limit = max(self._used() + self.random.choice(headroom), 1)
         assert set_limits(self.shop, self.mandate, max_total=self.limit).status == 200
         self.log.append(f"limit {self.limit}")
 
@@ -114,13 +116,15 @@ class MixedHistory:
     def _used(self):
         return sum(spent_and_held(self.shop, self.mandate))
 
-    def _pay(self, entry_point, checkout="", *, handler="", how=""):
+    def _pay(self, entry_point, checkout="", *, handler="", fixed_behaviour=""):
         on_hand, held = stock_of(self.shop)
         if not checkout and on_hand <= held:
             return
         handler = handler or self.random.choice([*HANDLERS, *self._offered() * 4])
         agent = entry_point(replace(self.shop, handlers=(handler,)))
-        behaviour = how or self.random.choice(["succeed"] * 3 + ["lost"] * 2 + ["decline"])
+        behaviour = fixed_behaviour or self.random.choice(
+            ["succeed"] * 3 + ["lost"] * 2 + ["decline"]
+        )
         token = agent.shop.token(behaviour.replace("lost", "succeed"), amount=PRICE)
         self.requests.append((agent, checkout or agent.open(), token, new_key()))
         if behaviour == "lost":

@@ -27,10 +27,10 @@ def retry_until_final(send: Callable[[], Reply]) -> Reply:
     """Repeat a request while its response is retryable."""
     deadline = time.monotonic() + PATIENCE
     while True:
-        reply = send()
-        if reply.status not in {202, 503} and reply.json().get("code") not in RETRYABLE:
-            return reply
-        assert time.monotonic() < deadline, f"no final answer: {reply.content!r}"
+        response = send()
+        if response.status not in {202, 503} and response.json().get("code") not in RETRYABLE:
+            return response
+        assert time.monotonic() < deadline, f"no final response: {response.content!r}"
 
 
 def refund(shop: Shop, order_id: str, amount: int | None = None) -> Callable[[], Reply]:
@@ -39,15 +39,15 @@ def refund(shop: Shop, order_id: str, amount: int | None = None) -> Callable[[],
     return lambda: retry_until_final(lambda: shop.order_action(order_id, "refund", body, key=key))
 
 
-def verb(shop: Shop, order_id: str, name: str) -> Callable[[], Reply]:
+def order_action(shop: Shop, order_id: str, name: str) -> Callable[[], Reply]:
     """Return a callable that requests an operation with its own key."""
     key = new_key("race")
     return lambda: retry_until_final(lambda: shop.order_action(order_id, name, key=key))
 
 
 @pytest.mark.timeout(1800)
-class TestARace:
-    def test_of_refunds_never_exceeds_the_captured_amount(
+class TestRaces:
+    def test_refunds_never_exceed_the_captured_amount(
         self, acme: Shop, stripe: SandboxControl, web: str
     ) -> None:
         shop = acme.at(web)
@@ -61,7 +61,7 @@ class TestARace:
             } == {"refund_exceeds_captured"}
             assert assert_matches_provider(stripe, acme, order_id).amount_refunded == 3000
 
-    def test_of_duplicate_refunds_makes_one_refund(
+    def test_duplicate_refunds_make_one_refund(
         self, acme: Shop, stripe: SandboxControl, web: str
     ) -> None:
         shop = acme.at(web)
@@ -74,7 +74,7 @@ class TestARace:
             assert len({response.content for response in responses}) == 1
             assert assert_matches_provider(stripe, acme, order_id).amount_refunded == 1000
 
-    def test_of_a_void_and_a_capture_has_one_winner(
+    def test_void_and_capture_have_one_winner(
         self, acme: Shop, stripe: SandboxControl, web: str
     ) -> None:
         shop = acme.at(web)
@@ -82,7 +82,7 @@ class TestARace:
         for _ in range(RUNS):
             order_id = shop.bought(capture="manual")
             voided, captured = at_once(
-                verb(shop, order_id, "void"), verb(shop, order_id, "capture")
+                order_action(shop, order_id, "void"), order_action(shop, order_id, "capture")
             )
 
             assert sorted([voided.status, captured.status]) == [200, 409]
@@ -99,7 +99,7 @@ class TestARace:
             assert loser.json()["code"] == "invalid_transition"
         assert winners.total() == RUNS
 
-    def test_of_a_refund_and_a_dispute_is_refused_or_flagged(
+    def test_refund_during_a_dispute_is_rejected_or_flagged(
         self, acme: Shop, stripe: SandboxControl, web: str
     ) -> None:
         shop = acme.at(web)
@@ -125,7 +125,7 @@ class TestARace:
             assert order.amount_refunded == (2000 if refunded else 0)
         stripe.remove_webhooks(endpoint)
 
-    def test_of_the_providers_event_and_the_request_is_one_outcome(
+    def test_webhook_and_request_record_one_outcome(
         self, acme: Shop, stripe: SandboxControl, web: str
     ) -> None:
         """Events arrive twice while the response is in flight, and the order stays correct."""
@@ -138,7 +138,7 @@ class TestARace:
             order_id = shop.bought(capture="manual" if manual else "automatic")
             stripe.fault("delay", when="after", ms=20, account=acme.account, method="POST", times=1)
             if manual:
-                assert verb(shop, order_id, "capture")().status == 200
+                assert order_action(shop, order_id, "capture")().status == 200
             else:
                 assert refund(shop, order_id, 1000)().status == 200
             stripe.webhooks(settled_within=20)

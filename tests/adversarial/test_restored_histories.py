@@ -82,18 +82,18 @@ class History:
 
     def take_step(self) -> None:
         """Perform one random action."""
-        step = self.random.random()
-        if step < 0.45 or not self.orders:
+        roll = self.random.random()
+        if roll < 0.45 or not self.orders:
             checkout, card = self.random.choice(self.checkouts), self.random.choice(CARDS)
             self.sent_requests.append(self.pay(checkout, card))
             self.send(self.sent_requests[-1])
-        elif step < 0.8:
-            verb = self.random.choice(["refund", "refund", "capture", "void"])
-            path = f"/merchants/{self.shop.id}/orders/{self.random.choice(self.orders)}/{verb}"
-            body = {"amount": 1000} if verb == "refund" else {}
+        elif roll < 0.8:
+            action = self.random.choice(["refund", "refund", "capture", "void"])
+            path = f"/merchants/{self.shop.id}/orders/{self.random.choice(self.orders)}/{action}"
+            body = {"amount": 1000} if action == "refund" else {}
             self.sent_requests.append(Request(path, body, "merchant", new_key(), self._headers()))
             self.send(self.sent_requests[-1])
-        elif step < 0.9 and self.accepted:
+        elif roll < 0.9 and self.accepted:
             operation, request = self.random.choice(self.accepted)
             if post_cancel(self.shop, operation).status == 200 and request in self.sent_requests:
                 self.cancelled.add(operation["id"])
@@ -124,7 +124,7 @@ def copy(source: str, target: str) -> None:
         server.execute(sql.SQL("CREATE DATABASE {target} TEMPLATE {source}").format(**names))
 
 
-def moved(stripe: SandboxControl, shop: Shop, kind: str) -> list[dict[str, Any]]:
+def successful(stripe: SandboxControl, shop: Shop, kind: str) -> list[dict[str, Any]]:
     """Return the provider's newest hundred payments or refunds that have moved or hold money."""
     url, parameters = f"{stripe.base_url}/v1/{kind}", {"limit": 100}
     listed = requests.get(url, params=parameters, auth=(shop.account, ""), timeout=PATIENCE).json()
@@ -158,7 +158,9 @@ class TestRequestsFromBeforeARestore:
                 history.send(history.pay(checkout, "pm_card_visa"))
             history.work()
 
-        charges, refunds = (moved(stripe, shop, kind) for kind in ("payment_intents", "refunds"))
+        charges, refunds = (
+            successful(stripe, shop, kind) for kind in ("payment_intents", "refunds")
+        )
         by_checkout = Counter(charge["metadata"]["sarvex_checkout"] for charge in charges)
         by_request = Counter(refund["metadata"]["sarvex_request"] for refund in refunds)
         sent = {item["metadata"]["sarvex_operation"] for item in [*charges, *refunds]}

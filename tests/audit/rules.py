@@ -100,7 +100,7 @@ def sql(statement: str, *parameters: Any) -> int:
 
 
 def rows_read(table: str) -> int:
-    """Return label many rows of a table this transaction has read."""
+    """Return how many rows of a table this transaction has read."""
     with connection.cursor() as cursor:
         cursor.execute(
             "SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_xact_user_tables WHERE relname = %s",

@@ -127,7 +127,7 @@ TAMPERING = [
 ]
 
 
-class TestAnHonestLog:
+class TestAnIntactLog:
     @pytest.mark.parametrize("state", [{}, {"seals": 4, "pruned": True}], ids=["whole", "pruned"])
     def test_passes_with_its_digests_at_every_stage(self, state):
         load(**state)
@@ -181,7 +181,7 @@ class TestAnHonestLog:
         seal_trail()
         bundle = proven([entry(1), entry(6)])
 
-        assert [line["link"] for line in bundle["lines"]] == [1, 2]
+        assert [proof["link"] for proof in bundle["lines"]] == [1, 2]
         assert list(problems(bundle)) == []
 
     def test_can_be_filtered_with_the_old_admin_form(self):
@@ -264,7 +264,7 @@ class TestATamperedLog:
                 number=link.number, spans=[[0, 10]], key_id=link.key_id, signature=link.signature
             )
 
-        assert [line["link"] for line in proven([entry(1), entry(6)])["lines"]] == [1, None]
+        assert [proof["link"] for proof in proven([entry(1), entry(6)])["lines"]] == [1, None]
 
 
 class TestEntriesThatCannotBeChecked:

@@ -128,7 +128,7 @@ class TestRequests:
 
         assert found == {"$.line_items[].quantity is added"}
 
-    def test_with_every_field_are_served(self, acp, acme, definitions):
+    def test_accept_every_field(self, acp, acme, definitions):
         add_product(acme, "US")
         create, update, complete, cancel = (
             sample(definitions[name], definitions) for name in REQUESTS
@@ -149,7 +149,7 @@ class TestRequests:
         assert acp.seen == {"ready_for_payment", "completed", "canceled"}
 
     @pytest.mark.parametrize("has_shipping", [False, True])
-    def test_of_the_examples_make_a_purchase(self, acp, acme, stripe, has_shipping):
+    def test_published_examples_make_a_purchase(self, acp, acme, stripe, has_shipping):
         add_product(acme, "TEE-M")
         update, complete = example("update.request"), example("complete.request")
         if has_shipping:
@@ -203,7 +203,7 @@ class TestResponses:
             *(400, 401, 403, 404, 405, 409, 422, 503),
         }
 
-    def test_of_discovery_is_valid(self, client, definitions):
+    def test_discovery_is_valid(self, client, definitions):
         validate(client.get("/.well-known/acp.json").json(), "DiscoveryResponse", definitions)
 
 

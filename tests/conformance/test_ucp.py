@@ -213,14 +213,14 @@ def test_the_example_purchase(acme, stripe):
 
     def example(name):
         text = (FOLDER / "examples" / "ucp" / f"{name}.json").read_text()
-        for theirs, ours in ids.items():
-            text = text.replace(theirs, ours)
+        for example_id, actual_id in ids.items():
+            text = text.replace(example_id, actual_id)
         return json.loads(text)
 
     checkout_id = ucp.open(example("create.request"))
     updated = ucp.update(checkout_id, example("update.request")).json()
     completed = ucp.complete(checkout_id, body=example("complete.request")).json()
 
-    for ours, name in ((updated, "update.response"), (completed, "complete.response")):
+    for actual, name in ((updated, "update.response"), (completed, "complete.response")):
         for field in ("status", "currency", "buyer", "totals", "messages"):
-            assert ours[field] == example(name)[field]
+            assert actual[field] == example(name)[field]

@@ -43,7 +43,7 @@ SOLD = [
 
 
 def shared(actual, recorded, name=""):
-    """Return what the recording has of `actual`, without times and the ids of lines."""
+    """Return the fields of `actual` that the recording has, without times and line ids."""
     if isinstance(actual, list) and len(actual) == len(recorded):
         if name == "meta_data":  # WooCommerce returns it in no fixed order
             actual, recorded = (sorted(rows, key=itemgetter("key")) for rows in (actual, recorded))
@@ -89,8 +89,10 @@ def replay(woo, exchanges):
         if actual.ok:
             orders[str(recorded["id"])] = actual.json()["id"], recorded
             for kind in LINES:
-                for theirs, ours in zip(recorded[kind], actual.json()[kind], strict=True):
-                    ids[theirs["id"]] = ours["id"]
+                for recorded_line, actual_line in zip(
+                    recorded[kind], actual.json()[kind], strict=True
+                ):
+                    ids[recorded_line["id"]] = actual_line["id"]
 
 
 @pytest.mark.parametrize("name", [*REPLAYED, "single_use_coupon_twice"])

@@ -31,8 +31,8 @@ FOLLOW_UPS = {
     "virtual_no_address": ("address_required", {"shipping_address": PORTLAND}),
     "virtual_no_address_eu": ("address_required", {"shipping_address": PARIS}),
 }
-# An error that each case has if the shop's own checkout refused it.
-REFUSALS = {
+# The expected error for each case that the shop's own checkout rejected.
+EXPECTED_ERRORS = {
     "virtual_no_buyer": "email_required",
     "too_little_stock": "out_of_stock",
     "city_left_out": "address_required",
@@ -72,7 +72,7 @@ def checkout(alone, acme, woo, name):
 
 @pytest.mark.parametrize("name", [n for n, c in cases().items() if "refused" in c["own_checkout"]])
 def test_is_refused(acme, checkout, name):
-    assert REFUSALS[name] in errors(checkout)
+    assert EXPECTED_ERRORS[name] in errors(checkout)
     assert acme.complete(checkout["id"], new_key()).status == 409
     assert acme.orders() == []
 

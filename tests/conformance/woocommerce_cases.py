@@ -83,7 +83,7 @@ def _renamed(fields):
 
 
 def _configure(woo, options):
-    values = {ours: options[f"woocommerce_{theirs}"] for theirs, ours in OPTIONS.items()}
+    values = {name: options[f"woocommerce_{option}"] for option, name in OPTIONS.items()}
     values |= {name: value == "yes" for name, value in values.items() if value in ("yes", "no")}
     values["decimals"] = int(values["decimals"])
     woo.configure(**values, pretty_permalinks=options.get("permalink_structure") != "")

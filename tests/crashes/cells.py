@@ -23,13 +23,13 @@ FOLLOW_UPS = ("same key", "new key", "nobody")
 class Cell:
     """A combination of scenario, crash point, follow-up and provider."""
 
-    verb: str
+    scenario: str
     point: str
     follow_up: str
     provider: str = "stripe"  # the name of a variant
 
     def __str__(self) -> str:
-        return f"{self.provider} · {self.verb} · {self.point} · {self.follow_up}"
+        return f"{self.provider} · {self.scenario} · {self.point} · {self.follow_up}"
 
     @property
     def variant(self) -> Variant:
@@ -37,17 +37,17 @@ class Cell:
 
     @property
     def operation_type(self) -> str:
-        if self.verb in SPENDING:
-            return SPENDING[self.verb].operation_type
-        return self.verb if self.verb in ("capture", "refund", "void") else "charge"
+        if self.scenario in SPENDING:
+            return SPENDING[self.scenario].operation_type
+        return self.scenario if self.scenario in ("capture", "refund", "void") else "charge"
 
     @property
     def is_possible(self) -> bool:
         """False if the crash point needs an event that the provider does not send."""
-        return self.who != "event" or self.operation_type in self.variant.events
+        return self.process_type != "event" or self.operation_type in self.variant.events
 
     @property
-    def who(self) -> str:
+    def process_type(self) -> str:
         """Which kind of process dies: web, worker, event or look-up."""
         return self.point.partition(":")[0]
 
@@ -62,18 +62,18 @@ class Cell:
         return self.follow_up == "nobody" and self.point in NEVER_SENT
 
 
-VERBS = ("complete", "capture", "refund", "void")
-ENDING = ("look-up: provider working", *LOOK_UP[1:])
+BASIC_SCENARIOS = ("complete", "capture", "refund", "void")
+RESOLUTION_POINTS = ("look-up: provider working", *LOOK_UP[1:])
 HAND_OFFS = {
     "hand-off paid": (
         "web: provider working",
         "web: provider acted",
         "web: answered, not settled",
         "web: settled, not answered",
-        *ENDING,
+        *RESOLUTION_POINTS,
     ),
-    "hand-off expired": ENDING,
-    "hand-off paid at expiry": ENDING,
+    "hand-off expired": RESOLUTION_POINTS,
+    "hand-off paid at expiry": RESOLUTION_POINTS,
 }
 SECOND_REQUEST = "hand-off continued"
 # Scenario → protocol. No protocol can queue a completion, so no worker submits one.
@@ -84,7 +84,7 @@ UNQUEUED = tuple(point for point in POINTS if point not in WORKER)
 
 
 def _scenarios(variant: Variant) -> dict[str, tuple[str, ...]]:
-    scenarios = dict.fromkeys(VERBS, POINTS)
+    scenarios = dict.fromkeys(BASIC_SCENARIOS, POINTS)
     if variant.prepares:
         scenarios["complete"] += PREPARE
     if variant.handler == "stripe":
@@ -95,15 +95,15 @@ def _scenarios(variant: Variant) -> dict[str, tuple[str, ...]]:
 
 
 _ALL = [
-    Cell(verb, point, follow_up, variant.name)
+    Cell(scenario, point, follow_up, variant.name)
     for variant in VARIANTS.values()
-    for verb, points in _scenarios(variant).items()
+    for scenario, points in _scenarios(variant).items()
     for point in points
     for follow_up in FOLLOW_UPS
 ]
 _SPENDING = [
-    Cell(verb, point, follow_up, provider)
-    for verb, row in SPENDING.items()
+    Cell(scenario, point, follow_up, provider)
+    for scenario, row in SPENDING.items()
     for provider in row.providers
     for point in row.points
     for follow_up in row.follow_ups_after(point, provider)

@@ -9,11 +9,13 @@ from django.forms.models import model_to_dict
 from idempotency.models import IdempotencyRecord, OutboxEvent
 from orders.models import CheckoutSession, Operation, Order
 from tests.crashes.cells import Cell
-from tests.crashes.intentions import Intention
+from tests.crashes.intentions import ClientRequest
 from tests.shop import Reply
 
 
-def check(intention: Intention, cell: Cell, response: Reply | None, *, released: str = "") -> None:
+def check(
+    request: ClientRequest, cell: Cell, response: Reply | None, *, released: str = ""
+) -> None:
     """Check the provider, order, keys, response, audit log and outbox.
 
     `released` is the id of an unsent operation that staff or a cancellation ended, before a new
@@ -23,21 +25,21 @@ def check(intention: Intention, cell: Cell, response: Reply | None, *, released:
         AssertionError: an effect is duplicated, lost or recorded inconsistently.
     """
     times = 0 if cell.nothing_was_sent and not released else 1
-    summary = intention.shop.provider().summary()
-    assert set(intention.moved(summary)) == {times}, f"not {times} times: {asdict(summary)}"
-    _check_order(intention, times)
-    operation = _operation(intention, times, released)
-    _check_keys(intention, operation)
-    _check_response(intention, cell, operation, response)
-    _check_audit_log(intention, times)
-    _check_outbox(intention, times)
+    summary = request.shop.provider().summary()
+    assert set(request.effects(summary)) == {times}, f"not {times} times: {asdict(summary)}"
+    _check_order(request, times)
+    operation = _operation(request, times, released)
+    _check_keys(request, operation)
+    _check_response(request, cell, operation, response)
+    _check_audit_log(request, times)
+    _check_outbox(request, times)
 
 
-def _check_order(intention: Intention, times: int) -> None:
+def _check_order(request: ClientRequest, times: int) -> None:
     """The order has the expected state, or does not exist if the purchase had no effect."""
-    orders = list(Order.objects.filter(merchant_id=intention.shop.id))
-    expected = intention.verb.done if times else intention.verb.undone
-    checkouts = CheckoutSession.objects.filter(merchant_id=intention.shop.id)
+    orders = list(Order.objects.filter(merchant_id=request.shop.id))
+    expected = request.spec.done if times else request.spec.unchanged
+    checkouts = CheckoutSession.objects.filter(merchant_id=request.shop.id)
     status = checkouts.values_list("status", flat=True).get()
     if expected is None:
         assert not orders
@@ -48,33 +50,33 @@ def _check_order(intention: Intention, times: int) -> None:
     actual = model_to_dict(orders[0])
     assert {name: actual[name] for name in expected} == expected
     assert orders[0].amount_refund_pending == 0, "a hold was left behind"
-    assert orders[0].amount_refunded_externally == 0, "ours was taken for somebody else's"
+    assert orders[0].amount_refunded_externally == 0, "the refund was recorded as external"
 
 
-def _operation(intention: Intention, times: int, released: str) -> Operation | None:
+def _operation(request: ClientRequest, times: int, released: str) -> Operation | None:
     """Check that exactly `times` operations succeeded, and return the successful one, if any."""
     operations = Operation.objects.filter(
-        merchant_id=intention.shop.id, type=intention.verb.operation, contradicted_by=""
+        merchant_id=request.shop.id, type=request.spec.operation, contradicted_by=""
     )
-    done = list(operations.filter(status="succeeded").select_related("order"))
-    assert len(done) == times, f"{len(done)} operations succeeded"
+    succeeded = list(operations.filter(status="succeeded").select_related("order"))
+    assert len(succeeded) == times, f"{len(succeeded)} operations succeeded"
     failed = operations.exclude(status="succeeded").exclude(id=released)
     assert {operation.error_code for operation in failed} <= {"not_sent"}, list(failed.values())
-    return done[0] if done else None
+    return succeeded[0] if succeeded else None
 
 
-def _check_keys(intention: Intention, operation: Operation | None) -> None:
+def _check_keys(request: ClientRequest, operation: Operation | None) -> None:
     """Every key is resolved, and the successful operation's key has a stored response."""
-    records = IdempotencyRecord.objects.filter(merchant=intention.shop.id)
+    records = IdempotencyRecord.objects.filter(merchant=request.shop.id)
     assert not records.filter(state__in=["open", "unresolved"]).exists()
     if operation is not None:
         record = records.get(id=operation.record_id)
-        result = operation.id if intention.verb.name == "refund" else operation.order_id
+        result = operation.id if request.spec.name == "refund" else operation.order_id
         assert (record.state, record.answer_status, record.result_id) == ("answered", 200, result)
 
 
 def _check_response(
-    intention: Intention, cell: Cell, operation: Operation | None, response: Reply | None
+    request: ClientRequest, cell: Cell, operation: Operation | None, response: Reply | None
 ) -> None:
     """The client got the stored response, or a conflict if it used a new key."""
     if response is None:
@@ -87,24 +89,24 @@ def _check_response(
         assert document["order_id"] == operation.order_id
         return
     assert cell.follow_up == "new key"
-    assert (response.status, document["code"]) == (409, intention.verb.already)
+    assert (response.status, document["code"]) == (409, request.spec.conflict_code)
     assert document["order_id"] == operation.order_id
 
 
-def _check_audit_log(intention: Intention, times: int) -> None:
+def _check_audit_log(request: ClientRequest, times: int) -> None:
     entries = [
         entry
-        for entry in intention.shop.mutations()
-        if entry["mutation_type"] == intention.verb.mutation
+        for entry in request.shop.mutations()
+        if entry["mutation_type"] == request.spec.mutation
     ]
     succeeded = [entry for entry in entries if entry["local_status"] == "succeeded"]
-    assert len(succeeded) == times, f"{len(succeeded)} lines of success"
+    assert len(succeeded) == times, f"{len(succeeded)} successful audit entries"
     assert all(entry["completed_at"] for entry in entries)
 
 
-def _check_outbox(intention: Intention, times: int) -> None:
+def _check_outbox(request: ClientRequest, times: int) -> None:
     """Each successful operation has one event. So does each refund that was not sent."""
-    events = OutboxEvent.objects.filter(merchant=intention.shop.id, topic=intention.verb.topic)
-    if intention.verb.name == "refund":
-        times = Operation.objects.filter(merchant_id=intention.shop.id, type="refund").count()
-    assert events.count() == times, f"{events.count()} announcements"
+    events = OutboxEvent.objects.filter(merchant=request.shop.id, topic=request.spec.topic)
+    if request.spec.name == "refund":
+        times = Operation.objects.filter(merchant_id=request.shop.id, type="refund").count()
+    assert events.count() == times, f"{events.count()} events"

@@ -16,7 +16,7 @@ from sarvex.config.garbage_collection import collect_less_often
 collect_less_often()
 django.setup()
 
-from tests.crashes import points  # noqa: E402 (the apps must be there first)
+from tests.crashes import points  # noqa: E402 (Django must be set up first)
 
 points.install()
 

@@ -8,8 +8,8 @@ from tests.crashes.respawn import respawn
 
 def work() -> None:
     """Run the Procfile's worker."""
-    alone = ["--without-gossip", "--without-mingle", "--without-heartbeat"]
-    app.worker_main(["worker", "--concurrency", "2", "--loglevel", "WARNING", *alone])
+    options = ["--without-gossip", "--without-mingle", "--without-heartbeat"]
+    app.worker_main(["worker", "--concurrency", "2", "--loglevel", "WARNING", *options])
 
 
 if __name__ == "__main__":

@@ -7,7 +7,7 @@ from django.db.models.functions import Now
 from orders.models import CheckoutSession, Operation, Order
 from tests.crashes.checks import check
 from tests.crashes.steps import (
-    die,
+    crash,
     let_time_pass,
     retry_until_final,
     wait_for,
@@ -24,16 +24,16 @@ PAYMENT = {
 
 
 def run_hand_off(stack, purchase, cell):
-    """Kill a process during a hand-off, check what is left, and return how it ended."""
+    """Kill a process during a hand-off, check the final state, and return the outcome."""
     shop = purchase.shop
     purchase.payment = PAYMENT
-    if cell.who == "web":
-        die(stack, purchase, cell)
+    if cell.process_type == "web":
+        crash(stack, purchase, cell)
         let_time_pass(stack, shop)
         stack.stripe.authenticate(_waiting_charge(shop).reference)
     else:
         assert purchase.send(purchase.key).status == 202
-        _die_ending(stack, shop, cell)
+        _crash_during_resolution(stack, shop, cell)
     let_time_pass(stack, shop)
     key = {"same key": purchase.key, "new key": new_key(), "nobody": None}[cell.follow_up]
     response = retry_until_final(purchase, key) if key else None
@@ -41,25 +41,25 @@ def run_hand_off(stack, purchase, cell):
     let_time_pass(stack, shop)
     wait_until_idle(shop)
     stack.wait_until_up()
-    if cell.verb == "hand-off expired":
+    if cell.scenario == "hand-off expired":
         _check_expired(stack, purchase, cell, response)
         return str(response.status) if response else "nothing"
     check(purchase, cell, response)
     return str(response.status) if response else "done"
 
 
-def _die_ending(stack, shop, cell):
-    """End the hand-off while the worker is held at the provider, so that it dies on this ending."""
+def _crash_during_resolution(stack, shop, cell):
+    """End the hand-off while the worker waits for the provider, then kill the worker."""
     stripe, charge = stack.stripe, _waiting_charge(shop)
     charges = Operation.objects.filter(id=charge.id)
-    if cell.verb == "hand-off paid":
+    if cell.scenario == "hand-off paid":
         stripe.gate(shop.id, account=shop.account, path="/v1/payment_intents/*", times=1)
         charges.update(next_look_at=Now())
     else:
         stripe.gate(shop.id, account=shop.account, path="/v1/payment_intents/*/cancel", times=1)
         charges.update(action_expires_at=Now(), next_look_at=Now())
     assert stripe.waiting_at(shop.id, at_least=1) == 1
-    if cell.verb != "hand-off expired":
+    if cell.scenario != "hand-off expired":
         stripe.authenticate(charge.reference)
     if cell.point == "look-up: provider working":
         stack.kill("worker")

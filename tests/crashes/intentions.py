@@ -16,63 +16,63 @@ AMOUNT = 3500
 
 
 @dataclass(frozen=True)
-class Verb:
+class OperationSpec:
     """An operation type, and the expected state with and without its effect."""
 
     name: str
     operation: str  # the type of its operations
     mutation: str  # the type of its audit log entries
     topic: str  # the outbox topic, with one event per successful operation
-    moved: tuple[str, ...]  # the counts and amounts that it changes in the provider's summary
+    effects: tuple[str, ...]  # the counts and amounts that it changes in the provider's summary
     done: dict[str, Any]  # the order's fields after a success
-    undone: dict[str, Any] | None  # the order's fields otherwise, or None if there is no order
-    already: str  # the error code for a new key after a success
+    unchanged: dict[str, Any] | None  # the order's fields otherwise, or None if there is no order
+    conflict_code: str  # the error code for a new key after a success
     changes: dict[str, Any] = field(default_factory=dict)  # fields of the initial checkout
 
 
-VERBS = {
+SPECS = {
     operation.name: operation
     for operation in (
-        Verb(
+        OperationSpec(
             name="complete",
             operation="charge",
             mutation="create",
             topic="sync.order.created",
-            moved=("charges", "captured", "amount_captured"),
+            effects=("charges", "captured", "amount_captured"),
             done={"status": "confirmed", "payment_status": "captured", "amount_captured": AMOUNT},
-            undone=None,
-            already="checkout_already_completed",
+            unchanged=None,
+            conflict_code="checkout_already_completed",
         ),
-        Verb(
+        OperationSpec(
             name="capture",
             operation="capture",
             mutation="capture",
             topic="sync.order.updated",
-            moved=("captured", "amount_captured"),
+            effects=("captured", "amount_captured"),
             done={"status": "confirmed", "payment_status": "captured", "amount_captured": AMOUNT},
-            undone={"status": "created", "payment_status": "authorized", "amount_captured": 0},
-            already="invalid_transition",
+            unchanged={"status": "created", "payment_status": "authorized", "amount_captured": 0},
+            conflict_code="invalid_transition",
             changes={"capture": "manual"},
         ),
-        Verb(
+        OperationSpec(
             name="refund",
             operation="refund",
             mutation="refund",
             topic="sync.refund.updated",
-            moved=("refunds", "amount_refunded"),
+            effects=("refunds", "amount_refunded"),
             done={"status": "refunded", "payment_status": "refunded", "amount_refunded": AMOUNT},
-            undone={"status": "confirmed", "payment_status": "captured", "amount_refunded": 0},
-            already="refund_exceeds_captured",
+            unchanged={"status": "confirmed", "payment_status": "captured", "amount_refunded": 0},
+            conflict_code="refund_exceeds_captured",
         ),
-        Verb(
+        OperationSpec(
             name="void",
             operation="void",
             mutation="void",
             topic="sync.order.updated",
-            moved=("canceled",),
+            effects=("canceled",),
             done={"status": "cancelled", "payment_status": "voided", "amount_captured": 0},
-            undone={"status": "created", "payment_status": "authorized", "amount_captured": 0},
-            already="invalid_transition",
+            unchanged={"status": "created", "payment_status": "authorized", "amount_captured": 0},
+            conflict_code="invalid_transition",
             changes={"capture": "manual"},
         ),
     )
@@ -80,11 +80,11 @@ VERBS = {
 
 
 @dataclass
-class Intention:
+class ClientRequest:
     """A request on a checkout or order that must take effect at most once."""
 
     shop: Shop  # reached over HTTP
-    verb: Verb
+    spec: OperationSpec
     subject: str  # the id of the checkout or order
     variant: Variant = STRIPE
     key: str = field(default_factory=lambda: new_key("crash"))
@@ -94,13 +94,13 @@ class Intention:
     def send(self, key: str, headers: dict[str, str] | None = None) -> Reply | None:
         """Send the request. Return None if no response arrives."""
         try:
-            if self.verb.name == "complete":
+            if self.spec.name == "complete":
                 body = {"payment": self.payment} if self.payment and key == self.key else {}
                 if key not in self.tokens:
                     self.tokens[key] = self.shop.token()
                 token = self.tokens[key]
                 return self.shop.complete(self.subject, key, token, headers=headers, **body)
-            return self.shop.order_action(self.subject, self.verb.name, key=key, headers=headers)
+            return self.shop.order_action(self.subject, self.spec.name, key=key, headers=headers)
         except requests.RequestException:
             return None
 
@@ -111,25 +111,25 @@ class Intention:
             with suppress(requests.RequestException):
                 self.shop.deliver_events()
 
-    def moved(self, summary: Summary) -> list[int]:
+    def effects(self, summary: Summary) -> list[int]:
         """Return the provider's counts, and its amounts as multiples of `AMOUNT`."""
-        figures = [getattr(summary, name) for name in self.verb.moved]
+        figures = [getattr(summary, name) for name in self.spec.effects]
         return [
             figure // AMOUNT if name.startswith("amount_") and figure % AMOUNT == 0 else figure
-            for name, figure in zip(self.verb.moved, figures, strict=True)
+            for name, figure in zip(self.spec.effects, figures, strict=True)
         ]
 
 
-def begin(verb: str, shop: Shop, variant: Variant) -> Intention:
+def begin(name: str, shop: Shop, variant: Variant) -> ClientRequest:
     """Create the checkout or order that the operation needs."""
-    definition = VERBS[verb]
+    definition = SPECS[name]
     if definition.name == "complete":
-        return Intention(shop, definition, shop.checkout(), variant)
+        return ClientRequest(shop, definition, shop.checkout(), variant)
     order = shop.buy(**definition.changes)
-    if verb == "refund" and variant.refunds_after_settlement:
+    if name == "refund" and variant.refunds_after_settlement:
         shop.provider().settle()
     # Make the purchase's recovery event due now, to avoid waiting for it.
     shop.let_time_pass(60)
-    intention = Intention(shop, definition, order, variant)
-    intention.report_outcomes()
-    return intention
+    request = ClientRequest(shop, definition, order, variant)
+    request.report_outcomes()
+    return request

@@ -37,7 +37,7 @@ from tests.crashes.point_names import APPROVED, DEFERRED, POSTED, PREPARE
 ARMED = Path(os.environ["SARVEX_CRASH_FILE"])
 
 
-def die_at(point: str, arguments: Sequence[object]) -> None:
+def crash_at(point: str, arguments: Sequence[object]) -> None:
     """Kill this process if the point is armed for the merchant of the hooked call's `arguments`."""
     try:
         armed, _, merchant = ARMED.read_text().partition("\n")
@@ -70,18 +70,18 @@ def _after(module: Any, name: str, *points: str) -> None:
     _wrap(module, name, before=(), after=points)
 
 
-def _after_answering(module: Any, *points: str) -> None:
+def _after_storing_response(module: Any, *points: str) -> None:
     """Die after a final response and its effect are written, before the commit."""
     real: Callable[..., Any] = module.write
 
     @wraps(real)
-    def dying(rows: Sequence[Model]) -> None:
+    def crashing(rows: Sequence[Model]) -> None:
         real(rows)
         if any(isinstance(row, IdempotencyRecord) and row.answer_status for row in rows):
             for point in points:
-                die_at(point, rows)
+                crash_at(point, rows)
 
-    module.write = dying
+    module.write = crashing
 
 
 def _after_pending(*points: str) -> None:
@@ -89,13 +89,13 @@ def _after_pending(*points: str) -> None:
     real: Callable[..., Any] = settle.record_unresolved
 
     @wraps(real)
-    def dying(operation: Any, outcome: Any, **kwargs: Any) -> Any:
+    def crashing(operation: Any, outcome: Any, **kwargs: Any) -> Any:
         response = real(operation, outcome, **kwargs)
         for point in points if outcome.waiting_for == "provider" else ():
-            die_at(point, [operation])
+            crash_at(point, [operation])
         return response
 
-    settle.record_unresolved = dying
+    settle.record_unresolved = crashing
 
 
 def _arm_deferred_point_before(module: Any, name: str) -> None:
@@ -116,15 +116,15 @@ def _wrap(module: Any, name: str, *, before: tuple[str, ...], after: tuple[str, 
     real: Callable[..., Any] = getattr(module, name)
 
     @wraps(real)
-    def dying(*args: Any, **kwargs: Any) -> Any:
+    def crashing(*args: Any, **kwargs: Any) -> Any:
         for point in before:
-            die_at(point, args)
+            crash_at(point, args)
         result = real(*args, **kwargs)
         for point in after:
-            die_at(point, args)
+            crash_at(point, args)
         return result
 
-    setattr(module, name, dying)
+    setattr(module, name, crashing)
 
 
 def load_everything() -> None:
@@ -166,7 +166,9 @@ def install() -> None:
     _before(submit, "_begin", "worker: claimed, not begun")
     _after(submit, "_begin", "worker: begun, not sent")
     _before(submit, "settle", "web: answered, not settled", "worker: answered, not settled")
-    _after_answering(settle, *(f"{who}: settle not committed" for who in SETTLERS))
+    _after_storing_response(
+        settle, *(f"{process_type}: settle not committed" for process_type in SETTLERS)
+    )
     _after_pending("web: settle not committed", "worker: settle not committed")
     _after(accept, "submit", "web: settled, not answered")
     _after(submit, "submit_queued", "worker: settled, not marked delivered")
@@ -184,7 +186,7 @@ def install() -> None:
     _after(postings, "post", POSTED)
     # Manual resolution.
     _before(resolve_operation, "_resolve", "web: provider asked, nothing written")
-    _after_answering(keys, "web: answer stored, not committed")
+    _after_storing_response(keys, "web: answer stored, not committed")
     _after(resolve_operation, "_resolve", "web: settled by hand, not answered")
     # The provider's event.
     _after(stored_events, "store", "event: kept, not worked on")

@@ -13,9 +13,9 @@ from tests.buyer import Tab, add_public_keys
 from tests.crashes.carts import CartBuyer
 from tests.crashes.cells import CART, PROTOCOLS, Cell
 from tests.crashes.checks import check
-from tests.crashes.intentions import AMOUNT, VERBS, Intention
+from tests.crashes.intentions import AMOUNT, SPECS, ClientRequest
 from tests.crashes.stack import CrashStack
-from tests.crashes.steps import die, let_time_pass, wait_for, wait_until_idle
+from tests.crashes.steps import crash, let_time_pass, wait_for, wait_until_idle
 from tests.protocols.buyers import BUYERS, PAID, PENDING, TOO_LATE, Outcome
 from tests.shop import Shop, new_key
 from tests.stores import add_product, open_cart
@@ -43,7 +43,7 @@ class PageBuyer:
 
 
 @dataclass
-class ProtocolPurchase(Intention):
+class ProtocolPurchase(ClientRequest):
     buyer: Any = None
 
     def send(self, key: str, headers: dict[str, str] | None = None) -> Outcome | None:
@@ -64,11 +64,11 @@ class ProtocolPurchase(Intention):
 
 
 def run_protocol_cell(stack: CrashStack, shop: Shop, cell: Cell) -> str:
-    if cell.verb != CART:
+    if cell.scenario != CART:
         add_product(shop, price=AMOUNT // 2)
-    buyer = (BUYERS | {"page": PageBuyer, "cart": CartBuyer})[PROTOCOLS[cell.verb]](shop)
-    purchase = ProtocolPurchase(shop, VERBS["complete"], buyer.open(), buyer=buyer)
-    die(stack, purchase, cell)
+    buyer = (BUYERS | {"page": PageBuyer, "cart": CartBuyer})[PROTOCOLS[cell.scenario]](shop)
+    purchase = ProtocolPurchase(shop, SPECS["complete"], buyer.open(), buyer=buyer)
+    crash(stack, purchase, cell)
     let_time_pass(stack, shop)
     outcome = None
     if cell.follow_up != "nobody":
@@ -78,7 +78,7 @@ def run_protocol_cell(stack: CrashStack, shop: Shop, cell: Cell) -> str:
     wait_until_idle(shop)
     stack.wait_until_up()
     check(purchase, cell, None)
-    if cell.verb == CART:
+    if cell.scenario == CART:
         _check_cart(purchase, cell, outcome)
     if outcome is None:
         return "nothing" if cell.nothing_was_sent else "done"

@@ -9,7 +9,7 @@ from collections.abc import Callable
 
 from sarvex.dev.tether import follow_parent
 
-PAUSE = 0.1  # seconds, so that a server that cannot start does not use a whole core
+RESTART_DELAY = 0.1  # seconds, so that a server that cannot start does not use a whole core
 
 
 def respawn(serve: Callable[[], None]) -> None:
@@ -25,4 +25,4 @@ def respawn(serve: Callable[[], None]) -> None:
             serve()
             os._exit(0)
         os.waitpid(server, 0)
-        time.sleep(PAUSE)
+        time.sleep(RESTART_DELAY)

@@ -14,13 +14,13 @@ from tests.crashes.second_requests import run_second_request
 from tests.crashes.spending.run import run_spending_cell
 from tests.crashes.spending.table import SPENDING
 from tests.crashes.stack import CrashStack
-from tests.crashes.steps import die, let_time_pass, retry_until_final, wait_until_idle
+from tests.crashes.steps import crash, let_time_pass, retry_until_final, wait_until_idle
 from tests.crashes.unproven import proof_of, release_and_retry
 from tests.shop import Shop, new_key, open_shop_at
 
 
 @dataclass
-class Verdict:
+class CellResult:
     """A run's outcome, and its duration from the first request to the end of recovery."""
 
     outcome: str
@@ -32,44 +32,44 @@ def shop_for(stack: CrashStack, cell: Cell) -> Shop:
     return open_shop_at(cell.variant, "crash", sandbox=stack.stripe).at(stack.url)
 
 
-def run_cell(stack: CrashStack, shop: Shop, cell: Cell) -> Verdict:
+def run_cell(stack: CrashStack, shop: Shop, cell: Cell) -> CellResult:
     """Kill a process at the crash point, run the follow-up and check the invariants.
 
     Raises:
         AssertionError: an effect is duplicated or lost, or recovery does not finish.
     """
     stack.wait_until_up()
-    if cell.verb in SPENDING:
-        return Verdict(*run_spending_cell(stack, shop, cell))
-    if cell.verb in PROTOCOLS:
+    if cell.scenario in SPENDING:
+        return CellResult(*run_spending_cell(stack, shop, cell))
+    if cell.scenario in PROTOCOLS:
         began = time.monotonic()
-        return Verdict(run_protocol_cell(stack, shop, cell), time.monotonic() - began)
-    intention = begin(
-        "complete" if cell.operation_type == "charge" else cell.verb, shop, cell.variant
+        return CellResult(run_protocol_cell(stack, shop, cell), time.monotonic() - began)
+    request = begin(
+        "complete" if cell.operation_type == "charge" else cell.scenario, shop, cell.variant
     )
     wait_until_idle(shop)  # so that setup cannot trigger the crash
     began = time.monotonic()
-    if cell.verb in (*HAND_OFFS, SECOND_REQUEST):
-        run = run_hand_off if cell.verb in HAND_OFFS else run_second_request
-        return Verdict(run(stack, intention, cell), time.monotonic() - began)
-    die(stack, intention, cell)
+    if cell.scenario in (*HAND_OFFS, SECOND_REQUEST):
+        run = run_hand_off if cell.scenario in HAND_OFFS else run_second_request
+        return CellResult(run(stack, request, cell), time.monotonic() - began)
+    crash(stack, request, cell)
     let_time_pass(stack, shop)
     if cell.leaves_unsent_operation:
         proof = proof_of(shop)
         if cell.operation_type not in proof.absence:
-            return Verdict(release_and_retry(stack, intention, cell), time.monotonic() - began)
+            return CellResult(release_and_retry(stack, request, cell), time.monotonic() - began)
         let_time_pass(stack, shop, proof.absence_delay.total_seconds())
     response = None
     if cell.follow_up == "same key":
-        response = retry_until_final(intention, intention.key)
+        response = retry_until_final(request, request.key)
     elif cell.follow_up == "new key":
-        response = retry_until_final(intention, new_key("other"))
+        response = retry_until_final(request, new_key("other"))
     if response is not None:
         let_time_pass(stack, shop)  # make deferred outbox events due
-    wait_until_idle(shop, intention.report_outcomes)
+    wait_until_idle(shop, request.report_outcomes)
     seconds = time.monotonic() - began
     stack.wait_until_up()
-    check(intention, cell, response)
+    check(request, cell, response)
     if response is None:
-        return Verdict("nothing" if cell.nothing_was_sent else "done", seconds)
-    return Verdict(str(response.status), seconds)
+        return CellResult("nothing" if cell.nothing_was_sent else "done", seconds)
+    return CellResult(str(response.status), seconds)

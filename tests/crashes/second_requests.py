@@ -11,7 +11,7 @@ import requests
 from orders.models import Operation
 from tests.crashes.checks import check
 from tests.crashes.point_names import NEVER_SENT
-from tests.crashes.steps import die, let_time_pass, retry_until_final, wait_for, wait_until_idle
+from tests.crashes.steps import crash, let_time_pass, retry_until_final, wait_for, wait_until_idle
 from tests.orders.handlers.adyen.support import DETAILS, answer_challenge, challenge_payment
 from tests.patience import PATIENCE
 from tests.shop import new_key
@@ -24,7 +24,7 @@ def run_second_request(stack, purchase, cell):
     return_url = answer_challenge(_follow(stack, operation["next_action"]["url"]))
     buyer = copy(purchase)
     buyer.send = lambda *_: _follow(stack, return_url)
-    die(stack, buyer, cell)
+    crash(stack, buyer, cell)
     let_time_pass(stack, shop)
     stack.wait_until_up()
     was_sent, released = cell.point not in NEVER_SENT, ""

@@ -1,6 +1,6 @@
-"""Which cells of the crash matrix a run of the test suite covers.
+"""Select the crash matrix cells that the test suite runs.
 
-`SARVEX_PROOF=full` covers all of them, and `make crash-matrix` runs them many times over.
+`SARVEX_PROOF=full` covers all of them, and `make crash-matrix` runs them repeatedly.
 """
 
 from __future__ import annotations
@@ -17,9 +17,9 @@ from tests.crashes.cells import CART, CELLS, FOLLOW_UPS, PROTOCOLS, SECOND_REQUE
 from tests.crashes.point_names import POINTS
 from tests.crashes.spending.table import SPENDING
 
-# A purchase at Stripe dies once at every point, with the follow-ups in turn.
+# Test a Stripe purchase once at every crash point, cycling through the follow-ups.
 PURCHASES = tuple(zip(POINTS, cycle(FOLLOW_UPS)))
-# Every other scenario at Stripe.
+# The crash points and follow-ups for the other Stripe scenarios.
 OTHER_SCENARIOS = (
     ("web: provider acted", "same key"),
     ("worker: answered, not settled", "new key"),
@@ -32,7 +32,7 @@ OTHER_PROVIDERS = (
     ("capture", "worker: answered, not settled", "nobody"),
     ("refund", "web: provider acted", "same key"),
 )
-# Every type of operation under a mandate, and every way to finish one.
+# Cover every operation type under a mandate, and every follow-up.
 SPENDING_CELLS = (
     Cell("spending: purchase", "web: accepted, not sent", "new key"),
     Cell("spending: payout", "worker: answered, not settled", "same key"),
@@ -56,7 +56,7 @@ PROTOCOL_CELLS = (
     Cell("protocol: page", "web: accepted, not sent", "new key"),
     Cell("protocol: acp", "web: accepted, not sent", "same key"),
 )
-SAMPLED = 8
+SAMPLE_SIZE = 8
 COMMON_CELLS = (
     Cell("complete", "web: accepted, not sent", "nobody"),
     Cell("complete", "web: provider acted", "same key"),
@@ -66,7 +66,7 @@ COMMON_CELLS = (
 
 
 def selected_cells() -> list[Cell]:
-    """Return the cells of this run in their order."""
+    """Return the cells to run, in matrix order."""
     return [cell for cell in CELLS if proof.IS_FULL or is_always_run(cell) or cell in _sample()]
 
 
@@ -74,31 +74,31 @@ def description() -> str:
     """Describe the cells sampled for this commit, and how to rerun one."""
     if proof.IS_FULL:
         return f"crash matrix: all {len(CELLS)} cells"
-    drawn = "\n".join(f"  {cell}" for cell in _sample())
+    names = "\n".join(f"  {cell}" for cell in _sample())
     return (
-        f"crash matrix: {len(selected_cells())} of {len(CELLS)} cells, with these drawn by the"
-        f' commit; to repeat one: make crash-matrix TIMES=1 ONLY="its name"\n{drawn}'
+        f"crash matrix: {len(selected_cells())} of {len(CELLS)} cells, with these sampled for this"
+        f' commit; to repeat one: make crash-matrix TIMES=1 ONLY="its name"\n{names}'
     )
 
 
 def is_always_run(cell: Cell) -> bool:
     if cell in COMMON_CELLS:
         return True
-    if cell.verb in SPENDING:
+    if cell.scenario in SPENDING:
         return cell in SPENDING_CELLS
-    if cell.verb in PROTOCOLS:
+    if cell.scenario in PROTOCOLS:
         return cell in PROTOCOL_CELLS
     if cell.provider != "stripe":
-        return (cell.verb, cell.point, cell.follow_up) in OTHER_PROVIDERS
-    always = PURCHASES if cell.verb == "complete" else OTHER_SCENARIOS
+        return (cell.scenario, cell.point, cell.follow_up) in OTHER_PROVIDERS
+    always = PURCHASES if cell.scenario == "complete" else OTHER_SCENARIOS
     return (cell.point, cell.follow_up) in always
 
 
 @cache
 def _sample() -> list[Cell]:
-    """Draw from the cells that are not always run; another commit draws others."""
+    """Sample the remaining cells at random, with the commit hash as the seed."""
     others = [cell for cell in CELLS if not is_always_run(cell)]
-    return sorted(random.Random(_commit()).sample(others, SAMPLED))
+    return sorted(random.Random(_commit()).sample(others, SAMPLE_SIZE))
 
 
 def _commit() -> str:

@@ -96,9 +96,9 @@ class CrashStack:
     def disarm(self) -> None:
         self.crash_file.unlink(missing_ok=True)
 
-    def kill(self, which: str) -> None:
+    def kill(self, process_type: str) -> None:
         """Send SIGKILL to the web or worker processes, but not to their supervisor."""
-        parent = psutil.Process((self.web if which == "web" else self.worker).pid)
+        parent = psutil.Process((self.web if process_type == "web" else self.worker).pid)
         for server in parent.children():
             for child in server.children():
                 with suppress(ProcessLookupError):  # an earlier victim, reaped just now
@@ -136,7 +136,7 @@ class CrashStack:
             return False
 
 
-def _at(env: dict[str, str], shift: float) -> dict[str, str]:
+def _with_clock_shift(env: dict[str, str], shift: float) -> dict[str, str]:
     return {**env, "SARVEX_CLOCK_SHIFT": str(shift)}
 
 
@@ -167,14 +167,22 @@ def crash_stack(
     worker = [sys.executable, "-m", "tests.crashes.crashing_worker"]
     beat = [sys.executable, "-m", "tests.crashes.quick_beat", str(folder / "beat")]
     with ExitStack() as stack:
-        up = f"{url}/readyz"
-        started = stack.enter_context(
-            running(web, url=up, log=folder / "web.log", env=_at(env, web_clock))
+        ready_url = f"{url}/readyz"
+        web_process = stack.enter_context(
+            running(
+                web, url=ready_url, log=folder / "web.log", env=_with_clock_shift(env, web_clock)
+            )
         )
-        late = _at(env, worker_clock)
-        working = stack.enter_context(running(worker, url=up, log=folder / "worker.log", env=late))
-        beating = stack.enter_context(running(beat, url=up, log=folder / "beat.log", env=env))
-        yield CrashStack(url, SandboxControl(stripe), started, working, beating, crash_file)
+        worker_env = _with_clock_shift(env, worker_clock)
+        worker_process = stack.enter_context(
+            running(worker, url=ready_url, log=folder / "worker.log", env=worker_env)
+        )
+        beat_process = stack.enter_context(
+            running(beat, url=ready_url, log=folder / "beat.log", env=env)
+        )
+        yield CrashStack(
+            url, SandboxControl(stripe), web_process, worker_process, beat_process, crash_file
+        )
 
 
 @contextmanager

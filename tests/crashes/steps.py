@@ -15,7 +15,7 @@ from orders.models import CheckoutSession, Operation, Order
 from orders.sandbox.provider_client import SignedEvent
 from orders.webhooks.publish import publish_events
 from tests.crashes.cells import Cell
-from tests.crashes.intentions import Intention
+from tests.crashes.intentions import ClientRequest
 from tests.crashes.point_names import WAITING
 from tests.crashes.stack import CrashStack
 from tests.patience import PATIENCE
@@ -25,56 +25,56 @@ from tests.threads import Threads
 # Seconds to advance time by: longer than any lease or backoff in `stack.DURATIONS`. A cell advances
 # up to three times. The total must stay below the ten minutes after which a look-up no longer
 # expects a request to arrive, because the provider's clock does not advance with it.
-LATER = 120.0
+TIME_STEP = 120.0
 # Whether another transaction is waiting for this one. `pg_stat_activity` would not work, because it
 # does not change within a transaction.
-HELD_UP = """
+IS_BLOCKING = """
 SELECT EXISTS (SELECT FROM pg_locks WHERE NOT granted AND transactionid = pg_current_xact_id()::xid)
 """
 
 
-def die(stack: CrashStack, intention: Intention, cell: Cell) -> None:
+def crash(stack: CrashStack, request: ClientRequest, cell: Cell) -> None:
     """Send the first request, and return once a process has died and the request has ended."""
     with Threads(1) as pool:
-        _send_and_kill(stack, intention, pool, cell).result()
+        _send_and_kill(stack, request, pool, cell).result()
 
 
 def _send_and_kill(
-    stack: CrashStack, intention: Intention, pool: Threads, cell: Cell
+    stack: CrashStack, request: ClientRequest, pool: Threads, cell: Cell
 ) -> Future[Reply | None]:
-    where = cell.point.partition(": ")[2]
+    stage = cell.point.partition(": ")[2]
     if cell.point == WAITING:
-        model = CheckoutSession if intention.verb.name == "complete" else Order
-        return die_waiting(
-            stack, model, intention.subject, lambda: pool.submit(intention.send, intention.key)
+        model = CheckoutSession if request.spec.name == "complete" else Order
+        return crash_during_lock_wait(
+            stack, model, request.subject, lambda: pool.submit(request.send, request.key)
         )
-    provider, kind = intention.shop.provider(), intention.verb.operation
-    gate = f"gate-{intention.key}" if where.startswith("provider") else ""
+    provider, kind = request.shop.provider(), request.spec.operation
+    gate = f"gate-{request.key}" if stage.startswith("provider") else ""
     if gate:
-        when = "before" if where == "provider working" else "after"
+        when = "before" if stage == "provider working" else "after"
         provider.gate(gate, when=when, kind=kind, times=1)
-    elif cell.who == "look-up":
+    elif cell.process_type == "look-up":
         provider.fault("drop_after", kind=kind)
     if not gate:
-        point = "web: answered, not settled" if cell.who == "event" else cell.point
-        stack.arm(point, intention.shop.id)
-    headers = {"Prefer": "respond-async"} if cell.who == "worker" else {}
-    sent = pool.submit(intention.send, intention.key, headers)
+        point = "web: answered, not settled" if cell.process_type == "event" else cell.point
+        stack.arm(point, request.shop.id)
+    headers = {"Prefer": "respond-async"} if cell.process_type == "worker" else {}
+    sent = pool.submit(request.send, request.key, headers)
     if gate:
-        assert stack.stripe.waiting_at(gate, at_least=1) >= 1, "nobody came to the gate"
-        stack.kill(cell.who)
+        assert stack.stripe.waiting_at(gate, at_least=1) >= 1, "no request reached the gate"
+        stack.kill(cell.process_type)
         stack.stripe.open_gate(gate)
-    elif cell.who == "event":
-        _die_of_event(stack, intention, sent, cell.point)
+    elif cell.process_type == "event":
+        _crash_during_webhook(stack, request, sent, cell.point)
     elif cell.point == "look-up: settle not committed":
         # Only a look-up that finds the outcome gets this far.
         sent.result(PATIENCE)
-        wait_until_dead(stack, cell.point, meanwhile=intention.report_outcomes)
+        wait_until_dead(stack, cell.point, on_poll=request.report_outcomes)
     wait_until_dead(stack, cell.point)
     return sent
 
 
-def die_waiting(
+def crash_during_lock_wait(
     stack: CrashStack, row: type[Model], row_id: str, send: Callable[[], Future[Reply | None]]
 ) -> Future[Reply | None]:
     """Kill the web server while its statement waits for a lock. The statement still gets it."""
@@ -86,25 +86,25 @@ def die_waiting(
         )
         sent = send()
         while True:
-            cursor.execute(HELD_UP)
+            cursor.execute(IS_BLOCKING)
             if cursor.fetchone() == (True,):
                 break
-            assert time.monotonic() < deadline, "nobody waits for the lock"
+            assert time.monotonic() < deadline, "no session is waiting for the lock"
             time.sleep(0.02)
         stack.kill("web")
     return sent
 
 
-def _die_of_event(
-    stack: CrashStack, intention: Intention, sent: Future[Reply | None], point: str
+def _crash_during_webhook(
+    stack: CrashStack, request: ClientRequest, sent: Future[Reply | None], point: str
 ) -> None:
     """Kill the request's process after the provider has acted, then the event's process."""
-    shop = intention.shop
+    shop = request.shop
     wait_until_dead(stack, "web: answered, not settled")
     sent.result(PATIENCE)
     stack.wait_until_up()
     stack.arm(point, shop.id)
-    provider, event_type = shop.provider(), intention.variant.events[intention.verb.operation]
+    provider, event_type = shop.provider(), request.variant.events[request.spec.operation]
     event = [event for event in provider.events() if event.type == event_type][-1]
     # Resend the event until it is accepted, as a provider does. The server can be down.
     _resend_until(shop, event, lambda _: not stack.is_armed or _is_settled(shop, point))
@@ -122,7 +122,7 @@ def _resend_until(shop: Shop, event: SignedEvent, done: Callable[[int | None], b
             status = None
         if done(status):
             return
-        assert time.monotonic() < deadline, f"never done: {status}"
+        assert time.monotonic() < deadline, f"timed out resending the event: {status}"
         time.sleep(0.05)
 
 
@@ -144,28 +144,28 @@ def wait_for(read):
 
 
 def wait_until_dead(
-    stack: CrashStack, point: str, meanwhile: Callable[[], None] = lambda: None
+    stack: CrashStack, point: str, on_poll: Callable[[], None] = lambda: None
 ) -> None:
     deadline = time.monotonic() + PATIENCE
     while stack.is_armed:
-        assert time.monotonic() < deadline, f"nobody died: {point}"
-        meanwhile()
+        assert time.monotonic() < deadline, f"no process crashed at {point}"
+        on_poll()
         time.sleep(0.02)
 
 
-def retry_until_final(intention: Intention, key: str) -> Reply:
+def retry_until_final(request: ClientRequest, key: str) -> Reply:
     """Repeat the request while its response is lost, pending or retryable."""
     deadline = time.monotonic() + PATIENCE
     while time.monotonic() < deadline:
-        response = intention.send(key)
+        response = request.send(key)
         if response is not None and response.status != 202 and not response.json().get("retryable"):
             return response
-        intention.report_outcomes()
+        request.report_outcomes()
         time.sleep(0.05)
-    raise AssertionError("no final answer")
+    raise AssertionError("no final response")
 
 
-def let_time_pass(stack: CrashStack, shop: Shop, seconds: float = LATER) -> None:
+def let_time_pass(stack: CrashStack, shop: Shop, seconds: float = TIME_STEP) -> None:
     """Advance time in the database, so that a dead sender's operation becomes stale.
 
     Wait for the provider to be idle first: time must not advance for a request that is still in
@@ -173,23 +173,23 @@ def let_time_pass(stack: CrashStack, shop: Shop, seconds: float = LATER) -> None
     """
     deadline = time.monotonic() + PATIENCE
     while shop.provider().requests(state="in_progress"):
-        assert time.monotonic() < deadline, "the provider does not come to an end"
+        assert time.monotonic() < deadline, "the provider is still busy"
         time.sleep(0.02)
     shop.let_time_pass(seconds)
 
 
-def wait_until_idle(shop: Shop, meanwhile: Callable[[], None] = lambda: None) -> None:
+def wait_until_idle(shop: Shop, on_poll: Callable[[], None] = lambda: None) -> None:
     """Wait until the shop has no unresolved operations or undelivered outbox events."""
     deadline = time.monotonic() + PATIENCE
     unresolved = Operation.objects.filter(merchant_id=shop.id).exclude(status__in=Operation.FINAL)
     undelivered = OutboxEvent.objects.filter(merchant=shop.id, delivered_at=None)
     while time.monotonic() < deadline:
-        meanwhile()
+        on_poll()
         publish_events()  # no process of this stack sends webhooks
         if not unresolved.exists() and not undelivered.exists():
             return
         time.sleep(0.05)
     raise AssertionError(
-        f"not at rest: {list(unresolved.values('id', 'status', 'error_code'))},"
-        f" owed {list(undelivered.values('topic', 'attempts', 'last_error'))}"
+        f"not idle: {list(unresolved.values('id', 'status', 'error_code'))},"
+        f" undelivered {list(undelivered.values('topic', 'attempts', 'last_error'))}"
     )

@@ -47,8 +47,8 @@ WORKER_KILLS = (
     "worker: settle not committed",
     "worker: settled, not marked delivered",
 )
-ENDINGS = {"full": 35, "partial": 30, "two equal": 30, "void": 5}
-# Passes at each restart, so the wait for an unconfirmed write ends at the second one.
+FINAL_ACTIONS = {"full": 35, "partial": 30, "two equal": 30, "void": 5}
+# Time advances by this at each restart, so the wait for an unconfirmed write takes two restarts.
 TIME_STEP = STALE_AFTER * 0.7
 ASYNC = {"Prefer": "respond-async"}
 
@@ -57,7 +57,7 @@ ASYNC = {"Prefer": "respond-async"}
 class Purchase:
     quantities: dict[str, int]
     discount_codes: list[str]
-    ending: str
+    final_action: str
     checkout_id: str = ""
     total: int = 0
     order_id: str = ""
@@ -66,7 +66,7 @@ class Purchase:
     def refunds(self):
         third = self.total // 3
         amounts = {"full": [self.total], "partial": [third], "two equal": [third, third]}
-        return amounts.get(self.ending, [])
+        return amounts.get(self.final_action, [])
 
 
 class StoreStorm:
@@ -88,7 +88,7 @@ class StoreStorm:
 
     def _buy_in_rounds(self, count):
         """Each round kills the sender and a worker."""
-        rounds, unended = 2 * len(SENDER_KILLS), []
+        rounds, unfinished = 2 * len(SENDER_KILLS), []
         kills = zip(range(rounds), cycle(SENDER_KILLS), cycle(WORKER_KILLS))
         for number, (write, when), point in kills:
             batch = [self._plan() for _ in range(number, count, rounds)]
@@ -96,13 +96,13 @@ class StoreStorm:
             # Half end at once, and half a round later, when the store usually has them.
             calls = [partial(self._buy_and_end, purchase) for purchase in batch[::2]]
             calls += [partial(self._buy, purchase) for purchase in batch[1::2]]
-            calls += [partial(self._end, purchase) for purchase in unended]
+            calls += [partial(self._end, purchase) for purchase in unfinished]
             self._random.shuffle(calls)
             # Not while a worker is killed: one that starts slowly drops its expired wake-up.
             with self.stack.without_beat():
                 self._kill_sender_during(calls, write, when)
-            unended = batch[1::2]
-        for purchase in unended:
+            unfinished = batch[1::2]
+        for purchase in unfinished:
             self._end(purchase)
 
     def dropped_writes(self):
@@ -119,7 +119,7 @@ class StoreStorm:
         purchase = Purchase(
             quantities={sku: self._random.randint(1, 3) for sku in skus},
             discount_codes=["save10"] if self._random.random() < 0.15 else [],
-            ending=self._random.choices(list(ENDINGS), list(ENDINGS.values()))[0],
+            final_action=self._random.choices(list(FINAL_ACTIONS), list(FINAL_ACTIONS.values()))[0],
         )
         self.purchases.append(purchase)
         return purchase
@@ -142,7 +142,9 @@ class StoreStorm:
             items(**purchase.quantities),
             shipping_address=ADDRESS,
             discount_codes=purchase.discount_codes,
-            **({"capture": "manual", "role": "merchant"} if purchase.ending == "void" else {}),
+            **(
+                {"capture": "manual", "role": "merchant"} if purchase.final_action == "void" else {}
+            ),
         )
         while (response := create()).status == 503:
             assert response.json()["code"] == "store_unavailable"
@@ -158,8 +160,8 @@ class StoreStorm:
 
     def _end(self, purchase):
         requests = [("refund", {"amount": amount}) for amount in purchase.refunds]
-        for verb, body in requests or [("void", {})]:
-            response = self.shop.order_action(purchase.order_id, verb, body)
+        for action, body in requests or [("void", {})]:
+            response = self.shop.order_action(purchase.order_id, action, body)
             assert response.status == 200, response.content
 
     def _buy_and_end(self, purchase):
@@ -168,7 +170,7 @@ class StoreStorm:
 
     def _kill_worker(self, purchase, point, *, during_refund):
         """Queue a charge or a refund for a worker, which dies after the money has moved."""
-        purchase.ending = "partial" if during_refund else "kept"
+        purchase.final_action = "partial" if during_refund else "kept"
         if during_refund:
             self._buy(purchase)
             body = {"amount": purchase.refunds[0]}

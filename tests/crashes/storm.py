@@ -29,7 +29,7 @@ from tests.patience import PATIENCE
 from tests.protocols.mcp import result_of
 from tests.shop import Reply, Shop, new_key
 
-AT_ONCE_AFTERWARDS = 20
+RETRY_CONCURRENCY = 20
 # Hundreds of concurrent requests on a few cores take seconds to reach submission. A request that
 # takes more than half of the timeout is not sent, and would be retried indefinitely.
 DURATIONS = {
@@ -64,33 +64,33 @@ class Purchase:
         """Return the response if it has the order, and None if it is lost or asks for a retry."""
         try:
             if self.agent:
-                reply = self.agent.send(self.checkout, self.key, "pm_card_visa")
+                response = self.agent.send(self.checkout, self.key, "pm_card_visa")
             else:
-                reply = self.shop.complete(self.checkout, self.key)
+                response = self.shop.complete(self.checkout, self.key)
         except requests.RequestException:
             return None
-        if self.agent and reply.status == 200:
-            result = result_of(reply)
+        if self.agent and response.status == 200:
+            result = result_of(response)
             if result.get("status") == "completed":
-                return reply
+                return response
             assert result.get("status") == "pending" or result["error"]["retryable"], result
         elif self.agent:
-            assert reply.status == 503, reply.content
-        elif reply.status == 200:
-            return reply
+            assert response.status == 503, response.content
+        elif response.status == 200:
+            return response
         else:
-            assert reply.status == 202 or reply.json()["retryable"], reply.content
+            assert response.status == 202 or response.json()["retryable"], response.content
         return None
 
     def send_until_final(self) -> Reply:
         deadline = time.monotonic() + PATIENCE
-        while not (reply := self.send()):
+        while not (response := self.send()):
             assert time.monotonic() < deadline, f"no final response for {self.key}"
             time.sleep(0.2)
-        return reply
+        return response
 
 
-Strike = Callable[[StormStack, random.Random], None]
+Killer = Callable[[StormStack, random.Random], None]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -98,7 +98,7 @@ class StormResult:
     """A storm's results. `charges`, `orders` and `equal` must each equal `requests`."""
 
     requests: int
-    struck: int
+    struck: int  # the number of kills
     heard: int  # successful responses during the storm
     charges: int
     orders: int
@@ -191,9 +191,9 @@ def kill_anything(site: StormStack, rng: random.Random) -> None:
 
 
 def run_storm(
-    site: StormStack, stripe: SandboxControl, strike: Strike, *, requests: int, rng: random.Random
+    site: StormStack, stripe: SandboxControl, kill: Killer, *, requests: int, rng: random.Random
 ) -> StormResult:
-    """Make concurrent purchases while `strike` kills processes, then retry every key twice.
+    """Make concurrent purchases while `kill` ends processes, then retry every key twice.
 
     Half of the purchases are an agent's carts, all of one product and under one mandate. Call this
     from the main thread: servers exit with the thread that started them.
@@ -203,7 +203,7 @@ def run_storm(
             mandate does not count each cart once.
     """
     began = time.monotonic()
-    shop, account, struck = site.shop, site.shop.headers["account"], 0
+    shop, account, kills = site.shop, site.shop.headers["account"], 0
     site.stack.wait_until_up()
     before = stripe.summary(account).charges
     purchases = [
@@ -214,11 +214,11 @@ def run_storm(
         sent = [pool.submit(purchase.send) for purchase in purchases]
         while not all(future.done() for future in sent):
             time.sleep(0.3 + rng.random() / 2)
-            strike(site, rng)
-            struck += 1
+            kill(site, rng)
+            kills += 1
     during = [future.result() for future in sent]
     site.stack.wait_until_up()
-    with ThreadPoolExecutor(AT_ONCE_AFTERWARDS) as pool:
+    with ThreadPoolExecutor(RETRY_CONCURRENCY) as pool:
         after = list(pool.map(Purchase.send_until_final, purchases))
         again = list(pool.map(Purchase.send_until_final, purchases))
     site.carts += sum(purchase.agent is not None for purchase in purchases)
@@ -227,7 +227,7 @@ def run_storm(
     responses = zip(during, after, again, strict=True)
     return StormResult(
         requests=requests,
-        struck=struck,
+        struck=kills,
         heard=sum(response is not None for response in during),
         charges=stripe.summary(account).charges - before,
         orders=len(orders) if len(orders) == len(set(orders)) else -1,

@@ -12,7 +12,7 @@ import requests
 
 from orders.models import Operation, Order, RefundRequest
 from tests import proof
-from tests.crashes.intentions import VERBS, Intention
+from tests.crashes.intentions import SPECS, ClientRequest
 from tests.crashes.point_names import WEB
 from tests.crashes.stack import CrashStack
 from tests.crashes.steps import let_time_pass, wait_until_idle
@@ -27,13 +27,13 @@ SETTLING = (
     "web: settled by hand, not answered",
 )
 # The other actions use the same back office code as a refund.
-VERBS_OF_STAFF = ("refund", "approve", "capture", "void") if proof.IS_FULL else ("refund",)
+STAFF_ACTIONS = ("refund", "approve", "capture", "void") if proof.IS_FULL else ("refund",)
 CELLS = [
-    *((verb, point) for verb in VERBS_OF_STAFF for point in WEB),
+    *((action_name, point) for action_name in STAFF_ACTIONS for point in WEB),
     *(("settle", point) for point in SETTLING),
 ]
 # Points after which a colleague finds the operation not started, not sent or complete.
-FORKS = {
+COLLEAGUE_POINTS = {
     "web: accept not committed",
     "web: accepted, not sent",
     "web: settle not committed",
@@ -51,15 +51,15 @@ RETRY_MESSAGES = (
 class Action:
     """An action for which two users each have a form open."""
 
-    intention: Intention  # must take effect once
-    mine: Form
-    theirs: Form
+    request: ClientRequest  # must take effect once
+    own_form: Form
+    colleague_form: Form
     decision: str = ""  # the type of the additional audit log entry, if any
 
 
 @dataclass(frozen=True)
 class Users:
-    me: Person
+    user: Person
     colleague: Person
     support: Person
 
@@ -71,29 +71,32 @@ def users(stack: CrashStack) -> Users:
     return Users(*(staff_of(group).at(stack.url) for group in groups))
 
 
-def begin(stack: CrashStack, users: Users, verb: str) -> Action:
+def begin(stack: CrashStack, users: Users, action_name: str) -> Action:
     """Open the same action's form for two users."""
     shop = open_shop("acme", sandbox=stack.stripe).at(stack.url)
-    me, colleague = users.me, users.colleague
-    if verb == "settle":
-        return _settle(stack, shop, me, colleague)
-    name = "refund" if verb == "approve" else verb
-    order_id = shop.bought(**VERBS[name].changes)
-    fields = {"reason": "Never arrived"} if verb == "refund" else {}
-    path, decision = f"/admin/purchases/{order_id}/{verb}/", ""
-    if verb == "approve":
+    user, colleague = users.user, users.colleague
+    if action_name == "settle":
+        return _settle(stack, shop, user, colleague)
+    name = "refund" if action_name == "approve" else action_name
+    order_id = shop.bought(**SPECS[name].changes)
+    fields = {"reason": "Never arrived"} if action_name == "refund" else {}
+    path, decision = f"/admin/purchases/{order_id}/{action_name}/", ""
+    if action_name == "approve":
         refund_page = f"/admin/purchases/{order_id}/refund/"
         form = users.support.opens(refund_page, reason="Never arrived")
         assert "You have asked finance" in form.send().text
-        request = RefundRequest.objects.get(order_id=order_id)
-        path, decision = f"/admin/orders/refundrequest/{request.id}/approve/", "approve_refund"
+        refund_request = RefundRequest.objects.get(order_id=order_id)
+        path, decision = (
+            f"/admin/orders/refundrequest/{refund_request.id}/approve/",
+            "approve_refund",
+        )
     let_time_pass(stack, shop)
     wait_until_idle(shop)
-    forms = (me.opens(path, **fields), colleague.opens(path, **fields))
-    return Action(Intention(shop, VERBS[name], order_id), *forms, decision)
+    forms = (user.opens(path, **fields), colleague.opens(path, **fields))
+    return Action(ClientRequest(shop, SPECS[name], order_id), *forms, decision)
 
 
-def _settle(stack: CrashStack, shop: Shop, me: Person, colleague: Person) -> Action:
+def _settle(stack: CrashStack, shop: Shop, user: Person, colleague: Person) -> Action:
     """Make a charge whose response is lost and whose look-ups fail."""
     checkout = shop.checkout()
     stack.stripe.fault("drop_after", account=shop.account, method="POST")
@@ -107,11 +110,11 @@ def _settle(stack: CrashStack, shop: Shop, me: Person, colleague: Person) -> Act
     ]
     path = f"/admin/orders/operation/{response.json()['id']}/settle/"
     fields = {"verdict": "succeeded", "reference": reference, "reason": "The dashboard shows it"}
-    forms = (me.opens(path, **fields), colleague.opens(path, **fields))
-    return Action(Intention(shop, VERBS["complete"], checkout), *forms, "resolve_operation")
+    forms = (user.opens(path, **fields), colleague.opens(path, **fields))
+    return Action(ClientRequest(shop, SPECS["complete"], checkout), *forms, "resolve_operation")
 
 
-def die(stack: CrashStack, form: Form, point: str, shop: Shop) -> None:
+def crash(stack: CrashStack, form: Form, point: str, shop: Shop) -> None:
     """Send a form, and return once the process that served it is dead."""
     gate = f"gate-{secrets.token_hex(4)}" if ": provider " in point and "asked" not in point else ""
     if gate:
@@ -127,7 +130,7 @@ def die(stack: CrashStack, form: Form, point: str, shop: Shop) -> None:
             stack.stripe.open_gate(gate)
         with pytest.raises(requests.RequestException):
             sent.result(PATIENCE)
-    assert not stack.is_armed, f"nobody died: {point}"
+    assert not stack.is_armed, f"no process crashed at {point}"
     let_time_pass(stack, shop)
     stack.wait_until_up()
 
@@ -144,49 +147,54 @@ def submit_until_final(form: Form) -> str:
 
 def check(stack: CrashStack, action: Action) -> None:
     """Check for exactly one effect, one audit log entry and the expected order."""
-    intention, shop = action.intention, action.intention.shop
+    request, shop = action.request, action.request.shop
     stack.stripe.clear_faults()  # so that a manual resolution can be verified at the provider
     let_time_pass(stack, shop)
     wait_until_idle(shop)
-    assert set(intention.moved(stack.stripe.summary(shop.account))) == {1}
+    assert set(request.effects(stack.stripe.summary(shop.account))) == {1}
     order = Order.objects.get(merchant_id=shop.id)
-    assert {name: getattr(order, name) for name in intention.verb.done} == intention.verb.done
+    assert {name: getattr(order, name) for name in request.spec.done} == request.spec.done
     assert (order.amount_refund_pending, order.amount_refunded_externally) == (0, 0)
-    operations = Operation.objects.filter(merchant_id=shop.id, type=intention.verb.operation)
+    operations = Operation.objects.filter(merchant_id=shop.id, type=request.spec.operation)
     assert list(operations.values_list("status", flat=True)).count("succeeded") == 1
     entries = [
         (entry["mutation_type"], entry["local_status"])
         for entry in shop.mutations()
         if entry["local_status"] == "succeeded"
     ]
-    for kind in filter(None, (intention.verb.mutation, action.decision)):
+    for kind in filter(None, (request.spec.mutation, action.decision)):
         assert entries.count((kind, "succeeded")) == 1, f"{kind}: {entries}"
 
 
 class TestCrashedAction:
-    @pytest.mark.parametrize(("verb", "point"), CELLS)
+    @pytest.mark.parametrize(("action_name", "point"), CELLS)
     def test_runs_once_on_resubmission_and_informs_the_colleague(
-        self, stack: CrashStack, users: Users, verb: str, point: str
+        self, stack: CrashStack, users: Users, action_name: str, point: str
     ) -> None:
-        action = begin(stack, users, verb)
-        die(stack, action.mine, point, action.intention.shop)
+        action = begin(stack, users, action_name)
+        crash(stack, action.own_form, point, action.request.shop)
 
-        mine = submit_until_final(action.mine)
-        theirs = submit_until_final(action.theirs)
+        own_page = submit_until_final(action.own_form)
+        colleague_page = submit_until_final(action.colleague_form)
 
         check(stack, action)
-        assert "Not done." not in mine
-        assert "Not done." in theirs or "before you; the refund was sent once." in theirs
+        assert "Not done." not in own_page
+        assert (
+            "Not done." in colleague_page
+            or "before you; the refund was sent once." in colleague_page
+        )
 
-    @pytest.mark.parametrize(("verb", "point"), [cell for cell in CELLS if cell[1] in FORKS])
+    @pytest.mark.parametrize(
+        ("action_name", "point"), [cell for cell in CELLS if cell[1] in COLLEAGUE_POINTS]
+    )
     def test_runs_once_if_the_colleague_submits_first(
-        self, stack: CrashStack, users: Users, verb: str, point: str
+        self, stack: CrashStack, users: Users, action_name: str, point: str
     ) -> None:
-        action = begin(stack, users, verb)
-        die(stack, action.mine, point, action.intention.shop)
+        action = begin(stack, users, action_name)
+        crash(stack, action.own_form, point, action.request.shop)
 
-        theirs = submit_until_final(action.theirs)
-        mine = submit_until_final(action.mine)
+        colleague_page = submit_until_final(action.colleague_form)
+        own_page = submit_until_final(action.own_form)
 
         check(stack, action)
-        assert "Not done." not in mine or "Not done." not in theirs
+        assert "Not done." not in own_page or "Not done." not in colleague_page

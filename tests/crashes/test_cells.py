@@ -1,4 +1,4 @@
-"""The crash matrix keeps up with the types of operation."""
+"""The crash matrix covers every operation type."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The operator's own crash test, against a running stack."""
+"""The `crashtest` command, run against a live stack."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from tests.crashes.stack import CrashStack, own_stack
 from tests.patience import PATIENCE
 from tests.shop import open_shop
 
-# The command runs against a real stack, so it waits until a dead sender counts as gone.
+# The command runs against a real stack, so it waits until a crashed sender's lease expires.
 SHORT = {
     "SARVEX_PROVIDER_TIMEOUT": "5",
     "SARVEX_STALE_AFTER": "10",
@@ -24,8 +24,8 @@ SHORT = {
 
 
 def crashtest(stack: CrashStack, **options: str) -> str:
-    """Run the command against a stack and return what it printed."""
-    shop, printed = open_shop("staging"), StringIO()
+    """Run the command against a stack and return its output."""
+    shop, output = open_shop("staging"), StringIO()
     call_command(
         "crashtest",
         stack.url,
@@ -34,10 +34,10 @@ def crashtest(stack: CrashStack, **options: str) -> str:
         agent_key=shop.keys["agent"],
         sandbox=stack.stripe.base_url,
         patience=PATIENCE,
-        stdout=printed,
+        stdout=output,
         **options,
     )
-    return printed.getvalue()
+    return output.getvalue()
 
 
 class TestCrashtest:
@@ -54,9 +54,9 @@ class TestCrashtest:
         with own_stack(name, tmp_path, stripe=stripe_url, durations=SHORT) as stack:
             kill = (
                 f"{sys.executable} -c 'import os, psutil, signal;"
-                f" [os.kill(one.pid, signal.SIGKILL)"
-                f" for one in psutil.Process({stack.web.pid}).children(recursive=True)"
-                f" if one.ppid() != {stack.web.pid}]'"
+                f" [os.kill(child.pid, signal.SIGKILL)"
+                f" for child in psutil.Process({stack.web.pid}).children(recursive=True)"
+                f" if child.ppid() != {stack.web.pid}]'"
             )
             assert "all 9 cells hold" in crashtest(stack, kill_web=kill, only="after")
 

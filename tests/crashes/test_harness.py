@@ -1,4 +1,4 @@
-"""A cell gives the same verdict beside other merchants' work, and when the test itself is slow."""
+"""A cell's result is unaffected by other merchants' work and by a slow test process."""
 
 from __future__ import annotations
 
@@ -7,13 +7,13 @@ import time
 from idempotency.models import OutboxEvent
 from orders.models import Operation
 from tests.crashes.cells import Cell
-from tests.crashes.intentions import Intention
+from tests.crashes.intentions import ClientRequest
 from tests.crashes.run_cell import run_cell, shop_for
 from tests.crashes.spending import kills
 from tests.crashes.steps import let_time_pass, wait_for
 from tests.shop import open_shop
 
-STALL = 1.0  # seconds for which the test stands still
+STALL = 1.0  # seconds
 
 
 def test_another_merchants_event_does_not_trigger_the_crash(stack, stripe, monkeypatch):
@@ -21,7 +21,7 @@ def test_another_merchants_event_does_not_trigger_the_crash(stack, stripe, monke
     neighbour = open_shop("neighbour").at(stack.url)
     neighbour.buy()
     events = OutboxEvent.objects.filter(merchant=neighbour.id, topic__endswith="order_intent")
-    send = Intention.send
+    send = ClientRequest.send
 
     def send_late(*args):
         let_time_pass(stack, neighbour)
@@ -29,7 +29,7 @@ def test_another_merchants_event_does_not_trigger_the_crash(stack, stripe, monke
         time.sleep(STALL)
         return send(*args)
 
-    monkeypatch.setattr(Intention, "send", send_late)
+    monkeypatch.setattr(ClientRequest, "send", send_late)
     cell = Cell("complete", "worker: leased, not worked on", "nobody")
     shop = shop_for(stack, cell)
 

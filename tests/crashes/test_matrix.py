@@ -15,5 +15,5 @@ CELLS = selected_cells()
 
 class TestTheCrashMatrix:
     @pytest.mark.parametrize("cell", CELLS, ids=str)
-    def test_holds(self, stack: CrashStack, stripe: SandboxControl, cell: Cell) -> None:
+    def test_cell_passes(self, stack: CrashStack, stripe: SandboxControl, cell: Cell) -> None:
         run_cell(stack, shop_for(stack, cell), cell)

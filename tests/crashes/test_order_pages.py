@@ -34,8 +34,8 @@ def shop(stack: CrashStack, stripe: SandboxControl) -> Shop:
 class TestCrashedRefundForm:
     def test_refunds_once_when_resubmitted(self, stack: CrashStack, shop: Shop, point: str) -> None:
         order_id = shop.bought()
-        person = member_of(shop, "manager").at(stack.url)
-        form = person.opens(f"/orders/{order_id}/refund", amount="10.00")
+        user = member_of(shop, "manager").at(stack.url)
+        form = user.opens(f"/orders/{order_id}/refund", amount="10.00")
         stack.arm(point, shop.id)
         with pytest.raises(requests.RequestException):
             form.send()

@@ -99,17 +99,17 @@ def test_purchases_and_their_refunds_reach_the_store_once(stack, sender):
         assert cents(copy["total"]) == purchase.total == payment.amount
         assert refunds[copy["id"]] == purchase.refunds
         assert {line["sku"]: line["quantity"] for line in copy["line_items"]} == purchase.quantities
-        if purchase.ending == "void":
+        if purchase.final_action == "void":
             assert (copy["status"], copy["date_paid"], payment.captured) == ("cancelled", None, 0)
             continue
-        assert copy["status"] == ("refunded" if purchase.ending == "full" else "processing")
+        assert copy["status"] == ("refunded" if purchase.final_action == "full" else "processing")
         assert copy["date_paid"]
         assert (payment.captured, payment.refunded) == (purchase.total, sum(purchase.refunds))
         sold.update(purchase.quantities)
     assert {sku: STOCK - woo.stock(sku) for sku in PRICES} == sold
     assert woo.gateway_refunds() == 0
     assert unsynced(shop) == []
-    assert {purchase.ending for purchase in storm.purchases} >= set(store_storm.ENDINGS)
+    assert {purchase.final_action for purchase in storm.purchases} >= set(store_storm.FINAL_ACTIONS)
     assert set(storm.dropped_writes()) == set(product(store_storm.WRITES, store_storm.DROPS))
     assert all(storm.killed_writes[kill] >= 2 for kill in store_storm.SENDER_KILLS)
 

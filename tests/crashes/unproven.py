@@ -1,4 +1,4 @@
-"""Crash cells in which a request never left, and the provider cannot prove that.
+"""Crash cells in which a request was never sent, and the provider cannot prove that.
 
 The operation must keep its hold until the provider confirms a cancellation or staff resolve it.
 """
@@ -24,47 +24,47 @@ def proof_of(shop):
     return handler_for(shop.handler, Merchant.objects.get(id=shop.id)).proof
 
 
-def release_and_retry(stack, intention, cell):
-    """Check the hold, end the operation, and pay with a new key. Return what ended it."""
-    shop = intention.shop
-    operations = Operation.objects.filter(merchant=shop.id, idempotency_key=intention.key)
-    _check_hold(stack, intention, cell, operations)
+def release_and_retry(stack, request, cell):
+    """Check the hold, end the operation, and pay with a new key. Return the resolution."""
+    shop = request.shop
+    operations = Operation.objects.filter(merchant=shop.id, idempotency_key=request.key)
+    _check_hold(stack, request, cell, operations)
     operation = _look_up_after(stack, shop, operations, DAY)
     if operation.cancel_requested_at and not operation.is_final:
         shop.deliver_events()
         operation = _look_up_after(stack, shop, operations, 60)
     if operation.is_final:
-        ending = "cancelled"
+        resolution = "cancelled"
         assert operation.cancel_requested_at, "time alone must not release the hold"
     else:
-        ending = "resolved by staff"
+        resolution = "resolved by staff"
         mark_failed(staff_at(stack.url), operation.id)
-    let_time_pass(stack, shop)  # Sarvex reads the payment again a while after a manual verdict
-    wait_until_idle(shop, intention.report_outcomes)
+    let_time_pass(stack, shop)  # Sarvex reads the payment again a while after a manual resolution
+    wait_until_idle(shop, request.report_outcomes)
     assert operations.get().status == "failed"
-    assert retry_until_final(intention, intention.key).status == 402
-    _check_nothing_moved(intention)
+    assert retry_until_final(request, request.key).status == 402
+    _check_nothing_moved(request)
 
-    response = retry_until_final(intention, new_key("other"))
+    response = retry_until_final(request, new_key("other"))
     assert response.status == 200, response.content
     let_time_pass(stack, shop)
-    wait_until_idle(shop, intention.report_outcomes)
-    check(intention, cell, response, released=operation.id)
-    return ending
+    wait_until_idle(shop, request.report_outcomes)
+    check(request, cell, response, released=operation.id)
+    return resolution
 
 
-def _check_hold(stack, intention, cell, operations):
-    operation = _look_up_after(stack, intention.shop, operations, 60)
+def _check_hold(stack, request, cell, operations):
+    operation = _look_up_after(stack, request.shop, operations, 60)
     stack.wait_until_up()
     if cell.follow_up == "same key":
-        response = wait_for(lambda: intention.send(intention.key))
+        response = wait_for(lambda: request.send(request.key))
         assert (response.status, response.json()["id"]) == (202, operation.id), response.content
     elif cell.follow_up == "new key":
         key = new_key("other")
-        response = wait_for(lambda: intention.send(key))
+        response = wait_for(lambda: request.send(key))
         assert response.status == 409, response.content
     assert operations.get().status == "indeterminate"
-    _check_nothing_moved(intention)
+    _check_nothing_moved(request)
 
 
 def _look_up_after(stack, shop, operations, seconds):
@@ -76,10 +76,10 @@ def _look_up_after(stack, shop, operations, seconds):
     return wait_for((idle.filter(looks__gt=look_ups) | operations.filter(status="failed")).first)
 
 
-def _check_nothing_moved(intention):
-    provider = intention.shop.provider()
-    assert provider.requests(kind=intention.verb.operation) == []
-    assert set(intention.moved(provider.summary())) == {0}
+def _check_nothing_moved(request):
+    provider = request.shop.provider()
+    assert provider.requests(kind=request.spec.operation) == []
+    assert set(request.effects(provider.summary())) == {0}
 
 
 @cache

@@ -72,9 +72,9 @@ def migrated(database: str) -> Iterator[Path]:
 
 def clean_up_home(home: Path) -> None:
     """Stop a home's servers and delete the files that they keep outside it."""
-    places = places_of(home)
+    paths = places_of(home)
     servers.stop(home)
-    for outside in (places.root, places.sockets):
+    for outside in (paths.root, paths.sockets):
         if home not in outside.parents:
             shutil.rmtree(outside, ignore_errors=True)
 

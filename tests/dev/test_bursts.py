@@ -24,7 +24,7 @@ ONLY_CARDS_WIN = {"spent": 3, "mandate_limit_exceeded": 13}
 
 
 @pytest.fixture(scope="module")
-def impatient_web(database, stripe_url, tmp_path_factory):
+def short_wait_web(database, stripe_url, tmp_path_factory):
     folder = tmp_path_factory.mktemp("web")
     with web_process(
         folder, database=database, stripe=stripe_url, workers=1, SARVEX_DUPLICATE_WAIT="50ms"
@@ -33,12 +33,12 @@ def impatient_web(database, stripe_url, tmp_path_factory):
 
 
 @pytest.fixture
-def shop(acme, impatient_web, monkeypatch):
+def shop(acme, short_wait_web, monkeypatch):
     """The merchant that the demos use."""
     monkeypatch.setattr(client, "backoff", lambda _: 1)
     monkeypatch.setattr(demo, "MERCHANT", acme.id)
     monkeypatch.setattr(spending_burst, "BASE", f"/merchants/{acme.id}")
-    return acme.at(impatient_web)
+    return acme.at(short_wait_web)
 
 
 def spend_with_cards_only(shop, sandbox, **settings):
@@ -65,7 +65,7 @@ def test_a_409_a_202_and_a_503_are_retried(shop, stripe, fault):
     assert (row.answers, row.orders, row.charges, row.violation) == (50, 1, 1, "")
 
 
-def test_the_errand_is_one_charge_at_each_start(acme, web, stripe):
+def test_duplicate_carts_make_one_charge_at_each_start(acme, web, stripe):
     add_public_keys(acme)
     merchant, sandbox = Api(web, acme.keys["merchant"]), Api(stripe.base_url, acme.account)
     for _ in range(2):

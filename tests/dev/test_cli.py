@@ -47,7 +47,7 @@ class TestTheCommand:
         ("arguments", "text"),
         [("", "create_merchant"), ("help web", "--host"), ("run -h", "DEMO=0")],
     )
-    def test_helps_without_settings_or_files(self, tmp_path, arguments, text):
+    def test_prints_help_without_settings_or_files(self, tmp_path, arguments, text):
         result = sarvex(tmp_path, *arguments.split(), PORT="invalid")
 
         assert result.returncode == 0, result.stderr

@@ -1,4 +1,4 @@
-"""`make run` as it is: the real processes, the fifty requests, the keys that it prints."""
+"""`make run` end to end: real processes, the demos and the printed keys."""
 
 from __future__ import annotations
 
@@ -145,10 +145,10 @@ class TestDemonstration:
     @pytest.mark.full_proof
     def test_skips_a_given_provider_and_adds_it_later_with_the_same_keys(self, home: Path) -> None:
         skipped = HANDLERS[-1]
-        given: dict[str, Any] = {
+        overrides: dict[str, Any] = {
             settings.API_BASE_SETTINGS[skipped]: f"http://127.0.0.1:{free_port()}"
         }
-        first = RunningStack(home, verbose=True, **given).await_ready()
+        first = RunningStack(home, verbose=True, **overrides).await_ready()
         assert first.end() == 0, first.printed
         first_table, first_ids = table(first), spending_ids(first)
         second = RunningStack(home, verbose=True).await_ready()
@@ -214,10 +214,10 @@ class TestDemonstration:
         first = RunningStack(home).await_ready()
         eventually(lambda: len(demo.read(home).gallery.finished) >= 24)
         assert first.end() == 0, first.printed
-        # As if every step had been carried out, and none of them noted.
-        known = demo.read(home)
-        known.gallery.finished, known.has_samples = [], False
-        demo.write(home, known)
+        # As if every step had been carried out, and none of them recorded.
+        saved = demo.read(home)
+        saved.gallery.finished, saved.has_samples = [], False
+        demo.write(home, saved)
 
         second = RunningStack(home).await_ready()
         try:
@@ -281,9 +281,9 @@ class TestDemonstration:
 
     def shows_every_state(self, stack):
         assert "complete" in stack.await_line(" samples are ")
-        known = demo.read(stack.home).gallery
-        merchant = Api(stack.url, known.api_keys["merchant"])
-        clients = Clients(merchant, merchant, sandbox_of(stack), known.stripe_secret_key)
+        saved = demo.read(stack.home).gallery
+        merchant = Api(stack.url, saved.api_keys["merchant"])
+        clients = Clients(merchant, merchant, sandbox_of(stack), saved.stripe_secret_key)
 
         def state(number):
             purchase = Purchase(clients, number)

@@ -76,16 +76,17 @@ class TestRun:
     def test_serves_until_stopped_and_leaves_other_stacks_running(self, serving, start):
         stack = start(verbose=True).await_ready()
         others = serving.processes()
-        known = endpoints.read(stack.home)
-        assert known is not None
+        recorded = endpoints.read(stack.home)
+        assert recorded is not None
         eventually(
-            lambda: len(stack.processes()) == 3, "web, worker and the worker's own child are there"
+            lambda: len(stack.processes()) == 3,
+            "web, worker and the worker's own child are running",
         )
 
         assert stack.end(signal.SIGTERM) == 0, stack.printed
 
         assert stack.processes() == []
-        assert not any(map(liveness.lives, (known.postgres_pid, known.valkey_pid)))
+        assert not any(map(liveness.lives, (recorded.postgres_pid, recorded.valkey_pid)))
         assert endpoints.read(stack.home) is None
         assert serving.processes() == others
         assert (query(serving.home, "select 1"), ping(serving.home)) == (1, True)
@@ -114,17 +115,17 @@ class TestRun:
 
     def test_restarts_its_servers_when_they_die(self, serving: RunningStack) -> None:
         stack = serving
-        known = endpoints.read(stack.home)
-        assert known is not None
+        recorded = endpoints.read(stack.home)
+        assert recorded is not None
 
-        os.kill(known.valkey_pid, signal.SIGKILL)
-        os.kill(known.postgres_pid, signal.SIGKILL)
+        os.kill(recorded.valkey_pid, signal.SIGKILL)
+        os.kill(recorded.postgres_pid, signal.SIGKILL)
 
         stack.await_line("Valkey ended; starting it again")
         stack.await_line("PostgreSQL ended; starting it again")
-        eventually(lambda: endpoints.read(stack.home) != known, "new processes are known")
+        eventually(lambda: endpoints.read(stack.home) != recorded, "the new processes are recorded")
         assert (query(stack.home, "select 1"), ping(stack.home)) == (1, True)
-        assert listening(stack.home).database_url == known.database_url
+        assert listening(stack.home).database_url == recorded.database_url
 
     @pytest.mark.full_proof
     def test_recovers_after_it_was_killed(self, start: Start) -> None:
@@ -204,9 +205,9 @@ class TestRun:
         self, start: Start, migrated: Path, home: Path
     ) -> None:
         copy_home(migrated, home)
-        found = servers.start(home, kept=True)
+        external = servers.start(home, kept=True)
         stack = start(
-            "stack", DATABASE_URL=found.database_url, REDIS_URL=found.redis_url
+            "stack", DATABASE_URL=external.database_url, REDIS_URL=external.redis_url
         ).await_ready()
 
         assert endpoints.read(stack.home) is None

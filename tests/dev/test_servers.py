@@ -134,16 +134,16 @@ class TestServers:
     @pytest.mark.usefixtures("initialised")
     def test_ignore_a_pid_file_that_names_another_process(self, home: Path) -> None:
         before = servers.start(home, kept=True)
-        places = places_of(home)
-        pid_file = places.postgres_data / "postmaster.pid"
+        paths = places_of(home)
+        pid_file = paths.postgres_data / "postmaster.pid"
         lines = pid_file.read_text().splitlines()
         liveness.end(before.postgres_pid, (signal.SIGKILL, 10.0))
-        other = subprocess.Popen(["sleep", "300"], **places.account.spawn_arguments())
+        other = subprocess.Popen(["sleep", "300"], **paths.account.spawn_arguments())
         try:
             pid_file.write_text("\n".join([str(other.pid), *lines[1:]]) + "\n")
-            places.account.own(pid_file)
+            paths.account.own(pid_file)
 
-            assert postgres.running(places) is None
+            assert postgres.running(paths) is None
             servers.start(home, kept=True)
 
             assert query(home, "select 1") == 1
@@ -242,17 +242,17 @@ class TestServerAccount:
             code, printed = run("start", "--home", home)
 
             assert (code, query(home, "select 1")) == (0, 1), printed
-            places = places_of(home)
-            assert places.is_far == (os.geteuid() == 0)
-            assert (str(places.root) in printed) == places.is_far
+            paths = places_of(home)
+            assert paths.is_far == (os.geteuid() == 0)
+            assert (str(paths.root) in printed) == paths.is_far
             assert oct(private.stat().st_mode)[-3:] == "700", "the folder's mode was changed"
-            assert places_of(home) == places
+            assert places_of(home) == paths
 
             # The external data of a deleted temporary home is cleaned up later.
             servers.stop(home)
             shutil.rmtree(home)
             places_of(private / "another")
-            assert not places.root.exists()
+            assert not paths.root.exists()
         finally:
             clean_up_home(home)
             clean_up_home(private / "another")

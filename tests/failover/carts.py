@@ -7,7 +7,7 @@ from typing import Any
 from tests.failover.records import Document, Purchase
 
 SKU, STOCK, SHIPPING = "BEAD", 1_000_000_000, 500
-# What the merchant adds first. A bead costs one cent, so that each cart can have its own amount.
+# The merchant's initial data. A bead costs one cent, so that each cart can have its own amount.
 SETUP: dict[str, Document] = {
     "products": {"sku": SKU, "name": "Bead", "unit_amount": 1, "stock": STOCK},
     "shipping-options": {"name": "Standard", "amount": SHIPPING},

@@ -17,13 +17,13 @@ FAULTS = KILL, CUT, WIPE, FREEZE = (
 )
 
 
-def faults_struck(records: Records) -> Iterator[str]:
+def faults_injected(records: Records) -> Iterator[str]:
     faults = {fault.name: fault for fault in records.faults}
     for name in FAULTS:
         if (fault := faults.get(name)) is None or not fault.has_happened:
             yield f"{name}: did not happen"
             continue
-        if not in_flight(records.purchases, fault.struck_at):
+        if not in_flight(records.purchases, fault.injected_at):
             yield f"{name}: no purchase was in flight"
         before, after = fault.before, fault.after
         if name in {KILL, FREEZE} and not (
@@ -54,8 +54,8 @@ def orders_survived(records: Records) -> Iterator[str]:
         order_id = acknowledged["order_id"]
         if (order := orders.get(order_id)) is None:
             yield f"{order_id} is lost"
-        elif _facts(order) != _facts(acknowledged):
-            yield f"{order_id} changed from {_facts(acknowledged)} to {_facts(order)}"
+        elif _key_fields(order) != _key_fields(acknowledged):
+            yield f"{order_id} changed from {_key_fields(acknowledged)} to {_key_fields(order)}"
         if purchase.replay != purchase.response:
             yield f"{order_id} replays a different response"
 
@@ -128,7 +128,7 @@ def audit_log_verifies(records: Records) -> Iterator[str]:
 
 
 CHECKS = {
-    "every fault struck during purchases": faults_struck,
+    "every fault occurred during purchases": faults_injected,
     f"service was back within {MAX_OUTAGE:.0f} s": service_returned,
     "every purchase succeeded, without a 500": purchases_ended,
     "no acknowledged order was lost or changed": orders_survived,
@@ -142,7 +142,7 @@ CHECKS = {
 }
 
 
-def _facts(order: Document) -> tuple[object, ...]:
+def _key_fields(order: Document) -> tuple[object, ...]:
     fields = ("checkout_session_id", "status", "amount_total", "created_at")
     return (*(order[name] for name in fields), order["payment"]["reference"])
 

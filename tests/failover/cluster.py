@@ -85,8 +85,8 @@ class Cluster:
         pid_file = self._configurations[name].with_name("data") / "postmaster.pid"
         return self._rig.pid(name), int(pid_file.read_text("utf-8").partition("\n")[0])
 
-    def is_silent(self, name: str) -> bool:
-        """Whether a member's PostgreSQL fails to answer the first message of a connection."""
+    def is_unresponsive(self, name: str) -> bool:
+        """Whether a member's PostgreSQL fails to respond to the first message of a connection."""
         try:
             with socket.create_connection((HOST, self._rig.port(name)), timeout=1) as connection:
                 connection.sendall(SSL_REQUEST)

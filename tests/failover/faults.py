@@ -1,4 +1,4 @@
-"""The four faults. Each strikes during purchases, and measures how long the service is down."""
+"""The four faults. Each is injected during purchases, and measures how long the service is down."""
 
 from __future__ import annotations
 
@@ -42,8 +42,8 @@ class Faults:
         with self._during_purchases():
             signal_all(freeze(*self.cluster.pids(leader.name)), signal.SIGKILL)
             self.rig.reap(leader.name)
-            struck_at = time.monotonic()
-        fault = self._fail_over(checks.KILL, leader, struck_at)
+            injected_at = time.monotonic()
+        fault = self._fail_over(checks.KILL, leader, injected_at)
         self.cluster.start_member(leader.name)
         return fault
 
@@ -52,8 +52,8 @@ class Faults:
         leader = self.cluster.wait_until_healthy()
         with self._during_purchases():
             frozen = freeze(*self.cluster.pids(leader.name))
-            struck_at = time.monotonic()
-        fault = self._fail_over(checks.FREEZE, leader, struck_at)
+            injected_at = time.monotonic()
+        fault = self._fail_over(checks.FREEZE, leader, injected_at)
         with self._during_purchases():
             signal_all(frozen, signal.SIGCONT)
             thawed_at = time.monotonic()
@@ -64,15 +64,15 @@ class Faults:
         """Freeze a node's HAProxy. Its sockets stay open, and deliver their data when it thaws."""
         with self._during_purchases():
             frozen = freeze(self.rig.pid(f"{CUT_NODE}-haproxy"))
-            struck_at = time.monotonic()
-        outage = self._time_to_purchase([INTACT_NODE], since=struck_at)
+            injected_at = time.monotonic()
+        outage = self._time_to_purchase([INTACT_NODE], since=injected_at)
         port = self.nodes.port(CUT_NODE)
         is_cut_off = request(port, "/readyz").status != 200
         is_reachable = request(port, "/healthz", timeout=30).status == 200
-        self.rig.hold(struck_at + self.profile.cut_seconds - time.monotonic())
+        self.rig.hold(injected_at + self.profile.cut_seconds - time.monotonic())
         signal_all(frozen, signal.SIGCONT)
         outage = max(outage, self._time_to_purchase([CUT_NODE], since=time.monotonic()))
-        return Fault(checks.CUT, struck_at, outage, has_happened=is_cut_off and is_reachable)
+        return Fault(checks.CUT, injected_at, outage, has_happened=is_cut_off and is_reachable)
 
     def wipe_redis(self) -> Fault:
         """Delete every key. The service is back once purchases and periodic tasks both work."""
@@ -80,22 +80,22 @@ class Faults:
             client.set("failover:marker", 1)
             with self._during_purchases():
                 client.flushall()
-                struck_at = time.monotonic()
-            self._time_to_purchase(NODES, since=struck_at)
+                injected_at = time.monotonic()
+            self._time_to_purchase(NODES, since=injected_at)
             self.rig.wait_for(
                 "a background task",
                 lambda: client.hexists("sarvex:last_runs", "idempotency.deliver_due"),
             )
-            outage, is_wiped = time.monotonic() - struck_at, not client.exists("failover:marker")
-        return Fault(checks.WIPE, struck_at, outage, has_happened=is_wiped)
+            outage, is_wiped = time.monotonic() - injected_at, not client.exists("failover:marker")
+        return Fault(checks.WIPE, injected_at, outage, has_happened=is_wiped)
 
-    def _fail_over(self, name: str, leader: Leader, struck_at: float) -> Fault:
+    def _fail_over(self, name: str, leader: Leader, injected_at: float) -> Fault:
         if self.profile.expires_leases:
             self.cluster.expire_lease()
-        outage = self._time_to_purchase(NODES, since=struck_at)
+        outage = self._time_to_purchase(NODES, since=injected_at)
         successor = self.cluster.wait_for_successor(leader)
-        is_down = self.cluster.is_silent(leader.name)
-        return Fault(name, struck_at, outage, is_down, before=leader, after=successor)
+        is_down = self.cluster.is_unresponsive(leader.name)
+        return Fault(name, injected_at, outage, is_down, before=leader, after=successor)
 
     def _time_to_purchase(self, nodes: Sequence[str], *, since: float) -> float:
         """Start a new purchase on each node, and return the seconds until all have ended."""
@@ -114,7 +114,7 @@ class Faults:
                 self.traffic.buy_now(ports, card, is_cart=is_cart)
                 self.traffic.buy_now(ports[::-1], card, is_cart=is_cart)
         held = 2 * len(HELD_CARDS) * len(ports)
-        # Count arrivals: on a slow machine the first can time out before the last has come.
+        # Count hits: on a slow machine the first can time out before the last arrives.
         self.rig.wait_for(
             "charges at the provider", lambda: sum(row["hits"] for row in sandbox.faults()) >= held
         )

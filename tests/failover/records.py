@@ -1,4 +1,4 @@
-"""What each party saw during a failover run. Times are `time.monotonic()` seconds."""
+"""The records collected during a failover run. Times are `time.monotonic()` seconds."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ class Purchase:
 
 @dataclass
 class Counts:
-    """What the carts' product and mandate show after all faults."""
+    """The product's stock and the mandate's usage after all faults."""
 
     stock: int
     available: int  # the stock without the held items
@@ -47,7 +47,7 @@ class Counts:
 @dataclass
 class Fault:
     name: str
-    struck_at: float
+    injected_at: float
     outage: float  # seconds until a new purchase succeeded on every reachable node
     has_happened: bool  # whether its effect was observed
     before: Leader | None = None  # these two are set if the fault must cause a failover

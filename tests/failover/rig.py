@@ -120,13 +120,13 @@ class Rig:
             if process.poll() is not None:
                 raise Failed(f"{name} exited with status {process.returncode}")
 
-    def wait_for(self, what: str, condition: Callable[[], T | None]) -> T:
+    def wait_for(self, description: str, condition: Callable[[], T | None]) -> T:
         """Return the condition's first true value. Fail as soon as a process exits by itself."""
         deadline = time.monotonic() + TIMEOUT
         while not (value := condition()):
             self.require_running()
             if time.monotonic() > deadline:
-                raise Failed(f"timed out waiting for {what}")
+                raise Failed(f"timed out waiting for {description}")
             time.sleep(0.2)
         return value
 

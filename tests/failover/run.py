@@ -49,14 +49,14 @@ class Run:
 
     def _start(self, redis_url: str) -> Traffic:
         cluster, nodes, profile = self._cluster, self._nodes, self._profile
-        self._say("starting etcd and three PostgreSQL nodes")
+        self._log("starting etcd and three PostgreSQL nodes")
         cluster.start()
         nodes.start_sandbox()
         leader = cluster.wait_until_healthy()
-        self._say(f"the primary is {leader}; migrating")
+        self._log(f"the primary is {leader}; migrating")
         cluster.create_database(leader, profile.schema)
         keys = json.loads(nodes.administer(leader, "prepare"))
-        self._say("starting two Sarvex nodes")
+        self._log("starting two Sarvex nodes")
         for node in NODES:
             nodes.start(node, profile.processes, redis_url)
         nodes.wait_until_ready()
@@ -72,7 +72,7 @@ class Run:
         )
 
     def _inject_faults(self, traffic: Traffic, redis_url: str) -> list[Fault]:
-        """Give each fault a quarter of the purchases, and strike once they are under way."""
+        """Give each fault a quarter of the purchases, and inject it once they are under way."""
         rig, profile, injected = self._rig, self._profile, []
         faults = Faults(rig, profile, self._cluster, self._nodes, traffic, redis_url)
         # The killed primary rejoins during the two faults that do not need it.
@@ -87,8 +87,8 @@ class Run:
             fault = step()
             injected.append(fault)
             successor = f"; the primary is {fault.after}" if fault.after else ""
-            self._say(
-                f"{fault.name}: {in_flight(traffic.purchases, fault.struck_at)} purchases in"
+            self._log(
+                f"{fault.name}: {in_flight(traffic.purchases, fault.injected_at)} purchases in"
                 f" flight, service back in {fault.outage:.1f} s{successor}"
             )
         return injected
@@ -96,9 +96,9 @@ class Run:
     def _collect(self, traffic: Traffic, faults: list[Fault], webhooks: list[Document]) -> Records:
         rig = self._rig
         rig.wait_for("the last purchases", lambda: traffic.ended == traffic.queued)
-        self._say("all purchases have ended; waiting for the former primary to rejoin")
+        self._log("all purchases have ended; waiting for the former primary to rejoin")
         leader = self._cluster.wait_until_healthy()
-        self._say("replaying every purchase, and reading the records")
+        self._log("replaying every purchase, and reading the records")
         traffic.replay_all()
         audit = Audit(**json.loads(self._nodes.administer(leader, "audit")))
         orders = traffic.read_orders()
@@ -147,7 +147,7 @@ class Run:
         def show() -> None:
             while not done.wait(PROGRESS_INTERVAL):
                 waiting = len(traffic.purchases) - traffic.ended
-                self._say(f"{traffic.ended} purchases ended, {waiting} in flight")
+                self._log(f"{traffic.ended} purchases ended, {waiting} in flight")
 
         Thread(target=show, daemon=True).start()
         return done
@@ -156,7 +156,7 @@ class Run:
         with uninterrupted():
             servers.stop(self._rig.home)
             self._rig.stop()
-        self._say("stopped")
+        self._log("stopped")
 
-    def _say(self, line: str) -> None:
+    def _log(self, line: str) -> None:
         say(f"{time.monotonic() - self._started_at:5.0f} s  {line}")

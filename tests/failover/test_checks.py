@@ -74,10 +74,10 @@ def skip_a_number(records):
 
 SECOND_CHARGE = {"amount": 1, "payment_intent": "pi_again"}
 DAMAGE = {
-    checks.faults_struck: {
+    checks.faults_injected: {
         "a missing fault": lambda r: r.faults.pop(),
         "a fault without effect": lambda r: change(r.faults[1], has_happened=False),
-        "a fault after the purchases": lambda r: change(r.faults[2], struck_at=3),
+        "a fault after the purchases": lambda r: change(r.faults[2], injected_at=3),
         "the same leader": lambda r: change(r.faults[0], after=Leader("db1", 2)),
         "the same timeline": lambda r: change(r.faults[3], after=Leader("db2", 1)),
     },

@@ -19,7 +19,7 @@ from tests.failover.records import Counts, Document, Purchase
 from tests.failover.rig import HOST, TIMEOUT
 
 CLIENT_TIMEOUT = 10.0  # seconds; then the client retries on the other node
-RETRY_PAUSE = 0.5
+RETRY_DELAY = 0.5
 CARD = "pm_card_visa"
 ASYNC_EVERY = 10  # a worker sends these purchases
 MERCHANT_PRICED_EVERY = 5  # the others are carts, which MCP cannot queue
@@ -187,7 +187,7 @@ class Traffic:
                 self.server_errors.append(f"{path}: {response}")
             if _is_final(response) or time.monotonic() > deadline:
                 return response
-            if self._stopped.wait(RETRY_PAUSE):
+            if self._stopped.wait(RETRY_DELAY):
                 return response
             if purchase:
                 purchase.retries += 1

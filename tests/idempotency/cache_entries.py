@@ -26,7 +26,7 @@ def entries(server: redis.Redis) -> list[bytes]:
     return list(server.scan_iter(match=KEY_PATTERN, count=1000))
 
 
-def keep(claim: Claim, response: Answer = RESPONSE, *, now: datetime = NOON) -> None:
+def store(claim: Claim, response: Answer = RESPONSE, *, now: datetime = NOON) -> None:
     """Cache a response after reading the timeline, as every request does."""
     timeline.timeline()
     put(claim, response, now=now)
@@ -55,7 +55,7 @@ def find(claim: Claim, *, fingerprint: str = "", now: datetime = NOON) -> Answer
 def entry_of(server: redis.Redis, claim: Claim) -> tuple[bytes, bytes]:
     """Cache a response, and return its Redis key and value."""
     before = set(entries(server))
-    keep(claim)
+    store(claim)
     [name] = set(entries(server)) - before
     content = server.get(name)
     assert isinstance(content, bytes)

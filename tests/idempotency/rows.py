@@ -19,7 +19,7 @@ from idempotency.responses import Answer, Claim
 from idempotency.rows import remembered, write
 
 DAY = timedelta(days=1)
-MANY = 50  # concurrent callers
+CONCURRENCY = 50  # concurrent callers
 State = IdempotencyRecord.State
 
 

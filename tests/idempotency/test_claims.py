@@ -14,8 +14,8 @@ from idempotency.models import IdempotencyRecord
 from idempotency.responses import Answer, Claim
 from tests.audit.rules import rolled_back
 from tests.idempotency.rows import (
+    CONCURRENCY,
     DAY,
-    MANY,
     a_claim,
     a_response,
     backdate_responses,
@@ -162,11 +162,11 @@ class TestFiftyConcurrentClaims:
     def test_create_one_record(self, _round: int) -> None:
         claim = a_claim()
         results = at_once(
-            *(partial(claimed, claim, operation_id=f"op_{number}") for number in range(MANY))
+            *(partial(claimed, claim, operation_id=f"op_{number}") for number in range(CONCURRENCY))
         )
 
         [fresh] = [result for result in results if result.fresh]
-        assert len(results) == MANY
+        assert len(results) == CONCURRENCY
         assert {other.record_id for other in results} == {fresh.record_id}
         assert {other.operation_id for other in results} == {fresh.operation_id}
         assert generations_of(claim) == [(0, "open")]
@@ -176,14 +176,14 @@ class TestFiftyConcurrentClaims:
         claim = a_claim()
         claim_and_store(claim)
         backdate_responses(DAY, key=claim.key)
-        results = at_once(*[partial(claimed, with_subject(claim, "cs_2"))] * MANY)
+        results = at_once(*[partial(claimed, with_subject(claim, "cs_2"))] * CONCURRENCY)
 
         assert [result.fresh for result in results].count(True) == 1
         assert {result.generation for result in results} == {1}
         assert generations_of(claim) == [(0, "answered"), (1, "open")]
 
-    def test_of_fifty_keys_are_all_fresh(self) -> None:
-        claims = [a_claim() for _ in range(MANY)]
+    def test_are_all_fresh_with_distinct_keys(self) -> None:
+        claims = [a_claim() for _ in range(CONCURRENCY)]
         results = at_once(*(partial(claimed, claim) for claim in claims))
 
         assert all(result.fresh for result in results)
@@ -201,7 +201,7 @@ class TestFiftyConcurrentClaims:
             written.wait(PATIENCE)
             return claimed(claim).answer
 
-        responses = at_once(*[claim_and_replay] * MANY)
+        responses = at_once(*[claim_and_replay] * CONCURRENCY)
 
         assert {response.body for response in responses if response} == {a_response().body}
         assert None not in responses

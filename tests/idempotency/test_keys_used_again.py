@@ -13,8 +13,8 @@ from idempotency.claims import read_key, take_again
 from idempotency.responses import Claim
 from tests.audit.rules import rolled_back
 from tests.idempotency.rows import (
+    CONCURRENCY,
     DAY,
-    MANY,
     State,
     a_claim,
     a_record,
@@ -139,7 +139,7 @@ class TestReleasedKey:
             with transaction.atomic(durable=True):
                 return take_again(record_id, operation_id=f"op_{number}", after="op_1")
 
-        reclaimed = at_once(*(partial(reclaim, number) for number in range(MANY)))
+        reclaimed = at_once(*(partial(reclaim, number) for number in range(CONCURRENCY)))
 
         assert reclaimed.count(True) == 1
         assert claimed(claim).operation_id == f"op_{reclaimed.index(True)}"

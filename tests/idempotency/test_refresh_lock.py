@@ -25,7 +25,7 @@ def refreshes(monkeypatch):
     """Let all threads find the value stale before any refreshes it; list the refreshes."""
     monkeypatch.setattr(refresh_lock, "MAX_WAIT", PATIENCE)
 
-    def of(module, owner, name):
+    def record_refreshes(module, owner, name):
         barrier, real, calls = Barrier(THREADS, timeout=PATIENCE), getattr(owner, name), []
 
         @contextmanager
@@ -38,7 +38,7 @@ def refreshes(monkeypatch):
         monkeypatch.setattr(owner, name, lambda *args: calls.append(args) or real(*args))
         return calls
 
-    return of
+    return record_refreshes
 
 
 def test_the_timeline(database, refreshes, monkeypatch):

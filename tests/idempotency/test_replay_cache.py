@@ -14,7 +14,16 @@ from hypothesis import strategies as st
 from idempotency import replay_cache
 from idempotency.responses import Answer
 from tests.databases import switch_timeline
-from tests.idempotency.cache_entries import NOON, RESPONSE, entries, entry_of, find, keep, put, wipe
+from tests.idempotency.cache_entries import (
+    NOON,
+    RESPONSE,
+    entries,
+    entry_of,
+    find,
+    put,
+    store,
+    wipe,
+)
 from tests.idempotency.rows import DAY, a_claim, a_response
 
 pytestmark = pytest.mark.slow
@@ -32,7 +41,7 @@ class TestForget:
         for timeline_id in ("00000009", "0000000A", "0000000B"):
             monkeypatch.setattr("idempotency.timeline._cached", (timeline_id, float("inf")))
             names.append(entry_of(server, claim)[0])
-        keep(other)
+        store(other)
 
         assert replay_cache.forget(merchant=claim.merchant, keys=[claim.key])
         assert server.mget(names) == [None, None, b""]
@@ -42,7 +51,7 @@ class TestForget:
 class TestReplayCache:
     def test_returns_the_response_to_a_retry(self) -> None:
         claim = a_claim()
-        keep(claim)
+        store(claim)
         response = find(claim)
 
         assert response is not None
@@ -62,7 +71,7 @@ class TestReplayCache:
         self, status: int, body: bytes, headers: dict[str, str]
     ) -> None:
         claim = a_claim()
-        keep(claim, a_response(status=status, body=body, headers=headers, expires_at=NOON + DAY))
+        store(claim, a_response(status=status, body=body, headers=headers, expires_at=NOON + DAY))
         response = find(claim)
 
         assert response is not None
@@ -70,20 +79,20 @@ class TestReplayCache:
 
     def test_misses_for_another_fingerprint(self) -> None:
         claim = a_claim()
-        keep(claim)
+        store(claim)
 
         assert find(claim, fingerprint="0" * 64) is None
 
     def test_misses_for_another_merchant_or_key(self) -> None:
         claim = a_claim()
-        keep(claim)
+        store(claim)
 
         assert find(a_claim(merchant="rival", key=claim.key)) is None
         assert find(a_claim(key=claim.key + "x")) is None
 
     def test_isolates_databases(self, monkeypatch: pytest.MonkeyPatch) -> None:
         claim = a_claim()
-        keep(claim)
+        store(claim)
         monkeypatch.setitem(connection.settings_dict, "NAME", "another")
 
         assert find(claim) is None
@@ -99,7 +108,7 @@ class TestReplayCache:
     @pytest.mark.fast
     def test_keeps_a_response_until_its_exact_expiry(self) -> None:
         claim = a_claim()
-        keep(claim)
+        store(claim)
 
         assert find(claim, now=NOON + DAY - MICROSECOND) is not None
         assert find(claim, now=NOON + DAY) is None
@@ -125,24 +134,24 @@ class TestReplayCache:
         self, server: redis.Redis, response: Answer
     ) -> None:
         claim = a_claim()
-        keep(claim, response)
+        store(claim, response)
 
         assert find(claim) is None
         assert entries(server) == []
 
     @pytest.mark.fast
     def test_accepts_a_response_just_before_it_expires(self) -> None:
-        keep(a_claim(), now=NOON + DAY - MICROSECOND)
+        store(a_claim(), now=NOON + DAY - MICROSECOND)
 
         assert replay_cache.is_up()
 
     def test_is_empty_after_a_wipe(self, server: redis.Redis) -> None:
         claim = a_claim()
-        keep(claim)
+        store(claim)
         wipe(server)
 
         assert find(claim) is None
-        keep(claim)
+        store(claim)
         assert find(claim) is not None
 
 
@@ -191,7 +200,7 @@ class TestEntry:
         self, server: redis.Redis, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         claim = a_claim()
-        keep(claim)
+        store(claim)
         monkeypatch.setattr(settings, "SECRET_KEY", "another")
 
         assert find(claim) is None
@@ -201,7 +210,7 @@ class TestEntry:
         self, server: redis.Redis, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         claim = a_claim()
-        keep(claim)
+        store(claim)
         monkeypatch.setattr(settings, "SECRET_KEY_FALLBACKS", ["older", settings.SECRET_KEY])
         monkeypatch.setattr(settings, "SECRET_KEY", "another")
 

@@ -15,7 +15,7 @@ from django.conf import settings
 
 from idempotency import redis_commands, replay_cache
 from idempotency.redis_client import redis_client
-from tests.idempotency.cache_entries import RESPONSE, find, keep
+from tests.idempotency.cache_entries import RESPONSE, find, store
 from tests.idempotency.rows import a_claim
 from tests.patience import PATIENCE
 
@@ -83,7 +83,7 @@ class TestHungRedis:
         claim = a_claim()
         for _ in range(100):
             assert find(claim) is None
-            keep(claim)
+            store(claim)
             assert not replay_cache.is_up()
 
         assert silent_port.connections() == 1
@@ -94,7 +94,7 @@ class TestHungRedis:
         redis_at(silent_port.url)
         for _ in range(3):
             replay_cache.wake_up()
-            keep(a_claim())
+            store(a_claim())
 
         assert silent_port.connections() == 3
 
@@ -102,7 +102,7 @@ class TestHungRedis:
         self, silent_port: Port, redis_at: Callable[[str], None]
     ) -> None:
         real, claim = settings.REDIS_URL, a_claim()
-        keep(claim)
+        store(claim)
         redis_at(silent_port.url)
         assert find(claim) is None
         redis_at(real)
@@ -119,12 +119,12 @@ class TestStoppedRedis:
         redis_at(url)
 
         assert find(a_claim()) is None
-        keep(a_claim())
+        store(a_claim())
         assert not replay_cache.is_up()
 
     def test_closed_connection_is_reopened(self, server: redis.Redis) -> None:
         claim = a_claim()
-        keep(claim)
+        store(claim)
         server.client_kill_filter(_id=str(redis_commands.execute(b"CLIENT", b"ID")))
 
         assert find(claim) == replace(RESPONSE, replayed=True)

@@ -33,11 +33,11 @@ def duplicate_subject() -> None:
 def two_unfinished(state: str) -> Callable[[], None]:
     """Return a function that starts a second generation while the first is unfinished."""
 
-    def breaks() -> None:
+    def violate() -> None:
         first = a_record(state=state)
         a_record(key=first.key, generation=1)
 
-    return breaks
+    return violate
 
 
 def changed(record: Callable[[], IdempotencyRecord], column: str, value: Any) -> Violation:

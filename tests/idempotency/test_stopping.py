@@ -18,12 +18,12 @@ WAITING = """
 from threading import Event
 from signal import SIGHUP, SIGINT, SIGTERM
 from idempotency.stopping import set_on_signals
-ending, impatient = Event(), Event()
-set_on_signals(ending, impatient, signals=(SIGINT, SIGTERM, SIGHUP))
+stopping, forced = Event(), Event()
+set_on_signals(stopping, forced, signals=(SIGINT, SIGTERM, SIGHUP))
 print("ready", flush=True)
 for _ in range(5000):
-    ending.wait(0.0001)
-    ending.clear()
+    stopping.wait(0.0001)
+    stopping.clear()
 print("ended", flush=True)
 """
 

@@ -33,7 +33,7 @@ from tests.patience import PATIENCE
 from tests.threads import Threads
 
 TIMEOUT = timedelta(seconds=30)
-MANY = 50
+CONCURRENCY = 50
 
 
 class Clock:
@@ -41,7 +41,7 @@ class Clock:
 
     def __init__(self, on_sleep: Callable[[int], object] = lambda _: None) -> None:
         self.now = 0.0
-        self.pauses: list[float] = []
+        self.sleeps: list[float] = []
         self.held: list[bool] = []
         self._on_sleep = on_sleep
 
@@ -51,9 +51,9 @@ class Clock:
     def sleep(self, seconds: float) -> None:
         """Record whether the caller holds a connection, and advance the clock."""
         self.held.append(connection.connection is not None)
-        self.pauses.append(seconds)
+        self.sleeps.append(seconds)
         self.now += seconds
-        self._on_sleep(len(self.pauses))
+        self._on_sleep(len(self.sleeps))
         connection.close()
 
 
@@ -88,18 +88,20 @@ def finish(owned: ClaimedKey) -> Answer:
     return store_response(owned.record_id, a_response(), result_id="", window=DAY)
 
 
-def after(pause: int, action: Callable[[], object]) -> Callable[[int], object]:
+def after(sleep_number: int, action: Callable[[], object]) -> Callable[[int], object]:
     """Return a callback that runs `action` during the sleep with this number."""
-    return lambda number: action() if number == pause else None
+    return lambda number: action() if number == sleep_number else None
 
 
 class TestWaiter:
     @pytest.mark.slow
-    @pytest.mark.parametrize("pause", [1, 2, 3, 10])
-    def test_gets_the_owners_response_from_the_database(self, clock: SetClock, pause: int) -> None:
+    @pytest.mark.parametrize("sleep_number", [1, 2, 3, 10])
+    def test_gets_the_owners_response_from_the_database(
+        self, clock: SetClock, sleep_number: int
+    ) -> None:
         claim = a_claim()
         owned = claimed(claim)
-        clock(after(pause, lambda: finish(owned)))
+        clock(after(sleep_number, lambda: finish(owned)))
         result = wait_for_owner(claim, at_most=TIMEOUT)
 
         assert isinstance(result, ClaimedKey)
@@ -149,7 +151,7 @@ class TestWaiter:
         waiter = clock(lambda _: None)
 
         assert isinstance(wait_for_owner(claim, at_most=TIMEOUT), ClaimedKey)
-        assert len(waiter.pauses) == 2
+        assert len(waiter.sleeps) == 2
 
     @pytest.mark.slow
     def test_returns_none_on_timeout(self, clock: SetClock) -> None:
@@ -166,9 +168,9 @@ class TestWaiter:
         claim = a_claim()
         owned = claimed(claim)
         at_most = timedelta(milliseconds=milliseconds)
-        tried = clock(lambda _: None)
+        first_clock = clock(lambda _: None)
         assert wait_for_owner(claim, at_most=at_most) is None
-        clock(after(len(tried.pauses), lambda: finish(owned)))
+        clock(after(len(first_clock.sleeps), lambda: finish(owned)))
 
         assert isinstance(wait_for_owner(claim, at_most=at_most), ClaimedKey)
 
@@ -178,7 +180,7 @@ class TestWaiter:
         waiter = clock(lambda _: None)
 
         assert wait_for_owner(claim, at_most=timedelta(0)) is None
-        assert waiter.pauses == []
+        assert waiter.sleeps == []
 
     def test_backs_off_up_to_a_maximum(self, clock: SetClock) -> None:
         claim = a_claim()
@@ -186,9 +188,9 @@ class TestWaiter:
         waiter = clock(lambda _: None)
         wait_for_owner(claim, at_most=timedelta(seconds=10))
 
-        for shorter, longer in zip(waiter.pauses[:-2], waiter.pauses[1:-1], strict=True):
+        for shorter, longer in zip(waiter.sleeps[:-2], waiter.sleeps[1:-1], strict=True):
             assert longer == pytest.approx(min(shorter * GROWTH, LONGEST_PAUSE))
-        assert len(waiter.pauses) < 70
+        assert len(waiter.sleeps) < 70
 
     def test_holds_no_connection_while_sleeping(self, clock: SetClock) -> None:
         claim = a_claim()
@@ -196,7 +198,7 @@ class TestWaiter:
         waiter = clock(lambda _: None)
         wait_for_owner(claim, at_most=timedelta(seconds=2))
 
-        assert waiter.held == [False] * len(waiter.pauses)
+        assert waiter.held == [False] * len(waiter.sleeps)
         assert len(waiter.held) > 10
 
     @pytest.mark.usefixtures("without_redis")
@@ -214,27 +216,27 @@ class TestWaiter:
         waiter = clock(after(3, lambda: sql(delete, owned.record_id)))
 
         assert wait_for_owner(claim, at_most=TIMEOUT) is None
-        assert len(waiter.pauses) == 4
+        assert len(waiter.sleeps) == 4
 
 
 @pytest.mark.slow
 class TestFiftyWaiters:
     def start(self, threads: Threads, claim: Claim) -> list[Future[ClaimedKey | Answer | None]]:
         """Start fifty waiting threads, and return once all are running."""
-        started = Barrier(MANY + 1)
+        started = Barrier(CONCURRENCY + 1)
 
         def wait() -> ClaimedKey | Answer | None:
             started.wait(PATIENCE)
             return wait_for_owner(claim, at_most=TIMEOUT)
 
-        waiters = [threads.submit(wait) for _ in range(MANY)]
+        waiters = [threads.submit(wait) for _ in range(CONCURRENCY)]
         started.wait(PATIENCE)
         return waiters
 
     def test_all_get_the_response(self) -> None:
         claim = a_claim()
         owned = claimed(claim)
-        with Threads(MANY) as threads:
+        with Threads(CONCURRENCY) as threads:
             waiters = self.start(threads, claim)
             finish(owned)
             results = [waiter.result(PATIENCE) for waiter in waiters]
@@ -250,8 +252,8 @@ class TestFiftyWaiters:
         claim = a_claim()
         owned = claimed(claim)
         pool_size = settings.DATABASES["default"]["OPTIONS"]["pool"]["max_size"]
-        assert pool_size < MANY
-        with Threads(MANY) as threads:
+        assert pool_size < CONCURRENCY
+        with Threads(CONCURRENCY) as threads:
             waiters = self.start(threads, claim)
             for _ in range(100):
                 connection.close()

@@ -264,18 +264,18 @@ import os, sys, time
 import django
 django.setup()
 from idempotency.write_buffer import LaterWriter
-paper = os.open(sys.argv[1], os.O_WRONLY | os.O_CREAT | os.O_APPEND)
-writer = LaterWriter("paper", lambda notes: os.write(paper, "".join(notes).encode()))
+file = os.open(sys.argv[1], os.O_WRONLY | os.O_CREAT | os.O_APPEND)
+writer = LaterWriter("paper", lambda rows: os.write(file, "".join(rows).encode()))
 writer.add("before\\n")
 child = os.fork()
 writer.add("child\\n" if child == 0 else "parent\\n")
 if child:
-    _, ended = os.waitpid(child, 0)
-    sys.exit(os.waitstatus_to_exitcode(ended))
+    _, status = os.waitpid(child, 0)
+    sys.exit(os.waitstatus_to_exitcode(status))
 # The child skips exit handlers, so only its own thread can have written its row.
-patience = time.monotonic() + 50
+deadline = time.monotonic() + 50
 while b"child" not in open(sys.argv[1], "rb").read():
-    if time.monotonic() > patience:
+    if time.monotonic() > deadline:
         os._exit(1)
 os._exit(0)
 """

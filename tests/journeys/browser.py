@@ -160,11 +160,11 @@ class Visitor:
         self.password = password
         self.press("Sign in")
 
-    def act_as(self, person) -> None:
-        """Use a person's session. Unlike `Person.enter`, this loads no page."""
-        cookie = {"name": settings.SESSION_COOKIE_NAME, "value": person.session_id, "url": self.url}
+    def act_as(self, user) -> None:
+        """Use a user's session. Unlike `Person.enter`, this loads no page."""
+        cookie = {"name": settings.SESSION_COOKIE_NAME, "value": user.session_id, "url": self.url}
         self.page.context.add_cookies([cookie])
-        self.password = person.password
+        self.password = user.password
 
     def examine(self) -> None:
         """Check the page for horizontal overflow, and raise `Inaccessible` on axe violations."""
@@ -176,7 +176,7 @@ class Visitor:
         )
         assert overflow <= 0, f"{self.page.url} is {overflow} pixels wider than the window"
 
-    def picture(self, path: Path) -> None:
+    def save_screenshot(self, path: Path) -> None:
         """Save a screenshot, cropped to `MAX_SCREENSHOT_HEIGHT`."""
         path.parent.mkdir(parents=True, exist_ok=True)
         height = self.page.evaluate("document.documentElement.scrollHeight")
@@ -188,7 +188,7 @@ class Visitor:
         """Save a screenshot for the docs during `make screenshots`."""
         if folder := os.environ.get("SARVEX_PICTURES"):
             width = "phone" if self.page.viewport_size == PHONE else "desktop"
-            self.picture(Path(folder) / f"{name}-{width}.png")
+            self.save_screenshot(Path(folder) / f"{name}-{width}.png")
 
 
 def visitor(

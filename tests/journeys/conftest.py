@@ -16,7 +16,7 @@ from tests.journeys.goods import SampleOrder, buy
 from tests.people import member_of
 from tests.shop import Shop
 
-PICTURES = CHECKOUT / ".sarvex" / "test" / "pictures"
+SCREENSHOTS = CHECKOUT / ".sarvex" / "test" / "pictures"
 FAILED = pytest.StashKey[bool]()
 
 Visit = Callable[..., Visitor]
@@ -63,8 +63,8 @@ def visit(browser: Browser, web: str, request: pytest.FixtureRequest) -> Iterato
     yield open_window
     for number, session in enumerate(sessions):
         if request.node.stash.get(FAILED, False):
-            path = PICTURES / f"{request.node.name}-{number}.png"
-            session.picture(path)
+            path = SCREENSHOTS / f"{request.node.name}-{number}.png"
+            session.save_screenshot(path)
             print(f"{session.page.url}: screenshot saved to {path}")
         session.page.context.close()
     assert [error for session in sessions for error in session.errors] == []

@@ -63,7 +63,7 @@ def buy(shop: Shop, **changes: Any) -> SampleOrder:
     return SampleOrder(order["order_id"], key, checkout, payment, name)
 
 
-def do(shop: Shop, order: SampleOrder, action: str, **body: Any) -> Any:
+def order_action(shop: Shop, order: SampleOrder, action: str, **body: Any) -> Any:
     """Run an order action with the merchant's API key."""
     path = f"/merchants/{shop.id}/orders/{order.id}/{action}"
     response = shop.call("POST", path, body, role="merchant", key=new_key(action))
@@ -89,12 +89,14 @@ def fill(shop: Shop, stripe: SandboxControl) -> dict[str, SampleOrder]:
         ),
         "unknown": buy(shop, buyer=BUYERS[5], line_items=GOODS[:2], shipping_address=ADDRESS),
     }
-    do(shop, orders["shipped"], "ship", carrier="PostNord", tracking_number="373501234567890")
-    do(shop, orders["shipped"], "refund", amount=1890, reason="Mug arrived broken")
-    do(shop, orders["released"], "void")
-    do(shop, orders["refunded"], "refund")
+    order_action(
+        shop, orders["shipped"], "ship", carrier="PostNord", tracking_number="373501234567890"
+    )
+    order_action(shop, orders["shipped"], "refund", amount=1890, reason="Mug arrived broken")
+    order_action(shop, orders["released"], "void")
+    order_action(shop, orders["refunded"], "refund")
     stripe.fault("drop_before", account=shop.account, method="POST", path="/v1/refunds")
-    do(shop, orders["unknown"], "refund", amount=500, reason="Buyer found it cheaper")
+    order_action(shop, orders["unknown"], "refund", amount=500, reason="Buyer found it cheaper")
     for days, order in enumerate(orders.values()):
         backdate(order, days=days * days)
     return orders

@@ -1,8 +1,7 @@
 """Compress the screenshots that the docs embed: `python -m tests.journeys.pictures FROM TO`.
 
-256 colours are enough for text on plain ground. Chromium writes three bytes a pixel; here each
-becomes one, the index of the nearest of the picture's own most frequent colours, which makes the
-file a third as large.
+Each RGB image is converted to a palette of its 256 most frequent colours. That is enough for text
+on a plain background, and makes the file a third of the size.
 """
 
 from __future__ import annotations
@@ -19,47 +18,47 @@ from sarvex.dev.servers import CHECKOUT
 
 IMAGE = re.compile(r"!\[[^\]]*\]\([^)]*images/([^)]+)\)")
 SIGNATURE = b"\x89PNG\r\n\x1a\n"
-MOST = 256
+PALETTE_SIZE = 256
 Colour = tuple[int, int, int]
 
 
-class NotOurPicture(ValueError):
-    """It is no picture of a page: another depth, or another kind of colour."""
+class UnsupportedImage(ValueError):
+    """The PNG is not 8-bit, non-interlaced RGB or RGBA."""
 
 
-def small(png: bytes) -> bytes:
-    """Return the picture with a palette. Raises `NotOurPicture`."""
+def to_palette(png: bytes) -> bytes:
+    """Convert a PNG to indexed colour. Raises `UnsupportedImage`."""
     chunks = list(_chunks(png))
-    width, height, depth, kind, _, _, interlaced = struct.unpack(">IIBBBBB", chunks[0][1])
-    if (depth, interlaced) != (8, 0) or kind not in {2, 6}:
-        raise NotOurPicture("expected eight bits of red, green and blue")
-    channels = 3 if kind == 2 else 4
+    width, height, depth, colour_type, _, _, interlaced = struct.unpack(">IIBBBBB", chunks[0][1])
+    if (depth, interlaced) != (8, 0) or colour_type not in {2, 6}:
+        raise UnsupportedImage("expected eight bits of red, green and blue")
+    channels = 3 if colour_type == 2 else 4
     raw = zlib.decompress(b"".join(data for name, data in chunks if name == b"IDAT"))
     rows = [
         list(zip(row[0::channels], row[1::channels], row[2::channels], strict=True))
         for row in _rows(raw, width * channels, channels)
     ]
-    counted = Counter(colour for row in rows for colour in row)
-    palette = [colour for colour, _ in counted.most_common(MOST)]
-    index = {colour: _nearest(colour, palette) for colour in counted}
-    index |= {colour: place for place, colour in enumerate(palette)}
-    lines = b"".join(b"\0" + bytes(index[colour] for colour in row) for row in rows)
+    counts = Counter(colour for row in rows for colour in row)
+    palette = [colour for colour, _ in counts.most_common(PALETTE_SIZE)]
+    index = {colour: _nearest(colour, palette) for colour in counts}
+    index |= {colour: position for position, colour in enumerate(palette)}
+    scanlines = b"".join(b"\0" + bytes(index[colour] for colour in row) for row in rows)
     return SIGNATURE + b"".join(
         (
             _chunk(b"IHDR", struct.pack(">IIBBBBB", width, height, 8, 3, 0, 0, 0)),
             _chunk(b"PLTE", bytes(part for colour in palette for part in colour)),
-            _chunk(b"IDAT", zlib.compress(lines, 9)),
+            _chunk(b"IDAT", zlib.compress(scanlines, 9)),
             _chunk(b"IEND", b""),
         )
     )
 
 
 def _chunks(png: bytes) -> Iterator[tuple[bytes, bytes]]:
-    at = len(SIGNATURE)
-    while at < len(png):
-        (length,) = struct.unpack(">I", png[at : at + 4])
-        yield png[at + 4 : at + 8], png[at + 8 : at + 8 + length]
-        at += length + 12
+    offset = len(SIGNATURE)
+    while offset < len(png):
+        (length,) = struct.unpack(">I", png[offset : offset + 4])
+        yield png[offset + 4 : offset + 8], png[offset + 8 : offset + 8 + length]
+        offset += length + 12
 
 
 def _chunk(name: bytes, data: bytes) -> bytes:
@@ -67,30 +66,32 @@ def _chunk(name: bytes, data: bytes) -> bytes:
 
 
 def _rows(raw: bytes, stride: int, channels: int) -> Iterator[bytearray]:
-    """Undo what rows were predicted from (PNG, section 9): left, above, their mean or Paeth's."""
+    """Yield each scanline with its filter reversed (PNG specification, section 9)."""
     above = bytearray(stride)
     for start in range(0, len(raw), stride + 1):
-        kind, row = raw[start], bytearray(raw[start + 1 : start + 1 + stride])
-        for at in range(stride if kind else 0):
-            left = row[at - channels] if at >= channels else 0
-            corner = above[at - channels] if at >= channels else 0
-            guess = (0, left, above[at], (left + above[at]) // 2, 0)[kind]
-            if kind == 4:
-                guess = _paeth(left, above[at], corner)
-            row[at] = (row[at] + guess) & 0xFF
+        filter_type, row = raw[start], bytearray(raw[start + 1 : start + 1 + stride])
+        for column in range(stride if filter_type else 0):
+            left = row[column - channels] if column >= channels else 0
+            corner = above[column - channels] if column >= channels else 0
+            prediction = (0, left, above[column], (left + above[column]) // 2, 0)[filter_type]
+            if filter_type == 4:
+                prediction = _paeth(left, above[column], corner)
+            row[column] = (row[column] + prediction) & 0xFF
         yield row
         above = row
 
 
 def _paeth(left: int, above: int, corner: int) -> int:
-    wanted = left + above - corner
-    return min((left, above, corner), key=lambda one: abs(wanted - one))
+    estimate = left + above - corner
+    return min((left, above, corner), key=lambda value: abs(estimate - value))
 
 
 def _nearest(colour: Colour, palette: list[Colour]) -> int:
     return min(
         range(len(palette)),
-        key=lambda place: sum((a - b) ** 2 for a, b in zip(colour, palette[place], strict=True)),
+        key=lambda position: sum(
+            (a - b) ** 2 for a, b in zip(colour, palette[position], strict=True)
+        ),
     )
 
 
@@ -105,7 +106,7 @@ def main(source: Path, target: Path) -> None:
     names = sorted(embedded_images())
     if missing := [name for name in names if not (source / name).exists()]:
         sys.exit(f"sarvex: the docs embed screenshots that no test takes: {', '.join(missing)}")
-    images = {name: small((source / name).read_bytes()) for name in names}
+    images = {name: to_palette((source / name).read_bytes()) for name in names}
     target.mkdir(parents=True, exist_ok=True)
     for path in target.glob("*.png"):
         path.unlink()

@@ -14,10 +14,10 @@ from tests.people import staff_of
 PASSWORD = "plum-harbour-41"
 
 
-def check(visitor, text, picture):
+def check(visitor, text, screenshot):
     visitor.see(text)
     visitor.examine()
-    visitor.show(f"accounts-{picture}")
+    visitor.show(f"accounts-{screenshot}")
 
 
 def shared_link(visitor):

@@ -1,4 +1,4 @@
-"""A buyer connects the official MCP client, gives it a budget, and it buys alone."""
+"""A buyer connects the official MCP client, gives it a budget, and the client buys unattended."""
 
 import re
 from concurrent.futures import FIRST_COMPLETED, Future, wait
@@ -150,7 +150,7 @@ def test_connect_grant_buy_again_reach_the_limit_and_revoke(buyer, handler, has_
         url, late = assistant.until_sign_in(
             "complete_checkout", checkout_id=affordable, payment=SAVED
         )
-        # A process can know the token for a few more seconds, but the budget has ended at once.
+        # A process can cache the token for a few more seconds, but the budget ends immediately.
         assert url or late.result()[0]["error"]["code"] == "mandate_revoked"
 
     assert sorted(charges(shop)) == [2000, 6500]

@@ -58,7 +58,7 @@ def test_finance_finds_a_lost_paypal_payout_and_repeats_it(visitor, phone):
     visitor.fill("Reason", "PayPal's dashboard has no payout today.")
     visitor.examine()
     visitor.press_twice("Send it again")
-    # The second press can be answered while the first is still being sent.
+    # The second press can get its response while the first is still being sent.
     # It also aborts the first navigation, which `wait_for_url` would take for an error.
     expect(visitor.page).to_have_url(re.compile(f"/{operation}/$"), timeout=PATIENCE * 1000)
     batch = wait_for(lambda: Operation.objects.get(id=operation).reference)

@@ -26,7 +26,7 @@ def open_page(buyer, handler, address=ADDRESS):
 
 
 def hold(buyer, pattern):
-    """Leave matching requests unanswered. The result waits for the first, and returns its route."""
+    """Hold the next matching request. Return a function that waits for it and returns its route."""
     routes = []
     buyer.page.route(pattern, lambda route: routes.insert(0, route), times=1)
 
@@ -142,7 +142,7 @@ class TestWaiting:
         assert "Processing" not in buyer.text
         assert shop.operations() == []
 
-    def test_slow_fields_still_pay_and_an_unanswered_payment_is_unknown(self, buyer):
+    def test_slow_fields_still_pay_and_a_timed_out_payment_is_unknown(self, buyer):
         script, attempt = hold(buyer, "**/adyen.js"), hold(buyer, "**/attempts")
         shop = open_page(buyer, "adyen")
         script()

@@ -20,9 +20,9 @@ from tests.shop import Shop
 def test_a_comment_is_written_and_followed_up(
     acme: Shop, visit: Visit, site: Site, size: ViewportSize
 ) -> None:
-    visitor, person, checkout_id = visit(size=size), site.actor_at(acme), acme.checkout()
-    visitor.act_as(person)
-    visitor.go(comments_path(person, checkout_id))
+    visitor, user, checkout_id = visit(size=size), site.actor_at(acme), acme.checkout()
+    visitor.act_as(user)
+    visitor.go(comments_path(user, checkout_id))
 
     visitor.page.get_by_label("Comment", exact=True).fill("Calls again on Monday")
     tomorrow = timezone.localdate() + timedelta(days=1)
@@ -33,4 +33,4 @@ def test_a_comment_is_written_and_followed_up(
     visitor.show(f"comments-{site.name.replace(' ', '-')}-{size['width']}")
 
     visitor.press("Done")
-    visitor.see(f"done by {person.username}")
+    visitor.see(f"done by {user.username}")

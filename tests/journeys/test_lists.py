@@ -34,8 +34,8 @@ class TestSmallScreen:
     def test_shows_twenty_orders(self, busy_shop: Shop, visit: Visit, path: str) -> None:
         visitor = visit(size=SMALL_SCREEN)
         is_back_office = path.startswith("/admin")
-        person = staff_of("support") if is_back_office else member_of(busy_shop, "manager")
-        visitor.act_as(person)
+        user = staff_of("support") if is_back_office else member_of(busy_shop, "manager")
+        visitor.act_as(user)
 
         visitor.go(path)
 

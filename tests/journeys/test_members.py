@@ -9,7 +9,7 @@ import pytest
 
 from orders.models import ApiKey, Operation
 from tests.journeys.browser import Visitor
-from tests.journeys.goods import SampleOrder, buy, do
+from tests.journeys.goods import SampleOrder, buy, order_action
 from tests.shop import Shop
 
 
@@ -31,7 +31,7 @@ class TestSearch:
 
     def test_filters_the_list(self, acme: Shop, order: SampleOrder, manager: Visitor) -> None:
         shipped = buy(acme)
-        do(acme, shipped, "ship")
+        order_action(acme, shipped, "ship")
         manager.go("/orders/")
         manager.page.get_by_text("Filter", exact=True).click()
         manager.choose("Fulfilment status", "Shipped or collected")

@@ -16,14 +16,14 @@ from tests.shop import Shop
 @pytest.mark.parametrize("site", SITES, ids=lambda site: site.name)
 @pytest.mark.parametrize("size", WIDTHS)
 def test_user_sets_their_email(acme: Shop, visit: Visit, site: Site, size: ViewportSize) -> None:
-    visitor, person = visit(size=size), site.actor_at(acme)
-    visitor.act_as(person)
+    visitor, user = visit(size=size), site.actor_at(acme)
+    visitor.act_as(user)
     visitor.go("/admin/account/" if site.is_staff else "/orders/settings")
 
     visitor.page.get_by_role("link", name=re.compile("^(Change e|E)-?mail")).click()
-    email = f"{person.username}@example.com"
+    email = f"{user.username}@example.com"
     visitor.fill("Email", email)
-    visitor.fill("Current password", person.password)
+    visitor.fill("Current password", user.password)
     visitor.examine()
     visitor.show(f"own-address-{site.name.replace(' ', '-')}")
     visitor.press("Save")

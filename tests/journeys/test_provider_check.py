@@ -14,7 +14,7 @@ def test_the_printed_link_takes_a_card_and_a_challenge(buyer, settings, handler)
     settings.SARVEX_URL = buyer.url
     shop = new_shop(buyer.url, handler)
 
-    def person(prompt):
+    def follow_prompt(prompt):
         if "fields" in prompt:
             buyer.go(ProbeRun.objects.get(merchant=shop.id).path)
             enter_card(buyer, GOOD)
@@ -26,7 +26,7 @@ def test_the_printed_link_takes_a_card_and_a_challenge(buyer, settings, handler)
             buyer.press("Complete authentication")
         buyer.see("Keep the command running")
 
-    report = probe(shop, "--only=saved_on_page", person=person)
+    report = probe(shop, "--only=saved_on_page", person=follow_prompt)
 
     assert report.error == "", report.output
     buyer.see("This check has ended")

@@ -36,8 +36,8 @@ def reader(request: pytest.FixtureRequest, acme: Shop, visit: Visit) -> Visitor:
     """Sign in with each role that can view purchases."""
     visitor = visit()
     role = request.param
-    person = member_of(acme, role) if role in {"viewer", "manager"} else staff_of(role)
-    person.enter(visitor)
+    user = member_of(acme, role) if role in {"viewer", "manager"} else staff_of(role)
+    user.enter(visitor)
     return visitor
 
 

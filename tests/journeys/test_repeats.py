@@ -44,11 +44,11 @@ def test_a_manager_sees_duplicates_and_a_wrong_amount(
     manager = visit(size=size)
     member_of(acme, "manager").enter(manager)
 
-    def open_purchase(purchase_id: str, text: str, picture: str) -> None:
+    def open_purchase(purchase_id: str, text: str, screenshot: str) -> None:
         manager.go(f"/orders/{purchase_id}")
         manager.see(text)
         manager.examine()
-        manager.show(picture)
+        manager.show(screenshot)
 
     open_purchase(first.id, "Possible duplicate of order W-2.", "likely-duplicate")
     acme.order_action(second.id, "refund")

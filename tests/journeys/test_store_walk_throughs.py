@@ -21,7 +21,7 @@ from tests.stores import stop_calling
 
 @pytest.fixture
 def walk_through(acme, stripe, web, database, tmp_path):
-    """Return a function that runs one section's blocks, and compares what they print."""
+    """Return a function that runs one section's blocks, and checks their output."""
     environment = {
         **os.environ,
         **api_bases(stripe.base_url),

@@ -92,7 +92,7 @@ def accept_a_return(manager, shop, order_id):
     assert (request["status"], "9.99 USD" in request["status_message"]) == ("accepted", True)
 
 
-def print_papers(manager):
+def print_documents(manager):
     manager.follow("Print packing slip")
     manager.see("Left to ship")
     assert "The tee" in manager.text
@@ -107,7 +107,7 @@ def print_papers(manager):
     manager.follow("Back to the order")
 
 
-def answer_a_dispute(manager, shop, stripe, order_id):
+def respond_to_dispute(manager, shop, stripe, order_id):
     shop.order_action(
         order_id, "ship", {"carrier": "DHL", "tracking_number": "00340434161094042557"}
     )
@@ -138,18 +138,18 @@ def close_the_month(manager):
 @pytest.mark.parametrize("size", [DESKTOP, PHONE], ids=["desktop", "phone"])
 @pytest.mark.timeout(300)
 def test_a_merchant_does_the_weeks_work(acme, stripe, visit, size):
-    halved, discounted = buy_items(acme), buy_items(acme, codes=["TEN"], TEE=2)
+    part_shipped, discounted = buy_items(acme), buy_items(acme, codes=["TEN"], TEE=2)
     unwanted, disputed = buy_items(acme, MUG=1), buy_items(acme, TEE=1)
     manager = visit(size=size)
     member_of(acme, "manager").enter(manager)
 
     enter_details(manager)
-    ship_half(manager, acme, halved)
+    ship_half(manager, acme, part_shipped)
     refund_one_of_two(manager, acme, discounted)
     cancel(manager, acme, unwanted)
-    accept_a_return(manager, acme, halved)
-    print_papers(manager)
-    answer_a_dispute(manager, acme, stripe, disputed)
+    accept_a_return(manager, acme, part_shipped)
+    print_documents(manager)
+    respond_to_dispute(manager, acme, stripe, disputed)
     close_the_month(manager)
 
     assert (stock_of(acme), stock_of(acme, "TEE")) == ((8, 0), (7, 0))

@@ -38,8 +38,8 @@ def installation(
     stripe_url: str, tmp_path_factory: pytest.TempPathFactory, worker_id: str
 ) -> Iterator[Installation]:
     folder = tmp_path_factory.mktemp("installation")
-    with installed(folder, name=f"sarvex_installation_{worker_id}", stripe=stripe_url) as found:
-        yield found
+    with installed(folder, name=f"sarvex_installation_{worker_id}", stripe=stripe_url) as instance:
+        yield instance
 
 
 @contextmanager

@@ -21,8 +21,8 @@ ALERTS = {
     for group in yaml.safe_load(RULES.read_text("utf-8"))["groups"]
     for rule in group["rules"]
 }
-PRUNE, HAND_OVER = "orders.prune", "audit.hand_over_digests"
-TASKS = ("idempotency.deliver_due", "orders.reconcile_operations", PRUNE, HAND_OVER)
+PRUNE, EXPORT_DIGESTS = "orders.prune", "audit.hand_over_digests"
+TASKS = ("idempotency.deliver_due", "orders.reconcile_operations", PRUNE, EXPORT_DIGESTS)
 REQUESTS = "sarvex_http_request_duration_seconds_count"
 CALLS = "sarvex_provider_call_duration_seconds_count"
 AUTHORIZATIONS = "sarvex_card_authorization_duration_seconds"
@@ -66,11 +66,11 @@ HEALTHY = {
 }
 
 
-def found(kind: str) -> dict[str, str]:
+def open_finding(kind: str) -> dict[str, str]:
     return {f'sarvex_findings_open{{kind="{kind}"}}': "1x240"}
 
 
-def waits(queue: str, seconds: int) -> dict[str, str]:
+def backlog(queue: str, seconds: int) -> dict[str, str]:
     return {
         f'sarvex_queue_length{{queue="{queue}"}}': "1x240",
         f'sarvex_queue_oldest_age_seconds{{queue="{queue}"}}': f"{seconds}x240",
@@ -83,74 +83,74 @@ def stopped(*tasks: str) -> dict[str, str]:
 
 # Changes to the healthy baseline, and the alert that each must fire.
 CAUSES: list[tuple[str, dict[str, str]]] = [
-    ("SarvexChargeWithoutOrder", found("charge_without_order")),
+    ("SarvexChargeWithoutOrder", open_finding("charge_without_order")),
     ("SarvexChargeWithoutOrder", {"sarvex_orders_created_total": "0+100x210 20999+100x30"}),
-    ("SarvexChargedTwice", found("two_orders_for_one_key")),
-    ("SarvexChargedTwice", found("two_charges_for_one_checkout")),
-    ("SarvexOutcomeUnknown", waits("indeterminate_operations", 3700)),
-    ("SarvexOperationStuck", found("submitting_for_long")),
-    ("SarvexOperationStuck", waits("submitting_operations", 700)),
-    ("SarvexHandlerMisconfigured", waits("misconfigured_operations", 5)),
-    ("SarvexPendingTooLong", found("waiting_for_long")),
-    ("SarvexEventNotConfirmed", found("event_not_confirmed")),
-    ("SarvexRefundNeedsFunds", found("refund_needs_funds")),
-    ("SarvexMailFailing", waits("retrying_mails", 700)),
-    ("SarvexMailLost", waits("given_up_mails", 90)),
-    ("SarvexMailLost", waits("unconfirmed_mails", 90)),
-    ("SarvexOutboxStuck", waits("outbox", 400)),
+    ("SarvexChargedTwice", open_finding("two_orders_for_one_key")),
+    ("SarvexChargedTwice", open_finding("two_charges_for_one_checkout")),
+    ("SarvexOutcomeUnknown", backlog("indeterminate_operations", 3700)),
+    ("SarvexOperationStuck", open_finding("submitting_for_long")),
+    ("SarvexOperationStuck", backlog("submitting_operations", 700)),
+    ("SarvexHandlerMisconfigured", backlog("misconfigured_operations", 5)),
+    ("SarvexPendingTooLong", open_finding("waiting_for_long")),
+    ("SarvexEventNotConfirmed", open_finding("event_not_confirmed")),
+    ("SarvexRefundNeedsFunds", open_finding("refund_needs_funds")),
+    ("SarvexMailFailing", backlog("retrying_mails", 700)),
+    ("SarvexMailLost", backlog("given_up_mails", 90)),
+    ("SarvexMailLost", backlog("unconfirmed_mails", 90)),
+    ("SarvexOutboxStuck", backlog("outbox", 400)),
     (
         "SarvexComparisonFailed",
         {'sarvex_reconciliation_lag_seconds{handler="paypal"}': "180000x240"},
     ),
-    ("SarvexComparisonFoundDifference", found("orphan_charge")),
-    ("SarvexComparisonFoundDifference", found("provider_differs")),
-    ("SarvexComparisonFoundDifference", found("order_differed")),
-    ("SarvexComparisonFoundDifference", found("not_at_the_provider")),
-    ("SarvexComparisonFoundDifference", found("overlapping_refund")),
-    ("SarvexComparisonFoundDifference", found("captured_more_than_agreed")),
-    ("SarvexComparisonFoundDifference", found("spending_differs")),
-    ("SarvexComparisonFoundDifference", found("mandate_sums_differ")),
-    ("SarvexComparisonFoundDifference", found("wrong_mode")),
-    ("SarvexComparisonFoundDifference", found("orphan_payout")),
-    ("SarvexCardWriteFailing", found("card_write_failing")),
-    ("SarvexMandateOverLimit", found("mandate_over_limit")),
-    ("SarvexUnapprovedCardSpending", found("unapproved_card_spending")),
-    ("SarvexLatePayout", found("late_payout")),
-    ("SarvexLikelyDuplicatePayout", found("likely_duplicate_payout")),
-    ("SarvexLateSpending", found("late_spending")),
-    ("SarvexLateSpending", found("late_provider_write")),
+    ("SarvexComparisonFoundDifference", open_finding("orphan_charge")),
+    ("SarvexComparisonFoundDifference", open_finding("provider_differs")),
+    ("SarvexComparisonFoundDifference", open_finding("order_differed")),
+    ("SarvexComparisonFoundDifference", open_finding("not_at_the_provider")),
+    ("SarvexComparisonFoundDifference", open_finding("overlapping_refund")),
+    ("SarvexComparisonFoundDifference", open_finding("captured_more_than_agreed")),
+    ("SarvexComparisonFoundDifference", open_finding("spending_differs")),
+    ("SarvexComparisonFoundDifference", open_finding("mandate_sums_differ")),
+    ("SarvexComparisonFoundDifference", open_finding("wrong_mode")),
+    ("SarvexComparisonFoundDifference", open_finding("orphan_payout")),
+    ("SarvexCardWriteFailing", open_finding("card_write_failing")),
+    ("SarvexMandateOverLimit", open_finding("mandate_over_limit")),
+    ("SarvexUnapprovedCardSpending", open_finding("unapproved_card_spending")),
+    ("SarvexLatePayout", open_finding("late_payout")),
+    ("SarvexLikelyDuplicatePayout", open_finding("likely_duplicate_payout")),
+    ("SarvexLateSpending", open_finding("late_spending")),
+    ("SarvexLateSpending", open_finding("late_provider_write")),
     ("SarvexPayoutUnknown", {'sarvex_operations_unknown{type="payout"}': "1x240"}),
     ("SarvexCardWriteUnknown", {'sarvex_operations_unknown{type="freeze"}': "1x240"}),
     ("SarvexCardAuthorizationsSlow", {f'{AUTHORIZATIONS}_bucket{{le="1.0"}}': "0+95x240"}),
     ("SarvexAgentKeepsTrying", {DENIALS: "0+20x240"}),
-    ("SarvexPaymentNotCompared", found("not_compared")),
+    ("SarvexPaymentNotCompared", open_finding("not_compared")),
     ("SarvexNotPruned", stopped(PRUNE)),
-    ("SarvexRefundPending", waits("refunds_at_banks", 700_000)),
+    ("SarvexRefundPending", backlog("refunds_at_banks", 700_000)),
     ("SarvexAuditLogNotVerified", {"sarvex_audit_verified_age_seconds": "300000x240"}),
-    ("SarvexDigestsNotHandedOver", stopped(HAND_OVER)),
+    ("SarvexDigestsNotHandedOver", stopped(EXPORT_DIGESTS)),
     ("SarvexAuditChainBroken", {"sarvex_audit_chain_valid": "0x240"}),
     ("SarvexWorkerGone", stopped("orders.reconcile_operations")),
     ("SarvexBeatGone", {"sarvex_beat_last_run_timestamp_seconds": NEVER, **stopped(*TASKS)}),
     ("SarvexDatabaseDown", {"sarvex_database_up": "0x240"}),
     ("SarvexRedisDown", {"sarvex_redis_up": "0x240"}),
     ("SarvexSilent", dict.fromkeys(HEALTHY, "")),
-    ("SarvexOrderPaidTwice", found("two_payments_for_one_order")),
-    ("SarvexAcceptedNotSent", waits("accepted_operations", 90)),
-    ("SarvexDeliveriesParked", waits("parked_outbox", 90)),
-    ("SarvexWebhooksLate", waits("webhooks", 400)),
-    ("SarvexWebhooksLate", waits("merchant_events", 400)),
-    ("SarvexWebhookEndpointDisabled", waits("disabled_webhook_endpoints", 90)),
-    ("SarvexStoreNotSyncing", found("store_not_syncing")),
-    ("SarvexStoreNotSyncing", found("store_order_delayed")),
-    ("SarvexStoreNotSyncing", found("store_order_rejected")),
-    ("SarvexStoreSyncsLate", waits("store_syncs", 400)),
-    ("SarvexStoreOrderDiscrepancy", found("store_order_differs")),
-    ("SarvexStoreOrderDiscrepancy", found("store_order_missing")),
-    ("SarvexStoreOrderDiscrepancy", found("store_order_doubled")),
-    ("SarvexStoreOrderDiscrepancy", found("store_order_unknown")),
+    ("SarvexOrderPaidTwice", open_finding("two_payments_for_one_order")),
+    ("SarvexAcceptedNotSent", backlog("accepted_operations", 90)),
+    ("SarvexDeliveriesParked", backlog("parked_outbox", 90)),
+    ("SarvexWebhooksLate", backlog("webhooks", 400)),
+    ("SarvexWebhooksLate", backlog("merchant_events", 400)),
+    ("SarvexWebhookEndpointDisabled", backlog("disabled_webhook_endpoints", 90)),
+    ("SarvexStoreNotSyncing", open_finding("store_not_syncing")),
+    ("SarvexStoreNotSyncing", open_finding("store_order_delayed")),
+    ("SarvexStoreNotSyncing", open_finding("store_order_rejected")),
+    ("SarvexStoreSyncsLate", backlog("store_syncs", 400)),
+    ("SarvexStoreOrderDiscrepancy", open_finding("store_order_differs")),
+    ("SarvexStoreOrderDiscrepancy", open_finding("store_order_missing")),
+    ("SarvexStoreOrderDiscrepancy", open_finding("store_order_doubled")),
+    ("SarvexStoreOrderDiscrepancy", open_finding("store_order_unknown")),
     ("SarvexStoreNotReconciled", {"sarvex_store_reconciliation_age_seconds": "180000x240"}),
-    ("SarvexProductOversold", found("negative_stock")),
-    ("SarvexProviderEventsWaiting", waits("provider_events", 400)),
+    ("SarvexProductOversold", open_finding("negative_stock")),
+    ("SarvexProviderEventsWaiting", backlog("provider_events", 400)),
     ("SarvexAuditLogNotSealed", {"sarvex_audit_unsealed_age_seconds": "1000x240"}),
     (
         "SarvexProviderFailing",
@@ -220,7 +220,7 @@ class TestAnAlert:
         # Operations of unknown outcome have an alert of their own, which does not wait for a run.
         # A busy shop always has likely duplicates, so they raise no alert.
         silent = {INDETERMINATE, LIKELY_DUPLICATE}
-        assert {kind for kind in KINDS if not found(kind).keys() <= named} == silent
+        assert {kind for kind in KINDS if not open_finding(kind).keys() <= named} == silent
 
     @pytest.mark.parametrize("alert", ALERTS)
     def test_links_its_paragraph_of_the_runbook(self, alert: str) -> None:

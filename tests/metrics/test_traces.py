@@ -131,7 +131,7 @@ class TestATrace:
 
     def test_starts_in_sarvex_without_a_traceparent(self, shop: Shop, collector: Collector) -> None:
         shop.complete(shop.checkout(), new_key(), headers={"Prefer": "respond-async"})
-        (traceparent,) = {line["traceparent"] for line in shop.mutations(mutation_type="create")}
+        (traceparent,) = {entry["traceparent"] for entry in shop.mutations(mutation_type="create")}
 
         spans = collector.trace(
             traceparent.split("-")[1], names={REQUEST, DELIVERY, "stripe charge"}

@@ -17,15 +17,15 @@ TOO_LATE = "too late"
 
 @dataclass(frozen=True)
 class Outcome:
-    """What a completion's response means in its protocol. `document` is its payload."""
+    """A completion's protocol-independent result. `document` is its payload."""
 
     meaning: str
     document: dict
     order_id: str | None = None
 
 
-def unexpected(reply: Reply) -> AssertionError:
-    return AssertionError(f"unexpected response: {reply.status} {reply.content!r}")
+def unexpected(response: Reply) -> AssertionError:
+    return AssertionError(f"unexpected response: {response.status} {response.content!r}")
 
 
 class NativeBuyer:
@@ -36,17 +36,17 @@ class NativeBuyer:
         return open_cart(self.shop, items(MUG=2))
 
     def complete(self, checkout_id: str, key: str, token: str) -> Outcome:
-        reply = self.shop.complete(checkout_id, key, token)
-        document = reply.json()
-        if reply.status == 200:
+        response = self.shop.complete(checkout_id, key, token)
+        document = response.json()
+        if response.status == 200:
             return Outcome(PAID, document, document["order_id"])
-        if reply.status == 202 or (reply.status == 409 and document["retryable"]):
+        if response.status == 202 or (response.status == 409 and document["retryable"]):
             return Outcome(PENDING, document)
-        if reply.status == 402:
+        if response.status == 402:
             return Outcome(DECLINED, document)
         if document["code"] == "checkout_already_completed":
             return Outcome(TOO_LATE, document)
-        raise unexpected(reply)
+        raise unexpected(response)
 
 
 class AcpBuyer:
@@ -57,18 +57,18 @@ class AcpBuyer:
         return self.client.open()
 
     def complete(self, checkout_id: str, key: str, token: str) -> Outcome:
-        reply = self.client.complete(checkout_id, token, key=key)
-        document = reply.json()
-        if reply.status == 200 and document["status"] == "completed":
+        response = self.client.complete(checkout_id, token, key=key)
+        document = response.json()
+        if response.status == 200 and document["status"] == "completed":
             return Outcome(PAID, document, document["order"]["id"])
-        if reply.status == 200 and "payment_declined" in _codes(document):
+        if response.status == 200 and "payment_declined" in _codes(document):
             return Outcome(DECLINED, document)
-        if reply.status != 409:
-            raise unexpected(reply)
+        if response.status != 409:
+            raise unexpected(response)
         if document["code"] == "checkout_already_completed":
             return Outcome(TOO_LATE, document)
         assert document["code"] in ("idempotency_in_flight", "checkout_in_progress"), document
-        assert int(reply.headers["Retry-After"]) > 0
+        assert int(response.headers["Retry-After"]) > 0
         return Outcome(PENDING, document)
 
 
@@ -80,12 +80,12 @@ class UcpBuyer:
         return self.client.open()
 
     def complete(self, checkout_id: str, key: str, token: str) -> Outcome:
-        reply = self.client.complete(checkout_id, token, key=key)
-        if reply.status == 409 and reply.json()["code"] == "checkout_already_completed":
-            return Outcome(TOO_LATE, reply.json())
-        if reply.status != 200:
-            raise unexpected(reply)
-        return _ucp_outcome(reply.json())
+        response = self.client.complete(checkout_id, token, key=key)
+        if response.status == 409 and response.json()["code"] == "checkout_already_completed":
+            return Outcome(TOO_LATE, response.json())
+        if response.status != 200:
+            raise unexpected(response)
+        return _ucp_outcome(response.json())
 
 
 class UcpMcpBuyer:
@@ -98,17 +98,17 @@ class UcpMcpBuyer:
         return self.client.send(tool, meta=meta, **arguments)
 
     def open(self) -> str:
-        reply = self._send("create_checkout", new_key(), checkout=cart())
-        return reply.json()["result"]["structuredContent"]["id"]
+        response = self._send("create_checkout", new_key(), checkout=cart())
+        return response.json()["result"]["structuredContent"]["id"]
 
     def complete(self, checkout_id: str, key: str, token: str) -> Outcome:
         body = payment(token, self.handler)
-        reply = self._send("complete_checkout", key, id=checkout_id, checkout=body)
-        if "result" in reply.json():
-            return _ucp_outcome(reply.json()["result"]["structuredContent"])
-        if reply.json()["error"]["data"]["code"] == "checkout_already_completed":
-            return Outcome(TOO_LATE, reply.json())
-        raise unexpected(reply)
+        response = self._send("complete_checkout", key, id=checkout_id, checkout=body)
+        if "result" in response.json():
+            return _ucp_outcome(response.json()["result"]["structuredContent"])
+        if response.json()["error"]["data"]["code"] == "checkout_already_completed":
+            return Outcome(TOO_LATE, response.json())
+        raise unexpected(response)
 
 
 class McpBuyer:
@@ -128,15 +128,15 @@ class McpBuyer:
         )
 
     def complete(self, checkout_id: str, key: str, token: str) -> Outcome:
-        reply = self.send(checkout_id, key, token)
-        document = result_of(reply)
+        response = self.send(checkout_id, key, token)
+        document = result_of(response)
         if document.get("status") == "completed":
             return Outcome(PAID, document, document["order_id"])
         if document.get("status") == "pending":
             return Outcome(PENDING, document)
         if document["error"]["code"] == "payment_declined":
             return Outcome(DECLINED, document)
-        raise unexpected(reply)
+        raise unexpected(response)
 
 
 def _ucp_outcome(checkout: dict) -> Outcome:

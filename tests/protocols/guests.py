@@ -46,5 +46,5 @@ class Chat(Mcp):
         return {tool["name"]: tool for tool in self.rpc("tools/list").json()["result"]["tools"]}
 
     def instructions(self):
-        reply = self.rpc("initialize", protocolVersion="2025-11-25")
-        return reply.json()["result"]["instructions"]
+        response = self.rpc("initialize", protocolVersion="2025-11-25")
+        return response.json()["result"]["instructions"]

@@ -26,10 +26,10 @@ def tool_request(name: str, arguments: dict[str, Any]) -> tuple[dict[str, Any], 
     return {"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": params}, headers
 
 
-def result_of(reply: Reply) -> dict[str, Any]:
+def result_of(response: Reply) -> dict[str, Any]:
     """Return a tool's structured result, which its text must repeat."""
-    assert reply.status == 200, reply.content
-    result = reply.json()["result"]
+    assert response.status == 200, response.content
+    result = response.json()["result"]
     document = result["structuredContent"]
     assert json.loads(result["content"][0]["text"]) == document
     assert result["isError"] == ("error" in document)

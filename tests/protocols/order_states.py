@@ -23,8 +23,8 @@ def order_states(shop, stripe):
         shop.catch_up()
         return name, Order.objects.get(id=order_id)
 
-    def order_action(verb, **body):
-        response = shop.order_action(order_id, verb, body)
+    def order_action(action, **body):
+        response = shop.order_action(order_id, action, body)
         assert response.status in (200, 202), response.content
         return response.json()
 
@@ -62,8 +62,8 @@ def order_states(shop, stripe):
 def parcel_states(shop):
     """Yield an order of three mugs, a tee and a download: half shipped, refunded, and shipped."""
 
-    def after(verb, **body):
-        response = shop.order_action(order_id, verb, body)
+    def after(action, **body):
+        response = shop.order_action(order_id, action, body)
         assert response.status == 200, response.content
         return Order.objects.get(id=order_id)
 

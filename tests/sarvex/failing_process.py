@@ -22,7 +22,7 @@ COOKIE = "kq3v0d8s1xw9z7a2"
 PRIVATE = (NAME, "Jane", EMAIL, SECRET, CARD, CARD.replace(" ", ""), COOKIE)
 
 
-def refused_row() -> None:
+def save_invalid_row() -> None:
     """Trigger a PostgreSQL error that quotes the whole row."""
     from orders.models import Merchant
 
@@ -35,7 +35,7 @@ def wrapped() -> None:
     """Wrap the database error in another that quotes it, with private data in local variables."""
     buyer, card = NAME, CARD
     try:
-        refused_row()
+        save_invalid_row()
     except Exception as error:
         raise RuntimeError(f"not saved for {EMAIL} with {card}: {error}") from error
     finally:
@@ -61,7 +61,7 @@ class _Unraisable:
     """Raises an unraisable exception when it is collected."""
 
     def __del__(self) -> None:
-        refused_row()
+        save_invalid_row()
 
 
 def main() -> None:
@@ -75,7 +75,7 @@ def main() -> None:
         structlog.get_logger("orders.somewhere"),
         logging.getLogger("a.library"),
     )
-    for fail in (refused_row, wrapped):
+    for fail in (save_invalid_row, wrapped):
         try:
             fail()
         except (RuntimeError, IntegrityError) as error:
@@ -88,7 +88,7 @@ def main() -> None:
     library.error("with %s too few: %s %s", SECRET, NAME)
     structured.error("odd values", half="\ud800", long=2**70)
     app.task(name="failing")(wrapped).apply()
-    thread = threading.Thread(target=refused_row, name="a thread")
+    thread = threading.Thread(target=save_invalid_row, name="a thread")
     thread.start()
     thread.join()
     _Unraisable()

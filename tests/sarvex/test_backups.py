@@ -41,8 +41,8 @@ echo "$@" >> "$0.log"
 
 
 @pytest.fixture
-def own(database, monkeypatch):
-    """A database of the test's own, to which this process keeps no idle connections."""
+def database_url(database, monkeypatch):
+    """A dedicated database, to which this process keeps no idle connections."""
     with (
         own_database(f"{database}_backups") as url,
         # A writer thread must not open its connection without the pool and close it with one.
@@ -56,7 +56,7 @@ def own(database, monkeypatch):
 
 
 @pytest.fixture
-def shop(own, stripe):
+def shop(database_url, stripe):
     return open_shop("acme")
 
 
@@ -83,7 +83,7 @@ class TestALostDatabase:
         kept = shop.bought()
         seal_trail()
         a_saved_entry(recorded_at=days_ago(0.02))
-        # As a backup of an earlier release lacks a table.
+        # Simulate the backup of an earlier release, which lacks a table.
         sql("DROP TABLE django_session")
         sql("DELETE FROM django_migrations WHERE app = 'sessions'")
         assert "does not contain the encryption keys" in command("backup", file)
@@ -128,7 +128,7 @@ class TestBackup:
         assert "already exists" in command_error("backup", file)
         assert file.read_text() == "yesterday"
 
-    def test_leaves_no_file_if_pg_dump_fails(self, own, file, monkeypatch):
+    def test_leaves_no_file_if_pg_dump_fails(self, database_url, file, monkeypatch):
         with documented_roles() as roles:
             monkeypatch.setitem(connection.settings_dict, "USER", roles.app)  # it may read nothing
             monkeypatch.setitem(connection.settings_dict, "PASSWORD", "only-for-tests")
@@ -137,7 +137,9 @@ class TestBackup:
             assert "pg_dump failed" in command_error("backup", file)
         assert list(file.parent.iterdir()) == []
 
-    def test_shows_progress_and_puts_no_password_on_a_command_line(self, own, file, monkeypatch):
+    def test_shows_progress_and_puts_no_password_on_a_command_line(
+        self, database_url, file, monkeypatch
+    ):
         real = programs.find_programs(server_version=connection.pg_version // 10_000)
         for name in programs.PROGRAMS:
             wrapper = file.with_name(name)
@@ -156,10 +158,10 @@ class TestBackup:
         service = file.with_name("pg_dump.sarvex")
         assert service.stat().st_mode & 0o777 == 0o600
         monkeypatch.setenv("PGSERVICEFILE", str(service))
-        with psycopg.connect(own, service="sarvex") as session:
+        with psycopg.connect(database_url, service="sarvex") as session:
             assert b"the key's #1" in [option.val for option in session.pgconn.info]
 
-    def test_names_the_programs_to_install(self, own, file, monkeypatch):
+    def test_names_the_programs_to_install(self, database_url, file, monkeypatch):
         monkeypatch.setenv("SARVEX_POSTGRES_BIN", str(file.parent))
 
         assert "Install postgresql-client-" in command_error("backup", file)
@@ -176,7 +178,7 @@ class TestRestore:
     def no_wait(self, monkeypatch):
         monkeypatch.setattr(after_restore, "time_to_wait", timedelta)
 
-    def test_keeps_the_data_whenever_it_refuses(self, own, shop, file, monkeypatch):
+    def test_keeps_the_data_whenever_it_refuses(self, database_url, shop, file, monkeypatch):
         shop.bought()
         seal_trail()
         command("backup", file)
@@ -184,7 +186,7 @@ class TestRestore:
         content = file.read_bytes()
 
         assert "add --replace" in command_error("restore", file)
-        with psycopg.connect(own, application_name="sarvex"):
+        with psycopg.connect(database_url, application_name="sarvex"):
             assert "still connected" in command_error("restore", file, "--replace")
         with monkeypatch.context() as patch:
             patch.setattr(settings, "SECRET_KEY", "another")
@@ -215,26 +217,26 @@ class TestRestore:
             "restore", file, "--replace", "--ignore-keys"
         )
 
-    def test_says_that_a_later_merchants_payments_are_not_checked(self, own, stripe, file):
+    def test_says_that_a_later_merchants_payments_are_not_checked(self, database_url, stripe, file):
         command("backup", file)
         open_shop("later").bought()
 
         assert "added after the backup" in command("restore", file, "--replace")
 
-    def test_refuses_the_backup_of_a_newer_version(self, own, file):
+    def test_refuses_the_backup_of_a_newer_version(self, database_url, file):
         sql("INSERT INTO django_migrations (app, name, applied) VALUES ('orders', '9999', now())")
         command("backup", file)
 
         assert "newer version" in command_error("restore", file)
 
-    def test_lets_no_purchase_in_if_it_stops_halfway(self, own, shop, file):
+    def test_blocks_purchases_if_interrupted(self, database_url, shop, file):
         sql("DELETE FROM django_migrations WHERE app = 'auth'")  # `migrate` will fail
         command("backup", file)
         open_shop("later")
         sql("CREATE TABLE added_later (id serial)")
         checkout = shop.checkout()
 
-        with documented_roles() as roles, psycopg.connect(own, autocommit=True) as owner:
+        with documented_roles() as roles, psycopg.connect(database_url, autocommit=True) as owner:
             roles.grant(owner)
             try:
                 with pytest.raises(InconsistentMigrationHistory):

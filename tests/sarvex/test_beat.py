@@ -114,14 +114,14 @@ class TestBeat:
         assert beat.sent_in_a_minute() == REGULAR
 
     def test_sleeps_until_a_task_is_due(self, beat: Beat) -> None:
-        passed = ticks = 0.0
-        while passed < 60 and ticks < 1000:
-            pause = beat.service.scheduler.tick()
-            beat.clock.shift(pause)
-            passed, ticks = passed + pause, ticks + 1
+        elapsed = ticks = 0.0
+        while elapsed < 60 and ticks < 1000:
+            delay = beat.service.scheduler.tick()
+            beat.clock.shift(delay)
+            elapsed, ticks = elapsed + delay, ticks + 1
 
         sent = sum(beat.runs().values())
-        assert (passed >= 60, sent > 40, ticks < 3 * sent) == (True, True, True)
+        assert (elapsed >= 60, sent > 40, ticks < 3 * sent) == (True, True, True)
 
     @pytest.mark.parametrize("restarted", [True, False])
     def test_continues_when_its_clock_is_set_back(self, beat: Beat, restarted: bool) -> None:

@@ -164,7 +164,7 @@ class TestFrozenDatabase:
             ("settle's commit", 202, 1),
         ],
     )
-    def test_a_purchase_is_never_guessed_and_is_made_once(
+    def test_a_purchase_reports_an_unknown_outcome_and_charges_once(
         self, server, acme, stripe, monkeypatch, moment, status, charges
     ):
         checkout, key = acme.checkout(), new_key()
@@ -303,7 +303,7 @@ def by_standby(server):
 
 
 def accepts_writes(server):
-    """What `/readyz` would find in another process, which has only new connections."""
+    """Whether a new connection can write, as `/readyz` in another process would report."""
     with psycopg.connect(server.url) as session:
         return session.execute("SHOW transaction_read_only").fetchone() == ("off",)
 

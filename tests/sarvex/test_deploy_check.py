@@ -94,10 +94,12 @@ class TestHsts:
             loaded.SECURE_HSTS_PRELOAD,
         )
 
-    @pytest.mark.parametrize("rest", ["", "SARVEX_HSTS_SUBDOMAINS=1\nSARVEX_HSTS_SECONDS=60"])
-    def test_refuses_a_preload_that_browsers_would_reject(self, load_settings, rest):
+    @pytest.mark.parametrize(
+        "other_settings", ["", "SARVEX_HSTS_SUBDOMAINS=1\nSARVEX_HSTS_SECONDS=60"]
+    )
+    def test_refuses_a_preload_that_browsers_would_reject(self, load_settings, other_settings):
         with pytest.raises(ImproperlyConfigured, match="SARVEX_HSTS_PRELOAD"):
-            load_settings(f"SARVEX_HSTS_PRELOAD=1\n{rest}")
+            load_settings(f"SARVEX_HSTS_PRELOAD=1\n{other_settings}")
 
 
 class TestTheDevelopmentKey:
@@ -125,6 +127,6 @@ def test_an_isolation_level_that_hides_other_purchases_is_an_error(database):
     with transaction.atomic(), connection.cursor() as cursor:
         assert checks.locks_show_what_was_committed(None, databases=["default"]) == []
         cursor.execute("SET LOCAL default_transaction_isolation = 'repeatable read'")
-        found = checks.locks_show_what_was_committed(None, databases=["default"])
+        errors = checks.locks_show_what_was_committed(None, databases=["default"])
 
-    assert [error.id for error in found] == ["sarvex.E016"]
+    assert [error.id for error in errors] == ["sarvex.E016"]

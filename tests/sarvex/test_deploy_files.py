@@ -82,5 +82,5 @@ class TestTheCommand:
 def test_a_unit_lets_provider_calls_finish(name):
     [timeout] = re.findall(r"(?m)^TimeoutStopSec=(\d+)$", (SHIPPED / name).read_text())
 
-    longest = max(settings.SARVEX_PROVIDER_TIMEOUT.total_seconds(), WEB_SHUTDOWN_TIMEOUT)
-    assert int(timeout) > longest
+    max_timeout = max(settings.SARVEX_PROVIDER_TIMEOUT.total_seconds(), WEB_SHUTDOWN_TIMEOUT)
+    assert int(timeout) > max_timeout

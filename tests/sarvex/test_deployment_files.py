@@ -34,8 +34,8 @@ PYPROJECT = tomllib.loads((CHECKOUT / "pyproject.toml").read_text("utf-8"))
 def processes():
     """The arguments of `python -m sarvex` on each line, none of which may need a variable."""
     commands = commands_of(PRODUCTION, {})
-    assert all(words[1:3] == ["-m", "sarvex"] for words in commands.values())
-    return {name: words[3:] for name, words in commands.items()}
+    assert all(arguments[1:3] == ["-m", "sarvex"] for arguments in commands.values())
+    return {name: arguments[3:] for name, arguments in commands.items()}
 
 
 class TestTheProcfile:
@@ -43,7 +43,7 @@ class TestTheProcfile:
         section = HELP.partition("Production processes:\n")[2].partition("\n\n")[0]
         documented = re.findall(r"^\| `([\w-]+)` \| `sarvex ([^`]+)` \|", GUIDE, re.MULTILINE)
 
-        assert {"background"} | {words[0] for words in processes.values()} == {
+        assert {"background"} | {arguments[0] for arguments in processes.values()} == {
             line.split()[0] for line in section.splitlines()
         }
         assert [name for name, _ in documented] == list(processes)
@@ -99,10 +99,10 @@ class TestCompose:
         }
 
     def test_lets_each_process_finish_its_provider_call(self, processes):
-        longest = max(settings.SARVEX_PROVIDER_TIMEOUT.total_seconds(), WEB_SHUTDOWN_TIMEOUT)
+        max_timeout = max(settings.SARVEX_PROVIDER_TIMEOUT.total_seconds(), WEB_SHUTDOWN_TIMEOUT)
 
         for name in processes:
-            assert int(SERVICES[name]["stop_grace_period"].removesuffix("s")) > longest
+            assert int(SERVICES[name]["stop_grace_period"].removesuffix("s")) > max_timeout
 
     def test_requires_what_the_guide_sets_and_has_no_default_secret(self):
         script = GUIDE.partition("cat > .env) <<EOF\n")[2].partition("\nEOF")[0]

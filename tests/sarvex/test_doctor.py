@@ -164,7 +164,7 @@ def test_passes_a_production_installation_only_while_its_background_work_runs(
         assert process in stopped
 
 
-def test_goes_on_without_the_database_and_redis(tmp_path):
+def test_continues_without_the_database_and_redis(tmp_path):
     result = sarvex(
         tmp_path,
         "doctor",

@@ -1,4 +1,4 @@
-"""`.env` and the environment are read as meant, or the error names the line and not its value."""
+"""Parsing of `.env` and the environment. An error names the line and never its value."""
 
 from __future__ import annotations
 
@@ -46,12 +46,12 @@ SECRET = "hunter2"
         ("# café\nSECRET_KEY=x".encode("cp1252"), "x"),
     ],
 )
-def test_reads_a_secret_as_meant(load_settings, content, value, caplog, capsys):
+def test_parses_a_secret(load_settings, content, value, caplog, capsys):
     assert value == load_settings(content).SECRET_KEY
     assert (caplog.text, *capsys.readouterr()) == ("", "", "")
 
 
-def test_reads_other_settings_as_meant(load_settings):
+def test_parses_other_settings(load_settings):
     settings = load_settings(
         "SARVEX_AUDIT_RETENTION = 3650d\n"
         "ALLOWED_HOSTS=a.example, b.example , [::1], # ours\n"

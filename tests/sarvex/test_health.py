@@ -207,7 +207,7 @@ class TestExhaustedPool:
 def retry_while_busy(send: Callable[[], Reply]) -> Reply:
     """Retry until the connection is free. A request releases it just after responding."""
     for _ in range(100):
-        reply = send()
-        if reply.status != 503:
-            return reply
-    raise AssertionError("the connection never came back")
+        response = send()
+        if response.status != 503:
+            return response
+    raise AssertionError("the connection was never released")

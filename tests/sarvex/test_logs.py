@@ -85,13 +85,13 @@ def send_requests(acme: Shop, wrong: Shop) -> None:
     assert acme.call("GET", "/healthz", headers={"Cookie": "sessionid=hush"}).status == 200
     assert acme.call("GET", path, token=acme.keys["agent"] + "x").status == 401
     forge_events(acme)
-    with wire(acme.url) as line:
+    with wire(acme.url) as client:
         key = 'a\tb"}{"event":"forged"'
         head = {"Authorization": f"Bearer {acme.keys['merchant']}", "Idempotency-Key": key}
         head["Content-Type"] = "application/json"
-        assert line.send(request("POST", "/checkout", b"{}", headers=head)).reply().status == 400
-    with wire(acme.url) as line:
-        assert line.send(request("GET", "/a%0a%7B%22event%22:1%7D")).reply().status == 404
+        assert client.send(request("POST", "/checkout", b"{}", headers=head)).reply().status == 400
+    with wire(acme.url) as client:
+        assert client.send(request("GET", "/a%0a%7B%22event%22:1%7D")).reply().status == 404
 
 
 def forge_events(acme: Shop) -> None:
@@ -134,16 +134,16 @@ class TestTheLog:
             assert request_lines[name]["method"] == "POST"
 
     def test_records_the_reason_and_sender_of_a_rejected_provider_event(self, log: Log) -> None:
-        refused = [line for line in log.lines if line["event"] == "event_refused"]
+        rejected = [line for line in log.lines if line["event"] == "event_refused"]
 
-        assert [line["reason"] for line in refused] == [
+        assert [line["reason"] for line in rejected] == [
             "no_signature",
             "wrong_signature",
             "wrong_signature",
             "too_old",
             "from_the_future",
         ]
-        assert {(line["merchant"], line["address"], line["level"]) for line in refused} == {
+        assert {(line["merchant"], line["address"], line["level"]) for line in rejected} == {
             (log.shop.id, "127.0.0.1", "warning")
         }
 

@@ -122,10 +122,8 @@ class TestAnError:
         assert "OSError: gone" in report
 
 
-class TestADelivery:
-    def test_that_failed_stores_its_reason_without_the_row(
-        self, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
+class TestFailedDelivery:
+    def test_stores_its_reason_without_the_row(self, monkeypatch: pytest.MonkeyPatch) -> None:
         event = a_saved_event(topic="test.fails", due_at=days_ago(10_000))
         subscriber = "tests.sarvex.failing_process.failing_subscriber"
         monkeypatch.setattr(settings, "OUTBOX_SUBSCRIBERS", {"test.fails": [subscriber]})

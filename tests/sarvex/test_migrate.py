@@ -51,7 +51,7 @@ WHERE one.indrelid::regclass::text ~ '^(audit|idempotency|orders)_'
 
 
 @pytest.fixture
-def behind() -> Iterator[str]:
+def outdated_url() -> Iterator[str]:
     """Return the URL of a database that lacks one migration, which adds columns to a table."""
     copy_database(NAME)
     with psycopg.connect(database_url_of(NAME)) as connection:
@@ -109,20 +109,20 @@ class TestMigrate:
 
         assert migrate.called != is_refused
 
-    def test_retries_a_migration_that_lost_a_deadlock(self, behind):
-        with psycopg.connect(behind) as connection:
+    def test_retries_a_migration_that_lost_a_deadlock(self, outdated_url):
+        with psycopg.connect(outdated_url) as connection:
             connection.execute(DEADLOCK_ONCE)
 
-        with connected_to(behind):
+        with connected_to(outdated_url):
             assert applied_by_migrate() == [MIGRATION, MIGRATION]
 
-    def test_yields_to_other_transactions(self, behind: str) -> None:
+    def test_yields_to_other_transactions(self, outdated_url: str) -> None:
         with (
-            psycopg.connect(behind) as reader,
+            psycopg.connect(outdated_url) as reader,
             subprocess.Popen(
                 [sys.executable, "manage.py", "migrate"],
                 cwd=CHECKOUT,
-                env={**os.environ, "DATABASE_URL": behind},
+                env={**os.environ, "DATABASE_URL": outdated_url},
                 stdout=subprocess.PIPE,
                 text=True,
             ) as migrating,
@@ -130,7 +130,7 @@ class TestMigrate:
             reader.execute(f"SELECT FROM {TABLE}")
             assert migrating.stdout is not None
             assert any("a table is in use: trying again" in line for line in migrating.stdout)
-            with psycopg.connect(behind) as other:
+            with psycopg.connect(outdated_url) as other:
                 other.execute("SET lock_timeout = '30s'")
                 other.execute(f"LOCK TABLE {TABLE} IN ROW EXCLUSIVE MODE")
             reader.rollback()

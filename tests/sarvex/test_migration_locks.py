@@ -12,7 +12,7 @@ from tests.databases import database_url_of
 from tests.patience import eventually
 from tests.threads import Threads
 
-ONE = 'ALTER TABLE "shops" ADD COLUMN "flag" boolean;'
+ALTER_SHOPS = 'ALTER TABLE "shops" ADD COLUMN "flag" boolean;'
 WAITING = "SELECT FROM pg_locks WHERE NOT granted AND relation = 'sales'::regclass"
 
 
@@ -34,12 +34,14 @@ WAITING = "SELECT FROM pg_locks WHERE NOT granted AND relation = 'sales'::regcla
     ],
 )
 def test_lint_rejects_a_second_table(more, is_rejected):
-    assert bool(lock_problem(ONE + more, runs_python=False, is_intended=False)) == is_rejected
-    assert not lock_problem(ONE + more, runs_python=False, is_intended=True)
+    assert (
+        bool(lock_problem(ALTER_SHOPS + more, runs_python=False, is_intended=False)) == is_rejected
+    )
+    assert not lock_problem(ALTER_SHOPS + more, runs_python=False, is_intended=True)
 
 
 def test_lint_rejects_python_beside_a_lock():
-    assert lock_problem(ONE, runs_python=True, is_intended=True)
+    assert lock_problem(ALTER_SHOPS, runs_python=True, is_intended=True)
     assert not lock_problem("UPDATE sales SET id = 1", runs_python=True, is_intended=False)
 
 
@@ -61,8 +63,8 @@ def migrating():
 def test_a_purchase_that_locks_in_the_opposite_order_finishes_first(purchase):
     def migrate():
         with migrating() as editor:
-            editor.execute(ONE)
-            editor.execute(ONE.replace("shops", "sales"))
+            editor.execute(ALTER_SHOPS)
+            editor.execute(ALTER_SHOPS.replace("shops", "sales"))
 
     with Threads(1) as threads, purchase.transaction():
         purchase.execute("INSERT INTO sales VALUES (1)")
@@ -78,7 +80,7 @@ def test_a_table_stays_free_until_a_step_reads_the_database(purchase):
     purchase.execute("SET lock_timeout = '2s'")
 
     with migrating() as editor, connection.cursor() as cursor:
-        editor.execute(ONE)
+        editor.execute(ALTER_SHOPS)
         purchase.execute("INSERT INTO shops VALUES (1)")
         cursor.execute("SELECT id, flag FROM shops")
 

@@ -1,4 +1,4 @@
-"""Data that a release protected with a misread key still opens, and `rotate_secrets` moves it."""
+"""Data encrypted with a misparsed key still decrypts, and `rotate_secrets` re-encrypts it."""
 
 from __future__ import annotations
 
@@ -72,7 +72,7 @@ def start(load_settings, settings, tmp_path):
         ),
     ],
 )
-def test_old_data_still_opens(
+def test_old_data_still_decrypts(
     start, settings, tmp_path, content, environment, old_key, old_encryption_keys
 ):
     settings.SECRET_KEY, settings.SARVEX_ENCRYPTION_KEYS = old_key, old_encryption_keys
@@ -104,7 +104,7 @@ def test_no_other_key_is_accepted_if_nothing_was_misread(start, settings, conten
 
 
 @pytest.mark.usefixtures("alone")
-def test_rotate_secrets_moves_data_to_the_key_as_meant(start, settings, acme):
+def test_rotate_secrets_re_encrypts_with_the_intended_key(start, settings, acme):
     old_key = os.environ["SECRET_KEY"]
     a_saved_entry(recorded_at=days_ago(0))
     seal_trail()

@@ -5,11 +5,11 @@ from django.core.checks import run_checks
 
 
 def warnings():
-    return [f"{each.msg} {each.hint}" for each in run_checks(tags=["settings"])]
+    return [f"{message.msg} {message.hint}" for message in run_checks(tags=["settings"])]
 
 
 @pytest.mark.parametrize(
-    ("name", "meant"),
+    ("name", "intended"),
     [
         ("SARVEX_SECOND_FACTORS", "SARVEX_SECOND_FACTOR"),
         ("EMAIL_PASSWORD", "EMAIL_HOST_PASSWORD"),
@@ -25,10 +25,10 @@ def warnings():
         ("ALLOWED_HOST", "ALLOWED_HOSTS"),
     ],
 )
-def test_names_the_right_setting_and_not_the_value(monkeypatch, name, meant):
+def test_names_the_right_setting_and_not_the_value(monkeypatch, name, intended):
     monkeypatch.setenv(name, "s3cr3t")
 
-    assert warnings() == [f"{name} is not a setting, and is ignored Did you mean {meant}?"]
+    assert warnings() == [f"{name} is not a setting, and is ignored Did you mean {intended}?"]
 
 
 def test_ignores_the_variables_of_other_programs(monkeypatch):

@@ -74,10 +74,10 @@ def post_with_odd_values(
             yield f"{path} {name}: {label}", client.post(path, form, content_type=FORM)
 
 
-def client_of(person: Person) -> Client:
+def client_of(user: Person) -> Client:
     """Return the user's client, set to return a 500 instead of raising."""
-    person.client.raise_request_exception = False
-    return person.client
+    user.client.raise_request_exception = False
+    return user.client
 
 
 class TestOddText:
@@ -110,15 +110,15 @@ class TestOddText:
         finance, manager, order_id = staff_of("finance"), member_of(acme, "manager"), acme.bought()
         client = client_of(finance)
 
-        for person, path in (
+        for user, path in (
             (finance, f"/admin/orders/merchant/{acme.id}/refund-limit/"),
             (finance, f"/admin/purchases/{order_id}/ship/"),
             (finance, f"/admin/purchases/{order_id}/refund/"),
             (manager, f"/orders/{acme.bought()}/refund"),
         ):
-            fields = person.form(path, reason="odd")
+            fields = user.form(path, reason="odd")
             assert "intent" in fields
-            assert without_errors(post_with_odd_values(client_of(person), path, fields))
+            assert without_errors(post_with_odd_values(client_of(user), path, fields))
         passwords = {"old_password": "a", "new_password1": "b"}
         assert without_errors(post_with_odd_values(client, "/admin/password/", passwords))
 

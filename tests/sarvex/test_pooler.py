@@ -49,29 +49,29 @@ class TestThroughAPooler:
     def test_behaves_as_with_a_direct_connection(
         self, pooler: str, acme: Shop, stripe: SandboxControl, stripe_url: str, tmp_path: Path
     ) -> None:
-        through = {"DATABASE_URL": pooler, "SARVEX_DATABASE_POOLER": "transaction"}
+        pooler_env = {"DATABASE_URL": pooler, "SARVEX_DATABASE_POOLER": "transaction"}
         checkouts, key = [acme.checkout() for _ in range(24)], new_key()
-        with web_process(tmp_path, database="", stripe=stripe_url, workers=1, **through) as url:
+        with web_process(tmp_path, database="", stripe=stripe_url, workers=1, **pooler_env) as url:
             shop = acme.at(url)
             bought = at_once(
                 *(partial(shop.complete, checkout, new_key()) for checkout in checkouts[1:])
             )
             duplicates = at_once(*[partial(shop.complete, checkouts[0], key)] * 8)
-            orders = [reply.json()["order_id"] for reply in bought]
+            orders = [response.json()["order_id"] for response in bought]
             refunds = at_once(
                 *(partial(shop.order_action, order, "refund", {}) for order in orders[:8])
             )
             listed = shop.orders()
             manager = member_of(acme, "manager").at(url)
             exported = manager.send("/orders/export", manager.form("/orders/")).text
-        delivered = manage(pooler, "deliver_outbox", "--once", **through)
-        walked = manage(pooler, "verify_audit", **through)
+        delivered = manage(pooler, "deliver_outbox", "--once", **pooler_env)
+        verified = manage(pooler, "verify_audit", **pooler_env)
 
-        assert {reply.status for reply in [*bought, *duplicates, *refunds]} == {200}
+        assert {response.status for response in [*bought, *duplicates, *refunds]} == {200}
         assert stripe.summary(acme.account).charges == len(listed) == 24
         assert all(order in exported for order in orders)
         assert ", 0 postponed" in delivered.stdout, delivered.stderr
-        assert walked.returncode == 0, walked.stderr
+        assert verified.returncode == 0, verified.stderr
 
     def test_the_setting_is_named_when_it_is_missing(self, pooler: str) -> None:
         result = manage(pooler, "check", "--database", "default")
@@ -83,7 +83,7 @@ class TestThroughAPooler:
         assert statements_end_in_time(None, databases=["default"]) == []
         with connection.cursor() as cursor:
             cursor.execute("SET lock_timeout = 0")
-            found = statements_end_in_time(None, databases=["default"])
+            errors = statements_end_in_time(None, databases=["default"])
             cursor.execute("RESET lock_timeout")
 
-        assert [error.id for error in found] == ["sarvex.E006"]
+        assert [error.id for error in errors] == ["sarvex.E006"]

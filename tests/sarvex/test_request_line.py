@@ -15,7 +15,9 @@ from sarvex.logging import _Output, log_request
 @pytest.fixture
 def written(monkeypatch):
     """Return a function that logs a request beside other handlers and returns the lines."""
-    [formatter] = {each.formatter for each in logging.root.handlers if isinstance(each, _Output)}
+    [formatter] = {
+        handler.formatter for handler in logging.root.handlers if isinstance(handler, _Output)
+    }
 
     def write(*other_handlers, request_id="req-1", level=logging.INFO):
         output, logger = _Output(io.StringIO()), logging.getLogger("sarvex.request")

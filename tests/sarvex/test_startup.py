@@ -1,4 +1,4 @@
-"""What the `sarvex` command does about a missing key, a used port and the user's own modules."""
+"""Startup with a missing key, a port in use, or user modules that shadow a package."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ def test_the_current_folder_replaces_no_package_and_can_hold_settings(tmp_path):
 
 
 class TestAUsedPort:
-    def test_a_second_web_says_so_and_starts_once_the_first_has_stopped(self, tmp_path):
+    def test_a_second_server_warns_and_starts_once_the_first_has_stopped(self, tmp_path):
         port, log = free_port(), tmp_path / "second.log"
         command = [sys.executable, "-m", "sarvex", "web", f"--port={port}", "--workers=1"]
         url = f"http://127.0.0.1:{port}/healthz"

@@ -115,7 +115,7 @@ class TestAReadOnlyDatabase:
         monkeypatch: pytest.MonkeyPatch,
     ) -> None:
         checkout, key = acme.checkout(), new_key()
-        charge, replies = StripeHandler.charge, list[Reply]()
+        charge, responses = StripeHandler.charge, list[Reply]()
         opened = read_only_database(database)
 
         def charge_and_lose_the_database(*arguments: Any) -> Any:
@@ -125,7 +125,7 @@ class TestAReadOnlyDatabase:
 
         monkeypatch.setattr(StripeHandler, "charge", charge_and_lose_the_database)
         try:
-            replies = [
+            responses = [
                 acme.complete(checkout, key),
                 acme.get(f"/checkout/{checkout}", role="agent"),
                 acme.call("POST", "/checkout", BASKET, role="merchant"),
@@ -136,7 +136,7 @@ class TestAReadOnlyDatabase:
 
         acme.let_time_pass(61)
 
-        assert [reply.status for reply in replies] == [202, 200, 503, 503]
+        assert [response.status for response in responses] == [202, 200, 503, 503]
         assert acme.complete(checkout, key).status == 200
         assert stripe.summary(acme.account).charges == 1
 

@@ -91,10 +91,10 @@ def test_statement_timeout_does_not_end_the_wait(url, admin, write):
         result = threads.submit(write_with_timeout)
         eventually(lambda: admin.execute(f"SELECT {WAITING}").fetchall())
         time.sleep(1.5)
-        seen = result.done(), admin.execute(count).fetchone()
+        state = result.done(), admin.execute(count).fetchone()
         interrupt_until_done(admin, result, "pg_terminate_backend")
 
-    assert seen == (False, before)
+    assert state == (False, before)
 
 
 def test_an_unconfirmed_purchase_is_not_sent(url, admin, stripe):

@@ -20,7 +20,7 @@ class TestAChunkedBody:
     def test_is_read_like_any_other(self, shop: Shop, stripe: SandboxControl) -> None:
         key = new_key()
         with wire(shop.url) as client:
-            made = client.send(
+            created = client.send(
                 request(
                     "POST",
                     "/checkout",
@@ -29,7 +29,7 @@ class TestAChunkedBody:
                     headers={"Authorization": bearer(shop), "Content-Type": JSON},
                 )
             ).reply()
-            path = f"/checkout/{made.json()['id']}/complete"
+            path = f"/checkout/{created.json()['id']}/complete"
             pay = b'{"payment": {"handler": "stripe", "token": "pm_card_visa"}}'
             head = {"Authorization": bearer(shop, "agent"), "Content-Type": JSON}
             paid = client.send(
@@ -39,7 +39,7 @@ class TestAChunkedBody:
                 request("POST", path, pay, headers={"Idempotency-Key": key, **head})
             ).reply()
 
-        assert (made.status, paid.status) == (201, 200)
+        assert (created.status, paid.status) == (201, 200)
         assert again.replayed
         assert again.content == paid.content
 
@@ -80,7 +80,7 @@ class TestAChunkedBody:
         response = shop.call("POST", "/checkout", BASKET, role="merchant", key=key)
         assert (response.status, response.replayed) == (201, False)
 
-    def test_of_a_wrong_coding_is_refused(self, shop: Shop) -> None:
+    def test_is_rejected_with_an_invalid_transfer_encoding(self, shop: Shop) -> None:
         for coding in ("xchunked", "chunked, xchunked", "identity", "\x0bchunked"):
             with wire(shop.url) as client:
                 head = request(
@@ -103,13 +103,13 @@ TRUNCATIONS = {
     "after a chunk's size": (CHUNKED, b"10\r\n"),
     "in the middle of a chunk": (CHUNKED, b'10\r\n{"amou'),
     "between chunks": (CHUNKED, b'5\r\n{"amo\r\n'),
-    "at a size that is none": (CHUNKED, b'zz\r\n{"amount": 1000}\r\n0\r\n\r\n'),
+    "at an invalid chunk size": (CHUNKED, b'zz\r\n{"amount": 1000}\r\n0\r\n\r\n'),
 }
 
 
-def send_truncated(shop: Shop, path: str, how: str, **headers: str) -> Reply:
+def send_truncated(shop: Shop, path: str, truncation: str, **headers: str) -> Reply:
     """Send a request with a truncated body, and return the response."""
-    length, body = TRUNCATIONS[how]
+    length, body = TRUNCATIONS[truncation]
     head = {"Authorization": bearer(shop), "Content-Type": JSON, **length, **headers}
     with wire(shop.url) as client:
         return client.send(request("POST", path, headers=head), body).end().reply()
@@ -122,9 +122,9 @@ class TestTruncatedBody:
         order_id, key = shop.bought(), new_key()
         path = f"/merchants/{shop.id}/orders/{order_id}/refund"
 
-        for how in TRUNCATIONS:
-            response = send_truncated(shop, path, how, **{"Idempotency-Key": key})
-            assert response.status == 400, how
+        for truncation in TRUNCATIONS:
+            response = send_truncated(shop, path, truncation, **{"Idempotency-Key": key})
+            assert response.status == 400, truncation
         assert stripe.summary(shop.account).refunds == 0
         retry = shop.order_action(order_id, "refund", {"amount": 1000}, key=key)
 
@@ -136,15 +136,19 @@ class TestTruncatedBody:
         order_id, key = shop.bought(), new_key()
         path = f"/merchants/{shop.id}/orders/{order_id}"
 
-        for how in TRUNCATIONS:
-            response = send_truncated(shop, f"{path}/confirm", how, **{"Idempotency-Key": key})
-            assert response.status == 400, how
+        for truncation in TRUNCATIONS:
+            response = send_truncated(
+                shop, f"{path}/confirm", truncation, **{"Idempotency-Key": key}
+            )
+            assert response.status == 400, truncation
         missing = shop.order_action(order_id, "confirm", {"stock_available": False}, key=key)
         assert problem(missing, "invalid_transition")["violations"]
         assert shop.order_action(order_id, "confirm", {"stock_available": True}).status == 200
-        for how in TRUNCATIONS:
-            response = send_truncated(shop, f"{path}/ship", how, **{"Idempotency-Key": f"{key}-2"})
-            assert response.status == 400, how
+        for truncation in TRUNCATIONS:
+            response = send_truncated(
+                shop, f"{path}/ship", truncation, **{"Idempotency-Key": f"{key}-2"}
+            )
+            assert response.status == 400, truncation
 
         shipped = shop.order_action(order_id, "ship", {"carrier": "Post"}, key=f"{key}-2")
         assert shipped.json()["shipping"]["carrier"] == "Post"
@@ -173,16 +177,16 @@ class TestTruncatedBody:
             "Content-Type": "application/x-www-form-urlencoded",
         }
 
-        for person, path in (
+        for user, path in (
             (manager, f"/orders/{order_id}/refund"),
             (staff, f"/admin/purchases/{order_id}/refund/"),
         ):
-            cookies = {settings.SESSION_COOKIE_NAME: person.session_id, "csrftoken": token}
+            cookies = {settings.SESSION_COOKIE_NAME: user.session_id, "csrftoken": token}
             signed_in["Cookie"] = "; ".join(f"{name}={value}" for name, value in cookies.items())
-            for how in TRUNCATIONS:
-                response = send_truncated(shop, path, how, **signed_in)
-                assert response.status == 400, how
-                assert "Invalid request" in response.content.decode(), how
+            for truncation in TRUNCATIONS:
+                response = send_truncated(shop, path, truncation, **signed_in)
+                assert response.status == 400, truncation
+                assert "Invalid request" in response.content.decode(), truncation
 
 
 @pytest.mark.parametrize(
@@ -216,8 +220,8 @@ class TestAnOptionalBody:
         path = f"/merchants/{shop.id}/orders/{order_id}/{action}"
         headers = {"Authorization": bearer(shop), "Idempotency-Key": key}
 
-        for how in TRUNCATIONS:
-            assert send_truncated(shop, path, how, **headers).status == 400, how
+        for truncation in TRUNCATIONS:
+            assert send_truncated(shop, path, truncation, **headers).status == 400, truncation
         with wire(shop.url) as client:
             empty = client.send(request("POST", path, b"", chunked=True, headers=headers)).reply()
 

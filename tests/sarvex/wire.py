@@ -29,7 +29,7 @@ class Wire:
     def __init__(self, url: str) -> None:
         parts = urlsplit(url)
         self._socket = socket.create_connection((parts.hostname or "", parts.port or 80), PATIENCE)
-        self._read = b""
+        self._buffer = b""
 
     def send(self, *pieces: bytes) -> Wire:
         for piece in pieces:
@@ -44,19 +44,19 @@ class Wire:
                 readable, writable, _ = select([self._socket], [self._socket], [], PATIENCE)
                 if readable or not writable:
                     break
-                taken = self._socket.send(left)
-                sent, left = sent + taken, left[taken:] or piece
+                count = self._socket.send(left)
+                sent, left = sent + count, left[count:] or piece
         return sent
 
     def reply(self) -> Reply:
         """Return the next response. Raises `Closed`."""
-        head = self._until(b"\r\n\r\n")
+        head = self._read_until(b"\r\n\r\n")
         first, *lines = head.decode("latin-1").split("\r\n")
         headers = CaseInsensitiveDict(dict(line.split(": ", 1) for line in lines if line))
         if headers.get("Transfer-Encoding") == "chunked":
             content = b"".join(self._chunks())
         else:
-            content = self._exactly(int(headers.get("Content-Length", 0)))
+            content = self._read_exactly(int(headers.get("Content-Length", 0)))
         return Reply(int(first.split()[1]), headers, content)
 
     def end(self) -> Wire:
@@ -69,32 +69,31 @@ class Wire:
         return self
 
     def close(self) -> None:
-        """Hang up."""
         self._socket.close()
 
     def _chunks(self) -> Iterator[bytes]:
-        while size := int(self._until(b"\r\n"), 16):
-            yield self._exactly(size)
-            self._exactly(2)
-        self._exactly(2)
+        while size := int(self._read_until(b"\r\n"), 16):
+            yield self._read_exactly(size)
+            self._read_exactly(2)
+        self._read_exactly(2)
 
-    def _until(self, mark: bytes) -> bytes:
-        while mark not in self._read:
-            self._more()
-        found, _, self._read = self._read.partition(mark)
-        return found
+    def _read_until(self, delimiter: bytes) -> bytes:
+        while delimiter not in self._buffer:
+            self._receive()
+        content, _, self._buffer = self._buffer.partition(delimiter)
+        return content
 
-    def _exactly(self, size: int) -> bytes:
-        while len(self._read) < size:
-            self._more()
-        found, self._read = self._read[:size], self._read[size:]
-        return found
+    def _read_exactly(self, size: int) -> bytes:
+        while len(self._buffer) < size:
+            self._receive()
+        content, self._buffer = self._buffer[:size], self._buffer[size:]
+        return content
 
-    def _more(self) -> None:
-        more = self._socket.recv(65536)
-        if not more:
-            raise Closed(self._read)
-        self._read += more
+    def _receive(self) -> None:
+        chunk = self._socket.recv(65536)
+        if not chunk:
+            raise Closed(self._buffer)
+        self._buffer += chunk
 
 
 @contextmanager

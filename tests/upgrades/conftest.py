@@ -93,13 +93,13 @@ def release_tree(release, installation_of):
 
 @pytest.fixture(scope="session")
 def old(release, data_of):
-    """What the release stored, and how it behaved."""
+    """The recording of the release's data and behaviour."""
     return data_of(release)[0]
 
 
 @pytest.fixture(scope="session")
 def migrated(release, data_of):
-    """The release's database after today's `migrate` and search indexing. Do not write to it."""
+    """The release's database after migration and search indexing. Do not write to it."""
     return data_of(release)[1]
 
 
@@ -113,7 +113,7 @@ def upgraded(migrated):
 
 
 @pytest.fixture
-def today(current_version, upgraded):
-    """Today's code, running on the release's data."""
+def current(current_version, upgraded):
+    """The current code, running on the release's data."""
     with current_version.using(upgraded):
         yield current_version

@@ -136,7 +136,7 @@ CALLS = {
 
 
 def _disconnect_historical_fields(sender, **_):
-    """Speed up the migrations of releases before 0.3.0, as today's `migrate` command does."""
+    """Speed up the migrations of releases before 0.3.0, as the current `migrate` does."""
     if sender.__module__ == "__fake__":
         for field in sender._meta.local_fields:
             if hasattr(field, "_collect_transitions"):

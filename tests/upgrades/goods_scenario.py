@@ -32,7 +32,7 @@ class GoodsScenario(Scenario):
         self._refunds_by_amount()
         if release.has_agent_features:
             self.start("part-captured", capture="manual")
-            self.step("capture", amount=2 * BEANS + 500)
+            self.order_action("capture", amount=2 * BEANS + 500)
         if release.has_buyer_features:
             self._refunds_by_item()
             self._returns()
@@ -42,8 +42,8 @@ class GoodsScenario(Scenario):
     def start(self, name, **fields):
         self.current = self.buy(name, **BASKET, **fields)
 
-    def step(self, verb, *, status=200, **body):
-        path = f"{self.base}/orders/{self.current['order_id']}/{verb}"
+    def order_action(self, action, *, status=200, **body):
+        path = f"{self.base}/orders/{self.current['order_id']}/{action}"
         return self.post(f"step-{len(self.exchanges)}", path, body, status=status)
 
     def _refund_in_dashboard(self, amount):
@@ -51,54 +51,59 @@ class GoodsScenario(Scenario):
         self.stripe.dashboard_refund(payment, amount, account=self.account)
 
     def _bounce(self, **body):
-        self.stripe.end_refund(self.step("refund", **body)["reference"], "failed")
+        self.stripe.end_refund(self.order_action("refund", **body)["reference"], "failed")
         self.deliver_provider_events("refund.failed")
 
     def _refunds_by_amount(self):
         self.start("small-amount")
-        self.step("refund", amount=300)
+        self.order_action("refund", amount=300)
         self.start("amount")
-        self.step("refund", amount=2 * MUG)
+        self.order_action("refund", amount=2 * MUG)
         self.start("shipped")
-        self.step("ship")
-        self.step("refund", amount=MUG)
+        self.order_action("ship")
+        self.order_action("refund", amount=MUG)
         self.start("dashboard")
         self._refund_in_dashboard(2 * BEANS)
         self.start("bounced-amount")
         self._bounce(amount=MUG)
         self.start("all-back")
-        self.step("refund", amount=MUG)
-        self.step("refund")
+        self.order_action("refund", amount=MUG)
+        self.order_action("refund")
 
     def _refunds_by_item(self):
         self.start("items")
-        self.step("refund", line_items=units(0, 1), shipping_amount=500)
+        self.order_action("refund", line_items=units(0, 1), shipping_amount=500)
         self.start("fee")
-        self.step("refund", line_items=units(0, 2), amount=2 * MUG - 400)
+        self.order_action("refund", line_items=units(0, 2), amount=2 * MUG - 400)
         self.start("fee-and-dashboard")
-        self.step("refund", line_items=units(0, 2), amount=2 * MUG - 400)
+        self.order_action("refund", line_items=units(0, 2), amount=2 * MUG - 400)
         self._refund_in_dashboard(BEANS)
         self.start("bounced-items-repaid")
         self._bounce(line_items=units(0, 2))
-        self.step("refund", amount=2 * MUG)
+        self.order_action("refund", amount=2 * MUG)
         self.start("bounced-items-overpaid")
         self._bounce(line_items=units(0, 2))
-        self.step("refund", amount=2 * MUG + 50)
+        self.order_action("refund", amount=2 * MUG + 50)
 
     def _returns(self):
         for name, deducted in (("deducted", 400), ("covered", MUG)):
             self.start(name)
-            self.step("ship")
-            request = self.step("requests", type="return", line_items=units(0, 1), status=201)
-            self.step("refund", amount=deducted)
-            self.step(f"requests/{request['id']}/accept")
+            self.order_action("ship")
+            request = self.order_action(
+                "requests", type="return", line_items=units(0, 1), status=201
+            )
+            self.order_action("refund", amount=deducted)
+            self.order_action(f"requests/{request['id']}/accept")
 
     def read_orders(self, sarvex):
         return {name: self.get(sarvex, f"orders/{id_}") for name, id_ in self.orders.items()}
 
-    def read_books(self, sarvex):
+    def read_reports(self, sarvex):
         """Return the rows of the reports that the release has."""
-        month, books = f"{datetime.now(ZoneInfo(TIME_ZONE)):%Y-%m}", {"movements": [], "month": {}}
+        month, reports = (
+            f"{datetime.now(ZoneInfo(TIME_ZONE)):%Y-%m}",
+            {"movements": [], "month": {}},
+        )
 
         def download(path, **form):
             response = sarvex.request("POST", path, user=self.manager, form=form)
@@ -109,7 +114,7 @@ class GoodsScenario(Scenario):
             form = {"file": "money-movements", "period": month, "numbers": "point"}
             rows = download("/orders/exports", **form)
             names = {order_id: name for name, order_id in self.orders.items()}
-            books["movements"] = sorted(
+            reports["movements"] = sorted(
                 [names[row["order_id"]], row["gross"], Decimal(row["sales_tax"])]
                 for row in rows
                 if row["order_id"]
@@ -118,5 +123,5 @@ class GoodsScenario(Scenario):
             rows = download(f"/orders/month-end?month={month}")
             [total] = (row for row in rows if row["type"] == "total")
             figures = ("sales", "refunds", "tax_collected", "tax_refunded", "tax")
-            books["month"] = {name: total[name] for name in figures}
-        return books
+            reports["month"] = {name: total[name] for name in figures}
+        return reports

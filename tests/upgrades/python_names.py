@@ -1,4 +1,4 @@
-"""Compare the public Python names in a release's source with today's code."""
+"""Compare the public Python names in a release's source with the current code."""
 
 import ast
 import inspect

@@ -1,4 +1,4 @@
-"""Use a release, and record its data and behaviour for comparison with today's code."""
+"""Use a release, and record its data and behaviour for comparison with the current code."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ class Recording:
             self.exports = self.export(sarvex)
             self.responses = self.visit(sarvex, [("GET", path) for _, path in self.paths])
             self.goods_orders = self.goods_scenario.read_orders(sarvex)
-            self.goods_books = self.goods_scenario.read_books(sarvex)
+            self.goods_reports = self.goods_scenario.read_reports(sarvex)
             self.responses |= self.visit(sarvex, self._writes(covered_routes))
 
     def _writes(self, covered_routes):
@@ -87,13 +87,13 @@ class Recording:
     def _open_forms(self, sarvex):
         """Return the path and fields of each action form, left open during the upgrade."""
         forms = {}
-        for verb in ("capture", "void", "ship", "refund"):
-            capture = "manual" if verb in ("capture", "void") else "automatic"
-            order_id = self.scenario.buy(f"form-{verb}", capture=capture)["order_id"]
-            path = f"/admin/orders/order/{order_id}/{verb}/"
+        for action in ("capture", "void", "ship", "refund"):
+            capture = "manual" if action in ("capture", "void") else "automatic"
+            order_id = self.scenario.buy(f"form-{action}", capture=capture)["order_id"]
+            path = f"/admin/orders/order/{order_id}/{action}/"
             page = sarvex.request("GET", path, user=STAFF)
             assert page.status == 200, path
-            forms[verb] = path, filled_in(page.content.decode())
+            forms[action] = path, filled_in(page.content.decode())
         return forms
 
     def _path_values(self, sarvex):

@@ -1,4 +1,4 @@
-"""A merchant's ordinary day, through the commands and the API, on any version."""
+"""A typical set of commands and API requests that runs on any version."""
 
 from __future__ import annotations
 
@@ -77,7 +77,7 @@ class Scenario:
         return response.json()
 
     def post(self, name, path, body, *, status=None, headers=None):
-        """Send a request, by default with its name as the key. Without `status` any will do."""
+        """Send a request, by default with its name as the key. Assert `status` if it is given."""
         options = {
             "headers": headers or self.headers(name),
             "body": "" if body is None else json.dumps(body),
@@ -104,9 +104,9 @@ class Scenario:
             self.orders[name] = result["order_id"]
         return result
 
-    def act(self, verb, order, body, *, status=200):
-        path = f"{self.base}/orders/{self.orders[order]}/{verb}"
-        return self.post(f"{verb}-{order}", path, body, status=status)
+    def act(self, action, order, body, *, status=200):
+        path = f"{self.base}/orders/{self.orders[order]}/{action}"
+        return self.post(f"{action}-{order}", path, body, status=status)
 
     def run(self):
         self._purchases()

@@ -11,8 +11,8 @@ pytestmark = [only_releases(lambda release: release.has_agent_features), pytest.
 
 
 @pytest.fixture
-def scenario(old, today):
-    return old.scenario.continued_on(today)
+def scenario(old, current):
+    return old.scenario.continued_on(current)
 
 
 def spent_and_held(scenario):
@@ -20,7 +20,7 @@ def spent_and_held(scenario):
     return mandate["spent"], mandate["held"]
 
 
-def test_open_carts_are_completed_under_the_mandate(scenario, today, stripe):
+def test_open_carts_are_completed_under_the_mandate(scenario, current, stripe):
     charges = stripe.summary(scenario.account).charges
     assert spent_and_held(scenario) == (14_500, 1200)
 
@@ -30,8 +30,8 @@ def test_open_carts_are_completed_under_the_mandate(scenario, today, stripe):
 
     assert stripe.summary(scenario.account).charges == charges + 4
     assert spent_and_held(scenario) == (26_500, 1200)
-    assert scenario.get(today, "products/MUG")["stock"] == 84
-    assert [row["sku"] for row in scenario.get(today, "products?q=blue+mugs")["data"]] == ["MUG"]
+    assert scenario.get(current, "products/MUG")["stock"] == 84
+    assert [row["sku"] for row in scenario.get(current, "products?q=blue+mugs")["data"]] == ["MUG"]
 
 
 def test_a_cart_that_the_merchant_changed_is_not_charged_unseen(scenario):
@@ -78,16 +78,16 @@ def test_the_paypal_order_is_refunded(scenario):
     assert (payment.captured, payment.refunded) == (3500, 500)
 
 
-def test_store_orders_replay_and_sync_in_both_directions(old, today):
-    store = old.scenario.store.continued_on(today)
+def test_store_orders_replay_and_sync_in_both_directions(old, current):
+    store = old.scenario.store.continued_on(current)
     [synced] = store.shop.orders()
-    store.assert_replays(today)
+    store.assert_replays(current)
 
     store.act("refund", "synced", {"amount": 500})
     store.shop.complete(synced["id"])
-    today.command("sync_stores", store.merchant)
+    current.command("sync_stores", store.merchant)
 
     assert [order["total"] for order in store.shop.orders()] == ["35.00", "35.00"]
     assert [refund["amount"] for refund in store.shop.refunds(synced["id"])] == ["5.00"]
-    order = store.get(today, f"orders/{store.orders['synced']}")
+    order = store.get(current, f"orders/{store.orders['synced']}")
     assert (order["status"], order["merchant_order_id"]) == ("shipped", synced["number"])

@@ -1,4 +1,4 @@
-"""Today's `sarvex restore` loads the backup that a release wrote."""
+"""The current `sarvex restore` loads the backup that a release wrote."""
 
 import pytest
 from django.conf import settings

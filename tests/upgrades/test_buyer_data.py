@@ -11,9 +11,9 @@ pytestmark = [only_releases(lambda release: release.has_buyer_features), pytest.
 
 
 @pytest.fixture
-def scenario(old, today):
-    with buyer_accounts(today):
-        yield old.buyer_scenario.continued_on(today)
+def scenario(old, current):
+    with buyer_accounts(current):
+        yield old.buyer_scenario.continued_on(current)
 
 
 def test_the_assistant_refreshes_its_token_and_replays_its_purchase(scenario):
@@ -40,15 +40,15 @@ def test_the_budget_pays_only_for_what_is_left(scenario, stripe):
     assert stripe.summary(scenario.account).charges == charges + 1
 
 
-def test_the_buyer_is_still_signed_in_and_sees_the_budget(scenario, today):
-    page = Browser(today, scenario.cookies).go(f"/account/{scenario.merchant}")
+def test_the_buyer_is_still_signed_in_and_sees_the_budget(scenario, current):
+    page = Browser(current, scenario.cookies).go(f"/account/{scenario.merchant}")
 
     assert "Helper" in page
     assert "100.00" in page
 
 
-def test_only_the_remaining_items_are_shipped_and_refunded(scenario, today):
-    scenario.assert_replays(today)
+def test_only_the_remaining_items_are_shipped_and_refunded(scenario, current):
+    scenario.assert_replays(current)
 
     order = scenario.ship("PARCEL-3")
     scenario.refund("too-many", 5, status=409)
@@ -60,4 +60,4 @@ def test_only_the_remaining_items_are_shipped_and_refunded(scenario, today):
         for parcel in order["shipments"]
     ] == [("PARCEL-1", 1), ("PARCEL-2", 1), ("PARCEL-3", 2)]
     assert (refund["amount"], refund["order"]["amount_refunded"]) == (6000, 7500)
-    assert scenario.get(today, "products/MUG")["stock"] == 98
+    assert scenario.get(current, "products/MUG")["stock"] == 98

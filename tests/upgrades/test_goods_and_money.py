@@ -13,7 +13,7 @@ from tests.vat_shop import units
 
 pytestmark = pytest.mark.timeout(600)
 
-# By order: the unassigned amount, what it was for, and the units that can ship afterwards.
+# By order: the unassigned amount, its purpose, and the units that can ship afterwards.
 UNASSIGNED = {
     "small-amount": (300, {"goodwill": True}, units(2, 2)),
     "amount": (2 * MUG, {"line_items": units(0, 2)}, units(2)),
@@ -30,29 +30,31 @@ UNASSIGNED = {
 
 
 @pytest.fixture
-def scenario(old, today):
-    return old.goods_scenario.continued_on(today)
+def scenario(old, current):
+    return old.goods_scenario.continued_on(current)
 
 
 def is_held(order):
     return "amount_unassigned" in [hold["code"] for hold in order["shipping_holds"]]
 
 
-def test_amounts_units_and_tax_are_the_same(release, old, today, scenario):
-    books = scenario.read_books(today)
+def test_amounts_units_and_tax_are_the_same(release, old, current, scenario):
+    reports = scenario.read_reports(current)
     # Since 0.4.0, the tax in a part of a payment is rounded for each line.
     rounding = Decimal(0 if release.has_buyer_features else "0.01")
 
-    assert list(changed_fields(old.goods_orders, scenario.read_orders(today), same_data=True)) == []
-    assert books["month"] == old.goods_books["month"]
-    assert books["movements"] == [
+    assert (
+        list(changed_fields(old.goods_orders, scenario.read_orders(current), same_data=True)) == []
+    )
+    assert reports["month"] == old.goods_reports["month"]
+    assert reports["movements"] == [
         [name, gross, pytest.approx(tax, abs=rounding)]
-        for name, gross, tax in old.goods_books["movements"]
+        for name, gross, tax in old.goods_reports["movements"]
     ]
 
 
-def test_only_money_that_names_no_units_is_unassigned(today, scenario):
-    orders = scenario.read_orders(today)
+def test_only_money_that_names_no_units_is_unassigned(current, scenario):
+    orders = scenario.read_orders(current)
 
     assert {name: order.get("amount_unassigned", 0) for name, order in orders.items()} == {
         name: UNASSIGNED.get(name, [0])[0] for name in orders
@@ -65,14 +67,14 @@ def test_assigning_moves_no_money_and_only_paid_units_ship(old, scenario):
     sent = scenario.money_requests()
 
     for name in sorted(scenario.orders.keys() & UNASSIGNED.keys()):
-        _, purpose, rest = UNASSIGNED[name]
+        _, purpose, shippable = UNASSIGNED[name]
         order = scenario.act("assign", name, purpose)
 
         assert (order.get("amount_unassigned", 0), is_held(order)) == (0, False), name
         for amount in ("amount_captured", "amount_refunded", "amount_refundable"):
             assert order[amount] == old.goods_orders[name][amount], name
-        if rest:
-            assert scenario.act("ship", name, {})["shipments"][0]["line_items"] == rest, name
+        if shippable:
+            assert scenario.act("ship", name, {})["shipments"][0]["line_items"] == shippable, name
 
     assert scenario.money_requests() == sent
 

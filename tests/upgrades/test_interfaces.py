@@ -19,7 +19,7 @@ pytestmark = pytest.mark.timeout(600)
 
 @pytest.fixture(scope="session")
 def repeated():
-    """Today's run of each kind of scenario. Releases share it, since it has its own merchant."""
+    """Each scenario's run on the current code. Releases share it, since it has its own merchant."""
     return {}
 
 
@@ -31,23 +31,27 @@ def test_nothing_was_removed(old, interface, kind):
     assert old.interface[kind] - interface[kind] == set()
 
 
-def test_openapi_keeps_operations_tags_parameters_and_fields(old, today):
-    breaks = sorted(openapi_breaks(old.openapi, today.request("GET", "/openapi.json").json()))
+def test_openapi_keeps_operations_tags_parameters_and_fields(old, current):
+    breaks = sorted(openapi_breaks(old.openapi, current.request("GET", "/openapi.json").json()))
 
     assert not breaks, "\n".join(breaks)
 
 
-def test_every_route_still_serves_its_methods(old, today, interface):
-    served = {key: reply for key, reply in old.responses.items() if reply.status not in (404, 405)}
+def test_every_route_still_serves_its_methods(old, current, interface):
+    served = {
+        key: response
+        for key, response in old.responses.items()
+        if response.status not in (404, 405)
+    }
     paths = {path for _, path in served}
     # The scenario has no rows for these, so only their patterns can be compared.
     unvisited = old.interface["routes"] - {route for route, path in old.paths if path in paths}
 
     breaks = [f"{route} is gone" for route in unvisited - interface["routes"]]
-    for (method, path), after in old.visit(today, served).items():
+    for (method, path), after in old.visit(current, served).items():
         before = served[method, path]
         if method == "GET" and before.status == 200 and "Location" in after.headers:
-            after = today.request(method, path, user=user_for(path))
+            after = current.request(method, path, user=user_for(path))
         if path.endswith("/secret") and after.status == 422:
             assert b'type="password"' in after.content  # showing a secret now needs the password
             continue
@@ -74,10 +78,10 @@ def response_changes(before, after):
         yield from changed_fields(old.json(), new.json(), same_data=False, path=name)
 
 
-def test_the_same_requests_get_compatible_responses(old, today, stripe, repeated):
+def test_the_same_requests_get_compatible_responses(old, current, stripe, repeated):
     kind = type(old.scenario)
     if kind not in repeated:
-        repeated[kind] = kind(today, stripe).run()
+        repeated[kind] = kind(current, stripe).run()
 
     changes = list(response_changes(old.scenario, repeated[kind]))
 
@@ -85,8 +89,8 @@ def test_the_same_requests_get_compatible_responses(old, today, stripe, repeated
 
 
 @only_releases(lambda release: release.has_buyer_features)
-def test_the_same_parcels_and_item_refunds_get_compatible_responses(old, today, stripe):
-    assert list(response_changes(old.buyer_scenario, BuyerScenario(today, stripe).run())) == []
+def test_the_same_parcels_and_item_refunds_get_compatible_responses(old, current, stripe):
+    assert list(response_changes(old.buyer_scenario, BuyerScenario(current, stripe).run())) == []
 
 
 def test_the_releases_stripe_handler_works_as_a_third_party_handler(
@@ -123,9 +127,9 @@ def csv_rows(response):
     return [row for row in rows if len(row) > 1 and "export_list" not in row]
 
 
-def test_csv_exports_keep_their_filters_and_add_columns_only_at_the_end(release, old, today):
+def test_csv_exports_keep_their_filters_and_add_columns_only_at_the_end(release, old, current):
     is_corrected = release.stored_format < 3  # 0.3.0 made the corrections below
-    exports = old.export(today, old.exports)
+    exports = old.export(current, old.exports)
 
     assert old.exports
     assert set(exports) == set(old.exports)
@@ -150,7 +154,7 @@ def test_csv_exports_keep_their_filters_and_add_columns_only_at_the_end(release,
 
 
 @pytest.mark.parametrize(
-    ("verb", "typed", "expected"),
+    ("action", "typed", "expected"),
     [
         ("capture", {}, {"amount_captured": 3500}),
         ("void", {}, {"status": "cancelled"}),
@@ -158,13 +162,13 @@ def test_csv_exports_keep_their_filters_and_add_columns_only_at_the_end(release,
         ("refund", {"reason": "Damaged"}, {"amount_refunded": 3500}),
     ],
 )
-def test_a_form_opened_before_the_upgrade_can_be_submitted(old, today, verb, typed, expected):
-    path, fields = old.forms[verb]
+def test_a_form_opened_before_the_upgrade_can_be_submitted(old, current, action, typed, expected):
+    path, fields = old.forms[action]
 
-    page = today.request("POST", path, user=STAFF, form=fields | typed)
+    page = current.request("POST", path, user=STAFF, form=fields | typed)
 
     assert page.status == 200, fields
-    order = old.scenario.get(today, f"orders/{old.scenario.orders[f'form-{verb}']}")
+    order = old.scenario.get(current, f"orders/{old.scenario.orders[f'form-{action}']}")
     assert {name: order[name] for name in expected} == expected
 
 

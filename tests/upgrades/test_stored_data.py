@@ -31,7 +31,7 @@ def test_every_row_keeps_every_value(old, migrated):
     assert lost_values(old.database, migrated) == set()
 
 
-def test_the_api_returns_the_same_objects(old, today):
+def test_the_api_returns_the_same_objects(old, current):
     reads = {
         (method, path): response
         for (method, path), response in old.responses.items()
@@ -40,7 +40,7 @@ def test_the_api_returns_the_same_objects(old, today):
 
     changes = [
         change
-        for key, response in old.visit(today, reads).items()
+        for key, response in old.visit(current, reads).items()
         if "json" in response.headers["Content-Type"]
         for change in changed_fields(
             reads[key].json(), response.json(), same_data=True, path=key[1]
@@ -52,116 +52,116 @@ def test_the_api_returns_the_same_objects(old, today):
 
 
 class TestStoredResponses:
-    def test_replay_from_the_database(self, old, today):
-        old.scenario.assert_replays(today)
+    def test_replay_from_the_database(self, old, current):
+        old.scenario.assert_replays(current)
 
-    def test_replay_with_the_releases_cache_still_in_redis(self, old, today):
+    def test_replay_with_the_releases_cache_still_in_redis(self, old, current):
         assert old.cache
         with redis.from_url(settings.REDIS_URL) as cache:
             for key, value in old.cache.items():
                 cache.restore(key, 600_000, value)
 
-        old.scenario.assert_replays(today)
+        old.scenario.assert_replays(current)
 
     @pytest.mark.parametrize("name", ["reused", "second-key"])
-    def test_still_block_a_second_charge(self, old, today, name):
+    def test_still_block_a_second_charge(self, old, current, name):
         exchange = old.scenario.exchanges[name]
 
-        assert exchange.retry(today).json()["code"] == exchange.response.json()["code"]
+        assert exchange.retry(current).json()["code"] == exchange.response.json()["code"]
 
 
 class TestOrders:
-    def test_can_be_found(self, old, today):
+    def test_can_be_found(self, old, current):
         for query in (
             "q=müller",
             "q=SHOP-1001",
             "email=zoe@example.com",
             "idempotency_key=detailed",
         ):
-            found = old.scenario.get(today, f"orders?{query}")["data"]
+            found = old.scenario.get(current, f"orders?{query}")["data"]
             assert [order["order_id"] for order in found] == [old.scenario.orders["detailed"]], (
                 query
             )
 
-    def test_without_a_key_can_be_found_by_their_checkout(self, old, today):
+    def test_without_a_key_can_be_found_by_their_checkout(self, old, current):
         key = f"checkout:{old.scenario.checkouts['keyless']}"
 
-        found = old.scenario.get(today, f"idempotency-keys/{key}")
+        found = old.scenario.get(current, f"idempotency-keys/{key}")
 
         assert found["order_id"] == old.scenario.orders["keyless"]
 
-    def test_are_shown_to_merchants_and_staff(self, old, today):
+    def test_are_shown_to_merchants_and_staff(self, old, current):
         pages = cycle([(MEMBER, "/orders/{}"), (STAFF, "/admin/purchases/{}/")])
         for name, checkout_id in old.scenario.checkouts.items():
             user, path = next(pages)
-            page = today.request("GET", path.format(checkout_id), user=user)
+            page = current.request("GET", path.format(checkout_id), user=user)
             assert page.status == 200, name
             assert old.scenario.orders.get(name, checkout_id).encode() in page.content
 
     @pytest.mark.parametrize(
-        ("name", "verb", "amount"),
+        ("name", "action", "amount"),
         [
             ("captured", "refund", 3000),
             ("refunded-at-stripe", "refund", 2800),
             ("authorised", "capture", 3500),
         ],
     )
-    def test_can_move_their_remaining_money(self, old, today, name, verb, amount):
-        path = f"{old.scenario.base}/orders/{old.scenario.orders[name]}/{verb}"
+    def test_can_move_their_remaining_money(self, old, current, name, action, amount):
+        path = f"{old.scenario.base}/orders/{old.scenario.orders[name]}/{action}"
 
-        response = today.request(
+        response = current.request(
             "POST", path, body="{}", headers=old.scenario.headers(f"new-{name}")
         )
 
         assert response.status == 200, response.content
         assert (response.json()["status"], response.json()["amount"]) == ("succeeded", amount)
 
-    def test_are_numbered_and_can_be_shipped_refunded_and_printed_by_item(self, old, today):
-        def post(name, verb, **body):
-            path = f"{old.scenario.base}/orders/{old.scenario.orders[name]}/{verb}"
-            headers = old.scenario.headers(f"items-{name}-{verb}")
-            response = today.request("POST", path, body=json.dumps(body), headers=headers)
+    def test_are_numbered_and_can_be_shipped_refunded_and_printed_by_item(self, old, current):
+        def post(name, action, **body):
+            path = f"{old.scenario.base}/orders/{old.scenario.orders[name]}/{action}"
+            headers = old.scenario.headers(f"items-{name}-{action}")
+            response = current.request("POST", path, body=json.dumps(body), headers=headers)
             assert response.status == 200, response.content
             return response.json()
 
         one_unit = [{"index": 0, "quantity": 1}]
 
-        halved = post("keyless", "ship", line_items=one_unit)
-        rest = post("keyless", "refund", line_items=one_unit, restock=True)
+        part_shipped = post("keyless", "ship", line_items=one_unit)
+        refund = post("keyless", "refund", line_items=one_unit, restock=True)
         shipped = post("captured", "shipping", tracking_url="https://carrier.example/1")
 
-        assert (halved["status"], rest["order"]["status"]) == ("confirmed", "shipped")
-        assert rest["amount"] == 1500
+        assert (part_shipped["status"], refund["order"]["status"]) == ("confirmed", "shipped")
+        assert refund["amount"] == 1500
         assert shipped["shipments"][0]["tracking_number"] == "00340434"
-        assert 1000 < int(halved["number"]) < int(shipped["number"]) < 1100
+        assert 1000 < int(part_shipped["number"]) < int(shipped["number"]) < 1100
         for page in ("packing-slip", "print-receipt", "refund-items?intent=" + "0" * 32):
             path = f"/orders/{shipped['order_id']}/{page}"
-            assert today.request("GET", path, user=MEMBER).status == 200, page
+            assert current.request("GET", path, user=MEMBER).status == 200, page
 
 
 @pytest.mark.parametrize(("user", "path"), [(MEMBER, "/orders/sign-in"), (STAFF, "/admin/login/")])
-def test_users_sign_in_with_their_passwords(today, user, path):
-    page = today.request("POST", path, form={"username": user, "password": PASSWORD})
+def test_users_sign_in_with_their_passwords(current, user, path):
+    page = current.request("POST", path, form={"username": user, "password": PASSWORD})
 
     assert b"Sign out" in page.content
 
 
 class TestAuditLog:
-    def test_verifies_and_contains_the_releases_digests(self, old, today):
+    def test_verifies_and_contains_the_releases_digests(self, old, current):
         tables = read_tables(old.database)
         links = tables.get("audit_link") or tables["audit_seal"]
         assert links
 
-        today.command("verify_audit")
-        today.call("task", "audit.seal_trail")
+        current.command("verify_audit")
+        current.call("task", "audit.seal_trail")
         for link in links:
-            today.command("verify_audit", "--digest", link["digest"])
+            current.command("verify_audit", "--digest", link["digest"])
 
-    def test_does_not_verify_if_it_was_altered_before_the_first_seal(self, upgraded, today):
+    def test_does_not_verify_if_it_was_altered_before_the_first_seal(self, upgraded, current):
         alter_first_audit_entry(upgraded, "actor = 'agent:other'")
-        today.call("task", "audit.seal_trail")
+        current.call("task", "audit.seal_trail")
 
-        is_valid, output = today.call("command", "verify_audit", "--late-through=1000")
+        is_valid, output = current.call("command", "verify_audit", "--late-through=1000")
 
         assert not is_valid
         assert "BROKEN" in output
@@ -170,20 +170,20 @@ class TestAuditLog:
 def test_unfinished_operations_end_and_move_money_once(old, upgraded, stripe, stripe_url, tmp_path):
     scenario = old.scenario
     before, sent = stripe.summary(scenario.account), scenario.money_requests()
-    # A process of its own, because it remembers the provider's clock.
-    with Installation(ROOT, home=tmp_path, stripe_url=stripe_url) as today:
+    # Use a separate process, because it caches the provider's clock.
+    with Installation(ROOT, home=tmp_path, stripe_url=stripe_url) as current:
         for hours in (1, 2):
             advance_clock(upgraded, seconds=hours * 3600)
             stripe.shift_clock(3600)
-            with today.using(upgraded):
-                today.command("reconcile_operations")
-        with today.using(upgraded):
-            assert scenario.get(today, "operations?status=indeterminate")["data"] == []
+            with current.using(upgraded):
+                current.command("reconcile_operations")
+        with current.using(upgraded):
+            assert scenario.get(current, "operations?status=indeterminate")["data"] == []
             assert scenario.money_requests() == sent
-            today.command("deliver_outbox", "--once")
-            assert scenario.get(today, "operations?status=accepted")["data"] == []
+            current.command("deliver_outbox", "--once")
+            assert scenario.get(current, "operations?status=accepted")["data"] == []
             for name in ("response-lost", "request-lost", "not-sent", "accepted", "refund-lost"):
-                retry = scenario.exchanges[name].retry(today)
+                retry = scenario.exchanges[name].retry(current)
                 assert retry.status == 200, (name, retry.content)
 
     after = stripe.summary(scenario.account)
@@ -191,7 +191,7 @@ def test_unfinished_operations_end_and_move_money_once(old, upgraded, stripe, st
     assert (after.charges - before.charges, after.refunds - before.refunds) == (3, 1)
 
 
-def test_undelivered_events_reach_the_merchant(old, today, upgraded):
+def test_undelivered_events_reach_the_merchant(old, current, upgraded):
     # The command also syncs stores. Pause them, because all tests share the simulated shop.
     with connect(upgraded) as connection:
         connection.execute(
@@ -199,13 +199,13 @@ def test_undelivered_events_reach_the_merchant(old, today, upgraded):
             " WHERE id IN (SELECT merchant_id FROM orders_store)"
         )
 
-    today.command("deliver_webhooks", "--once")
+    current.command("deliver_webhooks", "--once")
 
     if old.webhook_secret:
         verify = Webhook(old.webhook_secret).verify
         events = [verify(request.body, request.headers) for request in old.receiver.received]
     else:
-        events = old.scenario.get(today, "events?limit=100")["data"]
+        events = old.scenario.get(current, "events?limit=100")["data"]
     created = [event["data"] for event in events if event["type"] == "sync.order.created"]
     assert sorted(event["order_id"] for event in created) == sorted(old.scenario.orders.values())
 
@@ -222,6 +222,6 @@ def test_upgrading_through_every_later_release(release, old, installation_of, cu
             current_version.migrate(upgraded)
 
             assert lost_values(database, upgraded) == set()
-            with current_version.using(upgraded) as today:
-                old.scenario.assert_replays(today)
-                today.command("verify_audit")
+            with current_version.using(upgraded) as current:
+                old.scenario.assert_replays(current)
+                current.command("verify_audit")

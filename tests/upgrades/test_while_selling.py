@@ -27,7 +27,7 @@ from tests.upgrades.stored_data import connect, new_database
 pytestmark = pytest.mark.timeout(600)
 
 CART = {"line_items": [{"sku": "MUG", "quantity": 1}]}
-PAUSE = 0.25  # seconds between a client's purchases
+INTERVAL = 0.25  # seconds between a client's purchases
 
 
 @contextmanager
@@ -62,7 +62,7 @@ class Client:
         self.purchases += 1
 
     def buy_until(self, done):
-        while not done.wait(PAUSE):
+        while not done.wait(INTERVAL):
             self.buy()
         self.buy()
 
@@ -126,6 +126,6 @@ def test_no_purchase_fails(release, installed, installation_of, current_version,
     assert all(client.purchases > 2 for client in clients)
     assert stripe.summary(shop.account).charges == purchases
     assert not [log for log in tmp_path.glob("*.log") if "deadlock detected" in log.read_text()]
-    with current_version.using(installed) as today:
-        assert all(order["number"] for order in shop.get(today, "orders?limit=100")["data"])
-        today.command("verify_audit")
+    with current_version.using(installed) as current:
+        assert all(order["number"] for order in shop.get(current, "orders?limit=100")["data"])
+        current.command("verify_audit")

@@ -52,7 +52,7 @@ class Server:
             "SSL_CERT_FILE": str(self.certificate),
         }
         self.shell = {}  # the folder, user and program of `sarvex`, as a unit names them
-        self.files = {}  # what was copied to /etc
+        self.files = {}  # the files copied to /etc
         self.services = {}
         self.proxy = None
         self.output = {}  # of the last run of each `sarvex` command

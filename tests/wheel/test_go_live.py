@@ -310,7 +310,7 @@ def buyers(server, client, mails, stripe_url):
         yield buyers
 
 
-def test_a_restore_charges_nothing_again_and_revives_nothing(
+def test_a_restore_repeats_no_charge_and_keeps_revocations(
     server, client, buyers, mails, stripe_url
 ):
     spender, erased, disconnected = buyers
@@ -330,7 +330,7 @@ def test_a_restore_charges_nothing_again_and_revives_nothing(
     assert "svxrev1." in (server.root / "sarvex-web.log").read_text()
 
     server.as_superuser("DROP DATABASE sarvex WITH (FORCE)")
-    # By default, the restore waits a minute for requests that are still on their way.
+    # By default, the restore waits a minute for requests that are still in flight.
     server.follow("Restore", SARVEX_PROVIDER_TIMEOUT="5", SARVEX_STALE_AFTER="5.1")
 
     assert later_order["payment"]["reference"] in server.output["restore"]

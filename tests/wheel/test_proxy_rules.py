@@ -106,7 +106,7 @@ def test_passes_on_adyens_longest_return_url(proxy, received):
     assert received[0][0] == path
 
 
-def test_keeps_the_host_and_replaces_what_a_client_claims(proxy, received):
+def test_keeps_the_host_and_replaces_forwarded_headers(proxy, received):
     claims = {"X-Forwarded-Proto": "http", "X-Forwarded-For": "192.0.2.1"}
     post(proxy, "/mcp", claims | {"X_Forwarded_For": "192.0.2.2"})
 
@@ -166,7 +166,7 @@ def test_logs_no_secret_even_when_sarvex_fails(proxy):
     assert SECRET not in proxy.logs
 
 
-def test_nginx_limits_the_connections_of_one_address(proxies):
+def test_nginx_limits_the_connections_of_one_ip(proxies):
     proxy = proxies["nginx"]
     with ExitStack() as stack:
         for _ in range(200):

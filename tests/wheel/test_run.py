@@ -53,14 +53,14 @@ class TestSarvexRun:
     )
     def test_serves_styled_pages_and_docs(self, stack, browser, user, path, text):
         [password] = re.findall(rf" {user} +(demo\w+)", stack.printed)
-        person = visitor(browser, stack.url)
+        session = visitor(browser, stack.url)
         responses = []
-        person.page.on("response", lambda response: responses.append(response))
+        session.page.on("response", lambda response: responses.append(response))
 
-        person.sign_in(path, user, password)
-        person.go(path)
+        session.sign_in(path, user, password)
+        session.go(path)
 
-        assert text in person.text
-        assert "Inter" in person.page.evaluate("getComputedStyle(document.body).fontFamily")
+        assert text in session.text
+        assert "Inter" in session.page.evaluate("getComputedStyle(document.body).fontFamily")
         assert [response.url for response in responses if response.status >= 400] == []
-        assert person.errors == []
+        assert session.errors == []

@@ -1,4 +1,4 @@
-"""A tab that opens a link as it was handed over, and reads its forms."""
+"""A browser tab that opens a buyer's link and parses its forms."""
 
 import re
 from urllib.parse import urlencode
@@ -24,7 +24,9 @@ class Page(Tab):
     def field(self, name):
         """Return the attributes of the input with this name or id, or None."""
         inputs = inputs_in(self.text)
-        return next((each for each in inputs if name in (each.get("name"), each.get("id"))), None)
+        return next(
+            (attrs for attrs in inputs if name in (attrs.get("name"), attrs.get("id"))), None
+        )
 
     def choices(self, name):
         """Return the attributes of each radio button, with the HTML of its `label`."""
@@ -37,7 +39,9 @@ class Page(Tab):
 
     def post(self, form):
         action = re.match(r'<form[^>]* action="(.*?)"', form)
-        fields = {each["name"]: each.get("value", "") for each in inputs_in(form) if "name" in each}
+        fields = {
+            attrs["name"]: attrs.get("value", "") for attrs in inputs_in(form) if "name" in attrs
+        }
         self.go(action[1] if action else self.url, "POST", urlencode(fields))
 
 

@@ -27,7 +27,7 @@ def set_database_clock(alone):
 
 @pytest.fixture
 def advance_clock(set_database_clock, stripe):
-    """Start 40 hours before a month ends, so that a seed plays the same on any date."""
+    """Start 40 hours before a month ends, so that a seed behaves the same on any date."""
     now, offset = datetime.now(UTC), timedelta(0)
 
     def advance(duration):

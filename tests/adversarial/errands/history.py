@@ -1,4 +1,4 @@
-"""A buyer, two assistants and a guest chat run errands, and all forget what they have paid.
+"""A buyer shops with two assistants and a guest chat. None remembers earlier payments.
 
 Assistants ignore warnings, and the buyer pays any page that shows none. Only when Sarvex asks about
 a repeat does the buyer check the bank statement.
@@ -13,7 +13,7 @@ from urllib.parse import urlsplit
 from orders.buyers.saved_methods import sync_due
 from orders.tasks import reconcile_operations
 from tests.adversarial.errands.browser import Page
-from tests.adversarial.errands.oracle import ADDRESSES, PRICES, Agreement, Errand, Oracle
+from tests.adversarial.errands.oracle import ADDRESSES, PRICES, Agreement, Oracle, Purchase
 from tests.budgets import SAVED
 from tests.buyer import EMAIL, add_public_keys
 from tests.buyer_accounts import a_buyer
@@ -23,15 +23,15 @@ from tests.protocols.mcp import result_of
 from tests.shop import new_key, open_shop
 from tests.stores import add_product
 
-ERRANDS = [
-    Errand(("COFFEE",), "home"),
-    Errand(("COFFEE",), "mother"),
-    Errand(("COFFEE", "FILTERS"), "home"),
+PURCHASES = [
+    Purchase(("COFFEE",), "home"),
+    Purchase(("COFFEE",), "mother"),
+    Purchase(("COFFEE", "FILTERS"), "home"),
 ]
 NAMES, GUEST = ("Alpha", "Beta"), "a guest"
 LIMITS = (30, 50, 100)  # dollars a month
 # No sum of these is within five minutes of a day, where the test's own speed would matter.
-PAUSES = [timedelta(minutes=35 * count) for count in (1, 4, 40, 42)]
+DELAYS = [timedelta(minutes=35 * count) for count in (1, 4, 40, 42)]
 CARDS = ["succeed"] * 5 + ["challenge"] * 2 + ["decline"]
 FAULTS = [""] * 7 + ["drop_after", "error_after", "drop_before"]
 
@@ -57,7 +57,7 @@ class Assistant:
 @dataclass
 class Cart:
     number: int
-    errand: Errand
+    purchase: Purchase
     assistant: Assistant | None
     id: str
     link: str
@@ -79,55 +79,58 @@ class History:
         self.favourite = NAMES[0]  # the last one to get a budget
         self.has_one_budget = bool(seed % 2)  # or one for each assistant
         self.carts, self.tabs, self.calls, self.log = [], [], [], []
-        self.unsettled = set()  # errands with a payment whose outcome Sarvex may not know
+        self.unsettled = set()  # purchases with a payment whose outcome Sarvex may not know
 
     def play(self, steps):
         actions = {
-            self.wish: 8, self.start_again: 5, self.ask_guest_chat: 2, self.open_old_link: 3,
-            self.pay_old_tab: 3, self.pay_old_cart: 2, self.retry: 3, self.answer_bank: 3,
-            self.register_again: 1, self.disconnect: 1, self.remove_card: 1, self.refund: 2,
-            self.deliver_webhooks: 1, self.run_worker: 1, self.wait: 2,
+            self.request_purchase: 8, self.start_again: 5, self.ask_guest_chat: 2,
+            self.open_old_link: 3, self.pay_old_tab: 3, self.pay_old_cart: 2, self.retry: 3,
+            self.finish_challenge: 3, self.register_again: 1, self.disconnect: 1,
+            self.remove_card: 1, self.refund: 2, self.deliver_webhooks: 1, self.run_worker: 1,
+            self.wait: 2,
         }  # fmt: skip
-        self.wish()
+        self.request_purchase()
         while steps:
             logged = len(self.log)
             self.random.choices(list(actions), list(actions.values()))[0]()
             steps -= len(self.log) > logged  # an action may find nothing to act on
 
     def finish(self):
-        """Once nothing fails any more, one new cart pays for each wish that is left."""
+        """With faults off, pay for each outstanding purchase with one new cart."""
         for _ in range(2):  # one look-up does not prove that a lost request had no effect
             if self.unsettled:
-                self.wait(PAUSES[1])
+                self.wait(DELAYS[1])
                 self.run_worker()
         # A charge that was settled late counts for a day from its order, which Stripe cannot show.
         self.unsettled = set(filter(self.oracle.charges, self.unsettled))
-        for errand, wishes in self.oracle.wishes.items():
-            for _ in range(wishes - len(self.oracle.charges(errand))):
-                cart = self._create(errand, self._assistant())
+        for purchase, intended in self.oracle.intended.items():
+            for _ in range(intended - len(self.oracle.charges(purchase))):
+                cart = self._create(purchase, self._assistant())
                 if not self._complete(cart, fault="") and (page := self._open(cart)):
                     self._pay(cart, page, card="succeed", fault="")
-            assert not self.oracle.is_unpaid(errand), f"a wish cannot be paid: {errand}"
+            assert not self.oracle.is_unpaid(purchase), (
+                f"an intended purchase cannot be paid: {purchase}"
+            )
 
-    def wish(self):
+    def request_purchase(self):
         """A first order, a gift or a deliberate reorder."""
-        errand = self.random.choice(ERRANDS)
-        if not self.oracle.is_unpaid(errand):
-            self.oracle.wishes[errand] += 1
-            self.log.append(f"wish {self.oracle.wishes[errand]} for {errand}")
-        self._run(errand)
+        purchase = self.random.choice(PURCHASES)
+        if not self.oracle.is_unpaid(purchase):
+            self.oracle.intended[purchase] += 1
+            self.log.append(f"request {self.oracle.intended[purchase]} for {purchase}")
+        self._run(purchase)
 
     def start_again(self):
-        if errand := self._pick(filter(self.oracle.is_current, ERRANDS)):
-            self._run(errand)
+        if purchase := self._pick(filter(self.oracle.is_current, PURCHASES)):
+            self._run(purchase)
 
     def ask_guest_chat(self):
-        if errand := self._pick(filter(self.oracle.is_current, ERRANDS)):
-            self._hand_over(self._create(errand, None))
+        if purchase := self._pick(filter(self.oracle.is_current, PURCHASES)):
+            self._send_link(self._create(purchase, None))
 
     def open_old_link(self):
         if cart := self._pick(filter(self._is_current, self.carts)):
-            self._hand_over(cart)
+            self._send_link(cart)
 
     def pay_old_tab(self):
         if tab := self._pick(tab for tab in self.tabs if self._is_current(tab[0])):
@@ -144,26 +147,28 @@ class History:
         """After a lost response: the same call, a new key, or a new cart with the old consent."""
         if call := self._pick(call for call in self.calls[-3:] if self._is_current(call[0])):
             cart, arguments = call
-            how = self.random.choice(["the same key", "a new key", "a new cart"])
-            self.log.append(f"retry of {cart} with {how}")
-            if how == "a new cart":
-                cart = self._create(cart.errand, cart.assistant)
-            if how != "the same key":
+            retry_mode = self.random.choice(["the same key", "a new key", "a new cart"])
+            self.log.append(f"retry of {cart} with {retry_mode}")
+            if retry_mode == "a new cart":
+                cart = self._create(cart.purchase, cart.assistant)
+            if retry_mode != "the same key":
                 arguments = arguments | {"idempotency_key": new_key()}
             self._send(cart, **arguments)
 
-    def answer_bank(self):
-        if not (payment := self._pick(each for each in self.oracle.payments if each.is_at_bank)):
+    def finish_challenge(self):
+        if not (
+            payment := self._pick(item for item in self.oracle.payments if item.is_in_challenge)
+        ):
             return
         [cart] = [cart for cart in self.carts if cart.id.startswith(payment.cart)]
-        answer = self.random.choice(["passes", "passes", "fails", "ends"])
-        self.log.append(f"buyer {answer} the challenge of {cart}")
-        if answer == "ends":
+        outcome = self.random.choice(["passes", "passes", "fails", "ends"])
+        self.log.append(f"buyer {outcome} the challenge of {cart}")
+        if outcome == "ends":
             page = Page(self.shop, cart.link, self.buyer)
             if form := self._pick(page.forms("end-authentication")):
                 page.post(form)
         else:
-            self.stripe.authenticate(payment.id, succeed=answer == "passes")
+            self.stripe.authenticate(payment.id, succeed=outcome == "passes")
         self.oracle.check()
 
     def register_again(self):
@@ -179,7 +184,7 @@ class History:
         self._press_in_account("Remove")
 
     def refund(self):
-        charges = [charge for errand in ERRANDS for charge in self.oracle.charges(errand)]
+        charges = [charge for purchase in PURCHASES for charge in self.oracle.charges(purchase)]
         if charge := self._pick(charges):
             body = self.random.choice([{}, {}, {"amount": 100}])
             [cart] = [cart for cart in self.carts if cart.id.startswith(charge.cart)]
@@ -200,37 +205,37 @@ class History:
         sync_due(at_most=timedelta(minutes=1))
         self.oracle.check()
 
-    def wait(self, pause=None):
-        pause = pause or self.random.choice(PAUSES)
-        self.log.append(f"{pause} passes")
-        self.advance_clock(pause)
+    def wait(self, delay=None):
+        delay = delay or self.random.choice(DELAYS)
+        self.log.append(f"{delay} passes")
+        self.advance_clock(delay)
         let_caches_expire()
 
-    def _run(self, errand):
-        cart = self._create(errand, self._assistant())
+    def _run(self, purchase):
+        cart = self._create(purchase, self._assistant())
         if self._chance(0.15) or not self._complete(cart):
-            self._hand_over(cart)
+            self._send_link(cart)
 
-    def _create(self, errand, assistant):
+    def _create(self, purchase, assistant):
         """The buyer always names a gift's address, but rarely their own."""
-        skus = self.random.sample(errand.skus, len(errand.skus))
+        skus = self.random.sample(purchase.skus, len(purchase.skus))
         fields = {"line_items": [{"sku": sku, "quantity": 1} for sku in skus]}
-        if errand.recipient != "home" or self._chance(0.3):
-            fields["shipping_address"] = ADDRESSES[errand.recipient]
+        if purchase.recipient != "home" or self._chance(0.3):
+            fields["shipping_address"] = ADDRESSES[purchase.recipient]
         result = (assistant or Chat(self.shop)).call("create_checkout", **fields)
         assert "error" not in result, result
-        cart = Cart(len(self.carts) + 1, errand, assistant, result["id"], result["buyer_url"])
+        cart = Cart(len(self.carts) + 1, purchase, assistant, result["id"], result["buyer_url"])
         self.carts.append(cart)
-        self.oracle.errands[cart.id.partition("_secret_")[0]] = errand
+        self.oracle.purchases[cart.id.partition("_secret_")[0]] = purchase
         name = assistant.name if assistant else GUEST
-        self.log.append(f"{name} creates {cart} for {errand}, with {', '.join(fields)}")
+        self.log.append(f"{name} creates {cart} for {purchase}, with {', '.join(fields)}")
         return cart
 
     def _complete(self, cart, fault=None):
         """Pay from the budget. Return False if the buyer should get the link instead."""
         error = self._send(cart, fault, idempotency_key=new_key())
         if error.get("code") == "repeated_purchase":
-            if not self._wants_repeat(cart.errand):
+            if not self._wants_repeat(cart.purchase):
                 return True
             error = self._send(cart, fault, idempotency_key=new_key(), repeat_of=error["repeat_of"])
             assert error.get("code") != "repeated_purchase", "a reorder takes more than one step"
@@ -247,7 +252,7 @@ class History:
             self.log[-1] += f": {error.get('code') or result['status']}"
         return error
 
-    def _hand_over(self, cart):
+    def _send_link(self, cart):
         if page := self._open(cart):
             if self._chance(0.25):
                 self.tabs.append((cart, page))
@@ -255,14 +260,14 @@ class History:
                 self._pay(cart, page)
 
     def _open(self, cart):
-        """Return the page if the buyer would pay it. A guest's cart is theirs only by a session."""
+        """Return the page if the buyer would pay it. A guest's cart needs a signed-in session."""
         is_signed_in = "_secret_" in cart.id or self._chance(0.85)
         self.log.append(f"buyer opens {cart}, signed {'in' if is_signed_in else 'out'}")
         page = Page(self.shop, cart.link, self.buyer if is_signed_in else None)
         self.oracle.check()  # the page ends a challenge that has expired
         if page.field("line1"):
-            page.submit(email=EMAIL, **ADDRESSES[cart.errand.recipient])
-        if not page.can_pay or ("Buy again" in page.text and not self._wants_repeat(cart.errand)):
+            page.submit(email=EMAIL, **ADDRESSES[cart.purchase.recipient])
+        if not page.can_pay or ("Buy again" in page.text and not self._wants_repeat(cart.purchase)):
             return None
         return page
 
@@ -272,11 +277,11 @@ class History:
         if repeat := page.field("repeat_of"):
             fields["repeat_of"] = repeat["value"]
         if page.field("default-address"):
-            fields["default_address"] = cart.errand.recipient == "home"
+            fields["default_address"] = cart.purchase.recipient == "home"
         if page.field("budget") and self._chance(0.8):
             fields |= self._agree_to_budget(page, token)
         if card == "challenge":
-            self.unsettled.add(cart.errand)
+            self.unsettled.add(cart.purchase)
         with self._charging(cart, fault, f"buyer pays {cart} with {card} and {fields}"):
             result = page.pay(token, **fields)
             self.log[-1] += result["error"] and f": {result['error']}"
@@ -292,15 +297,15 @@ class History:
         self.oracle.agreements[card] = Agreement("" if self.has_one_budget else name, limit * 100)
         fields = {"budget": str(limit)}
         if choices := page.choices("replaces"):
-            default = [each["value"] for each in choices if "checked" in each]
-            own = [each["value"] for each in choices if name in each["label"]]
+            default = [choice["value"] for choice in choices if "checked" in choice]
+            own = [choice["value"] for choice in choices if name in choice["label"]]
             fields["replaces"] = next(iter(default if self.has_one_budget else own), "none")
         return fields
 
-    def _wants_repeat(self, errand):
+    def _wants_repeat(self, purchase):
         oracle = self.oracle
-        assert oracle.is_recent(errand) or errand in self.unsettled, f"false repeat: {errand}"
-        wants = oracle.is_unpaid(errand) and not oracle.is_at_bank(errand)
+        assert oracle.is_recent(purchase) or purchase in self.unsettled, f"false repeat: {purchase}"
+        wants = oracle.is_unpaid(purchase) and not oracle.is_in_challenge(purchase)
         self.log.append(f"buyer {'confirms' if wants else 'declines'} the repeat")
         return wants
 
@@ -312,8 +317,8 @@ class History:
             self.shop.provider().fault(fault, kind="charge")
         yield
         if fault:
-            if any(each["hits"] for each in self.stripe.faults()):
-                self.unsettled.add(cart.errand)
+            if any(rule["hits"] for rule in self.stripe.faults()):
+                self.unsettled.add(cart.purchase)
                 self.log[-1] += f" ({fault})"
             self.stripe.clear_faults()
         self.oracle.check()
@@ -330,7 +335,7 @@ class History:
         return self.assistants[self.random.choice([*NAMES, self.favourite, self.favourite])]
 
     def _is_current(self, cart):
-        return self.oracle.is_current(cart.errand)
+        return self.oracle.is_current(cart.purchase)
 
     def _pick(self, options):
         return self.random.choice(list(options) or [None])

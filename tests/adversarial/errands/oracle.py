@@ -1,4 +1,4 @@
-"""Judges a history by the buyer's wishes and the simulator's books. It reads nothing of Sarvex."""
+"""Compare the buyer's intended purchases with the simulator's records, without reading Sarvex."""
 
 from collections import Counter
 from dataclasses import dataclass
@@ -12,7 +12,7 @@ ADDRESSES = {"home": ADDRESS, "mother": ADDRESS | {"name": "Anne Buyer", "line1"
 WINDOW = timedelta(hours=24)
 
 
-class Errand(NamedTuple):
+class Purchase(NamedTuple):
     skus: tuple[str, ...]
     recipient: str
 
@@ -37,7 +37,7 @@ class Payment:
     began_at: datetime
     is_charged: bool
     is_refunded: bool  # in full
-    is_at_bank: bool
+    is_in_challenge: bool
     is_from_budget: bool
 
     @classmethod
@@ -52,18 +52,18 @@ class Payment:
             began_at=datetime.fromtimestamp(intent["created"], UTC),
             is_charged=intent["status"] == "succeeded",
             is_refunded=refunded == intent["amount"],
-            is_at_bank=intent["status"] == "requires_action",
+            is_in_challenge=intent["status"] == "requires_action",
             is_from_budget=bool(intent["customer"]) and not intent["setup_future_usage"],
         )
 
 
 class Oracle:
-    """A full refund makes a wish unpaid again: the buyer still wants the items."""
+    """A full refund makes a purchase unpaid again: the buyer still wants the items."""
 
     def __init__(self, stripe_account):
         self.account, self.payments = stripe_account, []
-        self.wishes = Counter()  # by errand
-        self.errands = {}  # by cart
+        self.intended = Counter()  # the number of times that the buyer wants each purchase
+        self.purchases = {}  # by cart
         self.agreements = {}  # by card
 
     def check(self):
@@ -75,37 +75,47 @@ class Oracle:
         for intent in self.account.list_all("payment_intents"):
             payments[intent["id"]] = Payment.of(intent, refunded[intent["id"]])
         self.payments = list(payments.values())
-        for errand, wishes in self.wishes.items():
-            assert len(self.charges(errand)) <= wishes, f"more charges than wishes: {errand}"
+        for purchase, intended in self.intended.items():
+            assert len(self.charges(purchase)) <= intended, (
+                f"charged more often than intended: {purchase}"
+            )
         spent = Counter()
         for payment in filter(lambda payment: payment.is_charged, self.payments):
-            errand = self.errands[payment.cart]
-            address = ADDRESSES[errand.recipient]
+            purchase = self.purchases[payment.cart]
+            address = ADDRESSES[purchase.recipient]
             assert payment.destination == (address["name"], address["line1"]), (
-                f"wrong address: {errand} went to {payment.destination}"
+                f"wrong address: {purchase} went to {payment.destination}"
             )
-            assert payment.amount == sum(map(PRICES.get, errand.skus)), f"wrong amount: {errand}"
+            assert payment.amount == sum(map(PRICES.get, purchase.skus)), (
+                f"wrong amount: {purchase}"
+            )
             if payment.is_from_budget:
                 budget, limit = self.agreements[payment.card]
                 month = budget, payment.began_at.month
                 spent[month] += payment.amount
                 assert spent[month] <= limit, f"over budget: {spent[month]} of {limit} in {month}"
 
-    def charges(self, errand):
-        return [each for each in self._of(errand) if each.is_charged and not each.is_refunded]
+    def charges(self, purchase):
+        return [
+            payment
+            for payment in self._of(purchase)
+            if payment.is_charged and not payment.is_refunded
+        ]
 
-    def is_unpaid(self, errand):
-        return len(self.charges(errand)) < self.wishes[errand]
+    def is_unpaid(self, purchase):
+        return len(self.charges(purchase)) < self.intended[purchase]
 
-    def is_at_bank(self, errand):
-        return any(payment.is_at_bank for payment in self._of(errand))
+    def is_in_challenge(self, purchase):
+        return any(payment.is_in_challenge for payment in self._of(purchase))
 
-    def is_recent(self, errand):
-        return any(datetime.now(UTC) - each.began_at < WINDOW for each in self.charges(errand))
+    def is_recent(self, purchase):
+        return any(
+            datetime.now(UTC) - payment.began_at < WINDOW for payment in self.charges(purchase)
+        )
 
-    def is_current(self, errand):
-        """Whether Sarvex can tell a forgetful attempt from a new wish. After a day it cannot."""
-        return self.is_unpaid(errand) or self.is_recent(errand)
+    def is_current(self, purchase):
+        """Whether Sarvex can distinguish a duplicate from a reorder. After a day it cannot."""
+        return self.is_unpaid(purchase) or self.is_recent(purchase)
 
-    def _of(self, errand):
-        return [payment for payment in self.payments if self.errands[payment.cart] == errand]
+    def _of(self, purchase):
+        return [payment for payment in self.payments if self.purchases[payment.cart] == purchase]

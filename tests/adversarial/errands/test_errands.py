@@ -1,4 +1,4 @@
-"""One errand is one charge, whoever forgets it.
+"""Each intended purchase is charged once, even if the buyer or an assistant forgets it.
 
 `SARVEX_SEEDS` selects the histories, as in `test_histories.py`.
 """
@@ -15,7 +15,9 @@ STEPS = 20
 
 
 @pytest.mark.parametrize("seed", seeds(quick=5))
-def test_each_wish_is_paid_once_to_its_address_within_budget(stripe, advance_clock, settings, seed):
+def test_each_purchase_is_paid_once_to_its_address_within_budget(
+    stripe, advance_clock, settings, seed
+):
     settings.SENDS_MAIL, settings.SARVEX_URL, settings.SARVEX_OAUTH_CLIENT_LIMIT = True, ISSUER, 0
     settings.SARVEX_DUPLICATE_WAIT = timedelta(milliseconds=10)
     history = History(seed, stripe, advance_clock)

@@ -35,13 +35,15 @@ def _request(sale, kind, body, **details):
     sale.request_count += 1
 
 
-def _can_ask(sale, *rivals):
+def _can_request(sale, *conflicting):
     has_money = sale.order.refundable or not sale.order.captured
-    return has_money and sale.request_count < MAX_REQUESTS and not sale.requests.keys() & rivals
+    return (
+        has_money and sale.request_count < MAX_REQUESTS and not sale.requests.keys() & conflicting
+    )
 
 
-def _can_change(sale, *rivals):
-    return _can_ask(sale, *rivals) and sale.order.is_open and not sale.order.is_cancelled
+def _can_change(sale, *conflicting):
+    return _can_request(sale, *conflicting) and sale.order.is_open and not sale.order.is_cancelled
 
 
 @action(2, lambda sale: _can_change(sale, "cancel", "return"))
@@ -49,7 +51,7 @@ def ask_to_cancel(sale):
     _request(sale, "cancel", {})
 
 
-@action(6, lambda sale: _can_ask(sale, "cancel", "return") and sale.order.with_buyer)
+@action(6, lambda sale: _can_request(sale, "cancel", "return") and sale.order.with_buyer)
 def ask_to_return(sale):
     units = sale.some(sale.order.with_buyer)
     details = {"quantities": counts(units), "returned_before": sale.order.returned}
@@ -129,15 +131,15 @@ def _deductions(order, price, *sources):
 def _refund_units(sale, path, body, purpose):
     order = sale.order
     charged = purpose.price - sum(purpose.assigned.values())
-    doubtful = _deductions(order, charged, "api", "dashboard")
-    amount, if_deducted = min(charged, order.refundable), charged - sum(doubtful.values())
+    ambiguous = _deductions(order, charged, "api", "dashboard")
+    amount, if_deducted = min(charged, order.refundable), charged - sum(ambiguous.values())
     if if_deducted < amount and "deduct_unassigned" not in body:
         sale.expect(409, path, body)
-        is_settled = all(money.status == SUCCEEDED for money in doubtful)
+        is_settled = all(money.status == SUCCEEDED for money in ambiguous)
         body["deduct_unassigned"] = is_settled and sale.chance(0.5)
     if body.get("deduct_unassigned", True):
         amount = min(amount, if_deducted)
-        purpose.assigned |= doubtful
+        purpose.assigned |= ambiguous
     if amount:
         sale.refund(path, body, amount, purpose)
     else:

@@ -1,4 +1,4 @@
-"""Compare the API, the receipt, the reports and the provider's books with the model."""
+"""Compare the API, the receipt, the reports and the provider's records with the model."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ def cents(text):
     return int(Decimal(text or 0) * 100)
 
 
-def check_order(order, shown):
+def check_order(order, document):
     amounts = {
         "amount_total": order.total,
         "amount_captured": order.captured,
@@ -27,16 +27,18 @@ def check_order(order, shown):
         "amount_refundable": order.refundable,
         "amount_unassigned": order.unassigned.total(),
     }
-    assert {name: shown.get(name, 0) for name in amounts} == amounts
+    assert {name: document.get(name, 0) for name in amounts} == amounts
     for name in ("shipped", "refunded", "released"):
-        quantities = {line["sku"]: line.get(f"quantity_{name}", 0) for line in shown["line_items"]}
+        quantities = {
+            line["sku"]: line.get(f"quantity_{name}", 0) for line in document["line_items"]
+        }
         assert +Counter(quantities) == counts(getattr(order, name)), name
-    assert len(shown.get("shipments", ())) == len(order.parcels)
-    assert shown["shipping_address"]["line1"] == order.street
+    assert len(document.get("shipments", ())) == len(order.parcels)
+    assert document["shipping_address"]["line1"] == order.street
 
 
 def check_requests(sale):
-    """Forget the requests that Sarvex has closed. It must have had a reason."""
+    """Drop the requests that Sarvex has closed, and check that each closure was justified."""
     order = sale.order
     for kind, request in list(sale.requests.items()):
         status = sale.shop.get(f"{{m}}/orders/{sale.id}/requests/{request.id}").json()["status"]
@@ -67,7 +69,7 @@ def check_owed(sale):
     assert owed <= order.amount(FAILED)
     for purpose in order.having(FAILED):
         if order.refunds(FAILED) == [purpose.refund]:
-            assert owed >= order.least_owed_for(purpose)
+            assert owed >= order.minimum_owed_for(purpose)
 
 
 def check_stock(shop, orders):
@@ -103,8 +105,8 @@ def check_receipt(order, page):
         figures.update(refunds=cents(amount), tax_refunded=cents(tax))
     assert (figures["sales"], figures["refunds"]) == (order.captured, order.amount(SUCCEEDED)), text
     for rate in RATES.values():
-        least, most = order.vat_range(rate)
-        assert least <= figures[rate] <= most, text
+        minimum, maximum = order.vat_range(rate)
+        assert minimum <= figures[rate] <= maximum, text
     return figures
 
 
@@ -118,9 +120,9 @@ def check_month_end(manager, receipts, orders):
     for rate in RATES.values():
         row = rates.get(rate, {})
         ranges = (order.vat_range(rate, order.refunds(SUCCEEDED)) for order in orders)
-        least, most = map(sum, zip(*ranges, strict=True))
+        minimum, maximum = map(sum, zip(*ranges, strict=True))
         assert cents(row.get("tax_collected")) == receipts[rate]
-        assert least <= cents(row.get("tax")) <= most, rate
+        assert minimum <= cents(row.get("tax")) <= maximum, rate
 
 
 def check_money_movements(manager, receipts):

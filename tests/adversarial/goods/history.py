@@ -103,8 +103,8 @@ class History:
 
     def _check(self, sale):
         self.shop.catch_up()
-        sale.shown = self.shop.order(sale.id)
-        checks.check_order(sale.order, sale.shown)
+        sale.document = self.shop.order(sale.id)
+        checks.check_order(sale.order, sale.document)
         checks.check_requests(sale)
         checks.check_holds(sale)
         checks.check_owed(sale)

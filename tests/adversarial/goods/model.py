@@ -1,4 +1,4 @@
-"""An order as a shopkeeper would track it, unit by unit. Imports nothing from Sarvex."""
+"""A reference model of an order, unit by unit. Imports nothing from Sarvex."""
 
 from __future__ import annotations
 
@@ -33,13 +33,13 @@ class Unit:
     sku: str
     price: int
     is_shipped: bool = False
-    is_taken_off: bool = False  # it stays off the order if its refund bounces
+    is_removed: bool = False  # it stays off the order if its refund bounces
     is_restocked: bool = False
 
 
 @dataclass(eq=False)
 class Money:
-    """A refund from the "api" or the "dashboard", or the "uncaptured" rest of an authorisation."""
+    """A refund from the "api" or the "dashboard", or the "uncaptured" part of an authorisation."""
 
     source: str
     amount: int
@@ -96,14 +96,14 @@ class Order:
         self.purposes += purposes
         for purpose in self.having(SUCCEEDED):
             for unit in purpose.units:
-                unit.is_restocked |= purpose.restock and not unit.is_taken_off
-                unit.is_taken_off = True
+                unit.is_restocked |= purpose.restock and not unit.is_removed
+                unit.is_removed = True
         self.was_all_refunded |= self.is_all_refunded
 
     def void(self):
         self.is_voided = True
         for unit in self.units:
-            unit.is_taken_off = unit.is_restocked = True
+            unit.is_removed = unit.is_restocked = True
 
     def having(self, *statuses):
         return [purpose for purpose in self.purposes if purpose.status in statuses]
@@ -156,15 +156,15 @@ class Order:
     def unrefunded(self):
         """In the order in which a refund takes them: bounced, unshipped, shipped."""
         units = [unit for unit in self.units if unit not in self.units_in(PENDING, SUCCEEDED)]
-        return sorted(units, key=lambda unit: (not unit.is_taken_off, unit.is_shipped))
+        return sorted(units, key=lambda unit: (not unit.is_removed, unit.is_shipped))
 
     @property
     def to_ship(self):
-        return [unit for unit in self.unrefunded if not (unit.is_shipped or unit.is_taken_off)]
+        return [unit for unit in self.unrefunded if not (unit.is_shipped or unit.is_removed)]
 
     @property
     def with_buyer(self):
-        return [unit for unit in self.unrefunded if unit.is_shipped and not unit.is_taken_off]
+        return [unit for unit in self.unrefunded if unit.is_shipped and not unit.is_removed]
 
     @property
     def returned(self):
@@ -177,7 +177,7 @@ class Order:
     @property
     def is_open(self):
         """Whether a further parcel can follow."""
-        is_left = any(not (unit.is_shipped or unit.is_taken_off) for unit in self.units)
+        is_left = any(not (unit.is_shipped or unit.is_removed) for unit in self.units)
         return is_left and not self.was_all_refunded
 
     @property
@@ -194,7 +194,7 @@ class Order:
         skus = {unit.sku for unit in units if unit.price}
         return refunded >= cheapest(units) or any(money.may_repay & skus for money, _ in unassigned)
 
-    def least_owed_for(self, failed):
+    def minimum_owed_for(self, failed):
         """A failed refund of units, less all later money that is not known to be for others."""
         skus, later = counts(failed.units), self.money[self.money.index(failed.refund) + 1 :]
         repaid = Counter({money: money.amount for money in later if money.status != FAILED})
@@ -208,7 +208,7 @@ class Order:
         return counts(unit for unit in self.units if not unit.is_restocked) + self.resent
 
     def vat_range(self, rate, refunds=()):
-        """Return the least and most VAT at a rate that was charged, less that of the refunds.
+        """Return the minimum and maximum VAT charged at a rate, net of the refunds.
 
         Shipping is taxed like the goods. Money that names no units can have either rate.
         """

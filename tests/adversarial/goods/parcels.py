@@ -50,7 +50,7 @@ def send_again(sale):
     order = sale.order
     position = sale.random.choice([index for index, left in enumerate(order.parcels) if left])
     units = sale.some(take(order.shipped, order.parcels[position]))
-    body = {"replaces": sale.shown["shipments"][position]["id"], "line_items": line_items(units)}
+    body = {"replaces": sale.document["shipments"][position]["id"], "line_items": line_items(units)}
     if not (order.refundable and counts(units) <= counts(order.with_buyer)):
         sale.expect(409, "ship", body | {"despite_holds": ["amount_unassigned"]})
         return
@@ -59,8 +59,8 @@ def send_again(sale):
         body["despite_holds"] = ["amount_unassigned"]
     response = sale.post("ship", body)
     # A refund names no parcel, so it may have been for these units.
-    is_doubtful = len(order.with_buyer) < len(order.shipped) or order.refunds(FAILED)
-    if response.status == 409 and (is_doubtful or sale.holds or sale.requests):
+    is_ambiguous = len(order.with_buyer) < len(order.shipped) or order.refunds(FAILED)
+    if response.status == 409 and (is_ambiguous or sale.holds or sale.requests):
         return
     assert response.status == 200, response.content
     assert _newest_parcel(response) == counts(units)

@@ -45,9 +45,9 @@ def capture_by_item(sale):
     units = sale.some(order.units)
     body = {"line_items": line_items(units), "restock": restock}
     _capture(sale, price_of(units) + SHIPPING, body)
-    rest = [unit for unit in order.units if unit not in units]
+    remaining = [unit for unit in order.units if unit not in units]
     uncaptured = order.money[0] if order.money else Money("uncaptured", 0, "")
-    order.record(Purpose(rest, restock=restock, assigned={uncaptured: uncaptured.amount}))
+    order.record(Purpose(remaining, restock=restock, assigned={uncaptured: uncaptured.amount}))
 
 
 @action(2, is_authorised)
@@ -153,7 +153,7 @@ def assign(sale):
     money, amount = sale.random.choice(list(order.unassigned.items()))
     left = order.unrefunded
     if not money.follows_failure:
-        left.sort(key=lambda unit: unit.is_taken_off)
+        left.sort(key=lambda unit: unit.is_removed)
     units = sale.some(left) if sale.chance(0.8) else []
     while price_of(units) > amount:
         units.pop()
@@ -169,5 +169,5 @@ def assign(sale):
 
 @action(2, lambda sale: sale.completed)
 def retry(sale):
-    verb, body, options = sale.random.choice(sale.completed)
-    assert sale.post(verb, body, **options).status in (200, 201, 202, 402)
+    path, body, options = sale.random.choice(sale.completed)
+    assert sale.post(path, body, **options).status in (200, 201, 202, 402)

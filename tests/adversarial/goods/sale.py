@@ -51,19 +51,19 @@ def take(units, quantities):
 
 
 class Sale:
-    """`order` is the model, and `shown` the order as the API last returned it."""
+    """`order` is the model, and `document` the order as the API last returned it."""
 
-    def __init__(self, history, order, shown, net_shipping):
+    def __init__(self, history, order, document, net_shipping):
         self.shop, self.stripe = history.shop, history.stripe
         self.random, self.log = history.random, history.log
-        self.order, self.shown, self.net_shipping = order, shown, net_shipping
-        self.id, self.payment = shown["order_id"], shown["payment"]["reference"]
+        self.order, self.document, self.net_shipping = order, document, net_shipping
+        self.id, self.payment = document["order_id"], document["payment"]["reference"]
         self.completed = []  # requests whose retry must change nothing
         self.requests, self.request_count = {}, 0  # the buyer's pending ones, by type
 
     @property
     def holds(self):
-        return {hold["code"] for hold in self.shown["shipping_holds"]}
+        return {hold["code"] for hold in self.document["shipping_holds"]}
 
     def chance(self, probability):
         return self.random.random() < probability
@@ -72,41 +72,41 @@ class Sale:
         size = min(self.random.choice([1, 1, 2, 3]), len(units))
         return take(units, counts(self.random.sample(units, size)))
 
-    def amount(self, most):
+    def amount(self, maximum):
         """Return an amount near some units' price, but not one that replaces a failed refund."""
         price = price_of(self.some(self.order.units))
-        amount = min(max(price + self.random.choice([0, 0, 0, -1, 50, -600]), 300), most)
+        amount = min(max(price + self.random.choice([0, 0, 0, -1, 50, -600]), 300), maximum)
         while amount in [refund.amount for refund in self.order.refunds(FAILED)]:
             amount -= 1
         return amount
 
-    def post(self, verb, body, **options):
+    def post(self, path, body, **options):
         options.setdefault("key", new_key())
-        response = self.shop.order_action(self.id, verb, body, **options)
-        self.log.append(f"    {verb.rpartition('/')[2]} {body}: {response.status}")
+        response = self.shop.order_action(self.id, path, body, **options)
+        self.log.append(f"    {path.rpartition('/')[2]} {body}: {response.status}")
         if response.status < 300:
-            self.completed.append((verb, body, options))
+            self.completed.append((path, body, options))
         return response
 
-    def expect(self, status, verb, body, **options):
-        response = self.post(verb, body, **options)
+    def expect(self, status, path, body, **options):
+        response = self.post(path, body, **options)
         assert response.status == status, response.content
         return response.json()
 
-    def refund(self, verb, body, amount, purpose=None):
+    def refund(self, path, body, amount, purpose=None):
         """Send a request that must refund `amount`, and give the refund a random outcome."""
         [outcome] = self.random.choices(list(OUTCOMES), OUTCOMES.values())
         self.log.append(f"    {amount}: {outcome}")
         provider, key, is_slow = self.shop.provider(), new_key(), outcome in (PENDING, FAILED)
         if outcome == "response lost":
             provider.fault("drop_after", kind="refund")
-            self.expect(202, verb, body, key=key)
+            self.expect(202, path, body, key=key)
         elif outcome == "not sent":
             provider.fault("rate_limited", kind="refund")
-            self.expect(503, verb, body, key=key)
+            self.expect(503, path, body, key=key)
         elif is_slow:
             provider.configure(insufficient_balance=True)
-        operation = self.expect(202 if is_slow else 200, verb, body, key=key)
+        operation = self.expect(202 if is_slow else 200, path, body, key=key)
         assert operation.get("amount") == amount, operation
         refund = Money("api", amount, operation["reference"], PENDING if is_slow else SUCCEEDED)
         self._record(refund, purpose)

@@ -14,7 +14,7 @@ ORDERS, STEPS = 2, 14
 
 
 @pytest.mark.parametrize("seed", seeds(quick=4))
-def test_no_unit_ships_unpaid_or_is_refunded_twice_and_the_books_agree(stripe, settings, seed):
+def test_no_unit_ships_unpaid_or_is_refunded_twice_and_the_reports_agree(stripe, settings, seed):
     settings.SARVEX_DUPLICATE_WAIT = timedelta(milliseconds=10)
     history = History(seed, stripe)
     try:

@@ -61,7 +61,7 @@ def _broadest_first(cells: list[Cell]) -> list[Cell]:
     """Visit every crash point before any follow-up repeats it, in case the run is interrupted."""
     follow_ups = defaultdict(list)
     for cell in random.Random(0).sample(cells, len(cells)):
-        follow_ups[cell.provider, cell.verb, cell.point].append(cell)
+        follow_ups[cell.provider, cell.scenario, cell.point].append(cell)
     return [cell for turn in zip_longest(*follow_ups.values()) for cell in turn if cell]
 
 
@@ -74,7 +74,7 @@ def _run(home: Path, record: Record, cells: list[Cell], arguments: argparse.Name
         return
     say(f"{runs.left} runs of {len(cells)} cells remain; starting {count} stacks")
     with shared_servers(home) as shared, stacks(home, shared, min(count, runs.left)) as running:
-        record.add("begun", page.surroundings(shared.postgres, len(running)))
+        record.add("begun", page.describe_machine(shared.postgres, len(running)))
         runs.make(running)
 
 

@@ -32,12 +32,12 @@ class Diagnostics:
 
     def __init__(self, folder: Path, shop: Shop) -> None:
         self.folder, self.shop = folder, shop
-        self.kept_in = folder / f"red-{secrets.token_hex(3)}"
+        self.output_folder = folder / f"red-{secrets.token_hex(3)}"
         self._log_offsets = {log: log.stat().st_size for log in folder.glob("*.log")}
 
-    def keep(self, cell: Cell, reason: str) -> None:
+    def save(self, cell: Cell, reason: str) -> None:
         """Save the failure, the shop's rows, the provider's requests and the logs."""
-        self.kept_in.mkdir()
+        self.output_folder.mkdir()
         self._write("why.txt", f"{cell}\nmerchant {self.shop.id}\n\n{reason}")
         for name, rows in self._rows().items():
             self._write(f"{name}.json", _pretty(list(rows.values())))
@@ -67,7 +67,7 @@ class Diagnostics:
         }
 
     def _write(self, name: str, text: str) -> None:
-        (self.kept_in / name).write_text(text, "utf-8")
+        (self.output_folder / name).write_text(text, "utf-8")
 
 
 def _pretty(value: object) -> str:

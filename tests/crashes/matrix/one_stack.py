@@ -1,4 +1,4 @@
-"""Run one stack of the matrix: read cells from stdin, and write verdicts to stdout.
+"""Run one stack of the matrix: read cells from stdin, and write results to stdout.
 
 Run `python -m tests.crashes.matrix.one_stack FOLDER SANDBOX`. DATABASE_URL and REDIS_URL must not
 be shared with another stack, because a worker processes all due work in its database.
@@ -27,8 +27,8 @@ from tests.crashes.stack import CrashStack, crash_stack  # noqa: E402
 
 def main(folder: Path, sandbox: str) -> None:
     """Run cells until stdin closes."""
-    verdicts = os.fdopen(os.dup(sys.stdout.fileno()), "w", encoding="utf-8")
-    os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # keep other output out of the verdicts
+    results = os.fdopen(os.dup(sys.stdout.fileno()), "w", encoding="utf-8")
+    os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # keep other output out of the results
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     follow_parent(signal.SIGTERM)
     folder.mkdir(parents=True, exist_ok=True)
@@ -38,24 +38,24 @@ def main(folder: Path, sandbox: str) -> None:
         redis_url=os.environ["REDIS_URL"],
         stripe=sandbox,
     ) as stack:
-        _send(verdicts, {"up": True})
+        _send(results, {"up": True})
         for line in sys.stdin:
-            _send(verdicts, _run(stack, folder, Cell(**json.loads(line))))
+            _send(results, _run(stack, folder, Cell(**json.loads(line))))
 
 
 def _run(stack: CrashStack, folder: Path, cell: Cell) -> dict[str, Any]:
-    """Run one cell in a new shop. A failure's verdict has the path of its diagnostics."""
+    """Run one cell in a new shop. A failure's result has the path of its diagnostics."""
     shop = shop_for(stack, cell)
-    scene = Diagnostics(folder, shop)
+    diagnostics = Diagnostics(folder, shop)
     try:
-        verdict = run_cell(stack, shop, cell)
-    except Exception as error:  # noqa: BLE001 (whatever it was, it is the verdict)
-        scene.keep(cell, traceback.format_exc())
+        result = run_cell(stack, shop, cell)
+    except Exception as error:  # noqa: BLE001 (any exception fails the cell)
+        diagnostics.save(cell, traceback.format_exc())
         return {"held": False, "outcome": f"{type(error).__name__}: {error}", "seconds": 0.0,
-                "evidence": str(scene.kept_in)}  # fmt: skip
+                "evidence": str(diagnostics.output_folder)}  # fmt: skip
     finally:
         stack.disarm()
-    return {"held": True, "outcome": verdict.outcome, "seconds": verdict.seconds}
+    return {"held": True, "outcome": result.outcome, "seconds": result.seconds}
 
 
 def _send(stream: TextIO, message: dict[str, Any]) -> None:

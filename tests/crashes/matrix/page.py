@@ -16,7 +16,7 @@ from tests.crashes.matrix.record import Record, Run, Storm
 TEMPLATE = Path(__file__).with_name("page.md.in")
 
 
-def surroundings(postgres: str, stacks: int) -> dict[str, Any]:
+def describe_machine(postgres: str, stacks: int) -> dict[str, Any]:
     """Describe the machine and the versions that a run uses."""
     return {
         "python": platform.python_version(),

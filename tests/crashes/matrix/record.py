@@ -35,7 +35,7 @@ class Code:
 
 @dataclass(frozen=True)
 class Run:
-    """One run of a cell. `outcome` is what the client and the provider saw, in a few words."""
+    """One run of a cell. `held` is true if it passed, and `outcome` is a short summary."""
 
     cell: Cell
     held: bool
@@ -53,11 +53,11 @@ class Storm:
     strike: str
     run: int
     requests: int
-    struck: int
-    heard: int
+    struck: int  # the number of kills
+    heard: int  # successful responses during the storm
     charges: int
     orders: int
-    equal: int
+    equal: int  # keys whose successful responses were identical
     seconds: float
     held: bool
     commit: str
@@ -132,7 +132,7 @@ def code_under_test() -> Code:
 def _commit() -> str:
     commit = _git("rev-parse", "--short=10", "HEAD")
     if not commit:
-        return "of no repository"
+        return "unknown"
     changed = [
         line[3:]
         for line in _git("status", "--porcelain", "--", *UNDER_TEST).splitlines()

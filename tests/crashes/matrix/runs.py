@@ -14,7 +14,7 @@ from tests.crashes.cells import Cell
 from tests.crashes.matrix.record import Record, Run
 from tests.crashes.matrix.stacks import Stack
 
-EVERY = 15.0  # seconds between progress lines
+PROGRESS_INTERVAL = 15.0  # seconds between progress lines
 
 
 class CellFailed(Exception):
@@ -24,16 +24,16 @@ class CellFailed(Exception):
 @dataclass
 class Progress:
     left: int
-    began: float
-    made: int = 0
+    started_at: float
+    passed: int = 0
 
     def line(self) -> str:
         """Return the progress and the estimated time remaining."""
-        elapsed = time.monotonic() - self.began
-        minutes = elapsed / self.made * self.left / 60 if self.made else 0.0
-        rate = 60 * self.made / elapsed if elapsed else 0.0
+        elapsed = time.monotonic() - self.started_at
+        minutes = elapsed / self.passed * self.left / 60 if self.passed else 0.0
+        rate = 60 * self.passed / elapsed if elapsed else 0.0
         pace = f"{rate:.0f} a minute, about {minutes:.0f} min to go"
-        return f"{self.made} runs held, {self.left} left, {pace}"
+        return f"{self.passed} runs passed, {self.left} left, {pace}"
 
 
 class Runs:
@@ -61,12 +61,12 @@ class Runs:
             CellFailed: a cell failed. Runs in progress were still finished and recorded.
             Refused: a stack exited unexpectedly.
         """
-        self._progress.began = time.monotonic()
+        self._progress.started_at = time.monotonic()
         with ThreadPoolExecutor(len(stacks)) as pool:
             futures = [pool.submit(self._work, stack) for stack in stacks]
             try:
                 while not all(future.done() for future in futures):
-                    time.sleep(EVERY if self.left > len(stacks) else 1.0)
+                    time.sleep(PROGRESS_INTERVAL if self.left > len(stacks) else 1.0)
                     say(self._progress.line())
             except BaseException:
                 self._jobs.clear()  # runs in progress still finish and are recorded
@@ -79,32 +79,32 @@ class Runs:
     def _work(self, stack: Stack) -> None:
         while (cell := self._next()) is not None:
             try:
-                verdict = stack.run(cell)
+                result = stack.run(cell)
             except BaseException:
                 self._jobs.clear()
                 raise
-            self._record_verdict(cell, verdict)
+            self._record_result(cell, result)
 
     def _next(self) -> Cell | None:
         with self._lock:
             return self._jobs.popleft() if self._jobs else None
 
-    def _record_verdict(self, cell: Cell, verdict: dict[str, object]) -> None:
+    def _record_result(self, cell: Cell, result: dict[str, object]) -> None:
         run = Run(
             cell=cell,
-            held=bool(verdict["held"]),
-            outcome=str(verdict["outcome"]),
-            seconds=round(float(str(verdict["seconds"])), 2),
+            held=bool(result["held"]),
+            outcome=str(result["outcome"]),
+            seconds=round(float(str(result["seconds"])), 2),
             commit=self._record.code.commit,
             code=self._record.code.fingerprint,
             at=datetime.now(UTC).isoformat(timespec="seconds"),
         )
         with self._lock:
             self._record.add_run(run)
-            self._progress.made += run.held
+            self._progress.passed += run.held
             self._progress.left -= 1
             if not run.held:
-                self._failure = CellFailed(f"{cell}: {run.outcome} (see {verdict['evidence']})")
+                self._failure = CellFailed(f"{cell}: {run.outcome} (see {result['evidence']})")
                 if self._keep_going:
                     say(str(self._failure))
                 else:

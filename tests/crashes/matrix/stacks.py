@@ -24,7 +24,7 @@ from tests.crashes.cells import Cell
 from tests.processes import api_bases, sandbox_process
 
 MAX_STACKS = 15  # Valkey's databases, less the one used for migrating
-PATIENCE = 20.0  # seconds to wait for a stack to stop
+STOP_TIMEOUT = 20.0  # seconds to wait for a stack to stop
 
 
 def settings_for(home: Path) -> dict[str, str]:
@@ -46,7 +46,7 @@ class Stack:
     process: subprocess.Popen[str]
 
     def run(self, cell: Cell) -> dict[str, Any]:
-        """Run one cell and return its verdict.
+        """Run one cell and return its result.
 
         Raises:
             Refused: the stack's own process ended.
@@ -73,10 +73,10 @@ class Stack:
         if self.process.stdin:
             self.process.stdin.close()
         try:
-            self.process.wait(PATIENCE)
+            self.process.wait(STOP_TIMEOUT)
         except subprocess.TimeoutExpired:
             self.process.terminate()
-            self.process.wait(PATIENCE)
+            self.process.wait(STOP_TIMEOUT)
 
 
 @dataclass(frozen=True)
@@ -95,7 +95,7 @@ def shared_servers(home: Path) -> Iterator[SharedServers]:
     """Start PostgreSQL, Valkey and a sandbox in this home."""
     home.mkdir(parents=True, exist_ok=True)
     with ExitStack() as cleanup:
-        cleanup.enter_context(_only_run_in(home))
+        cleanup.enter_context(_exclusive_lock(home))
         running = servers.start(home, kept=False)
         cleanup.callback(servers.stop, home)
         environment = {
@@ -156,7 +156,7 @@ def _start(home: Path, shared: SharedServers, number: int) -> Stack:
 
 
 @contextmanager
-def _only_run_in(home: Path) -> Iterator[None]:
+def _exclusive_lock(home: Path) -> Iterator[None]:
     """Lock the home folder, because a second run would recreate this run's databases."""
     with (home / "run.lock").open("w") as lock:
         try:

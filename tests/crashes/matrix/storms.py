@@ -17,7 +17,7 @@ import django
 
 django.setup()
 
-from orders.sandbox.client import SandboxControl  # noqa: E402 (the apps must be there first)
+from orders.sandbox.client import SandboxControl  # noqa: E402 (Django must be set up first)
 from sarvex.dev.console import say  # noqa: E402
 from sarvex.dev.tether import follow_parent  # noqa: E402
 from tests.crashes import storm  # noqa: E402

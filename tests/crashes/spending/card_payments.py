@@ -32,12 +32,12 @@ class CardPayment(Scenario):
         self.authorization = self.issuing.authorize(self.reference, AMOUNT)["id"]
         return None
 
-    def made(self):
+    def provider_ids(self):
         return [item["id"] for item in self.issuing.authorizations() if item["approved"]]
 
     def expected_replay(self, first):
-        """An approval is repeated only while its hold stands."""
-        return first | {"approved": bool(self.made())}
+        """An approval is repeated only while its hold is active."""
+        return first | {"approved": bool(self.provider_ids())}
 
     def leave_for_look_up(self):
         self.send()
@@ -47,13 +47,13 @@ class CardPayment(Scenario):
         self.send()
 
     def is_applied(self):
-        return self.on_timeout == "approve" or self.cell.who != "web"
+        return self.on_timeout == "approve" or self.cell.process_type != "web"
 
     def finish(self):
         """Check that an approved payment is held, and capture it."""
         if self.cell.point in NEVER_ACCEPTED:
             self.deliver_events()  # only a webhook or reconciliation can report it
-        if self.made():
+        if self.provider_ids():
             assert self.card.spent_and_held == (0, AMOUNT)
             self.issuing.capture(self.authorization)
         if self.cell.follow_up == "event":
@@ -87,4 +87,4 @@ class CardCapture(CardPayment):
         self.issuing.capture(self.authorization)
 
     def finish(self):
-        """It is captured already."""
+        """Do nothing: the payment is already captured."""

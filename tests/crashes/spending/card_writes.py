@@ -17,7 +17,7 @@ class CardWrite(Scenario):
     path = "/v1/issuing/cards/*"
     before, after = ACTIVE, ACTIVE
 
-    def made(self):
+    def provider_ids(self):
         cards = issuing_of(self.shop).cards()
         return [card["id"] for card in cards if card["status"] == self.after[1]]
 
@@ -42,7 +42,7 @@ class Creation(CardWrite):
 class CardIssue(Creation):
     path = "/v1/issuing/cards"
 
-    def made(self):
+    def provider_ids(self):
         return [card["id"] for card in issuing_of(self.shop).cards()]
 
     def check(self, *, applied):
@@ -83,7 +83,7 @@ class StatusChange(CardWrite):
         return Card, self.card.id
 
     def is_resent_by_sarvex(self):
-        """A stop stays in force, whatever happens to its operation."""
+        """Sarvex resends a freeze or a close even if its operation fails."""
         return self.after != ACTIVE
 
 
@@ -104,7 +104,7 @@ class Unfreeze(StatusChange):
 
 
 class QueuedClose(Close):
-    """It was requested while the outcome of a freeze was unknown."""
+    """A close that is requested while the outcome of a freeze is unknown."""
 
     def enqueue(self):
         key = new_key()
@@ -112,7 +112,7 @@ class QueuedClose(Close):
         assert self.card.post("freeze", key=key).status == 202
         self.ignore_history()
         assert self.send().status == 202
-        # A running worker would deliver its first event now, in vain. Left pending, that event
+        # A running worker would deliver its first event now, with no effect. If pending, that event
         # would let a second worker recover the crash before the cell has checked it.
         run_outbox(self.shop)
         assert self.card.post("freeze", key=key).status == 200

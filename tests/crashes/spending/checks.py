@@ -34,7 +34,7 @@ ENDED = {
 def check_consistent(scenario):
     """Reservations and subjects follow their operations. The worker must be paused."""
     operations = list(scenario.operations())
-    assert len(scenario.made()) <= 1
+    assert len(scenario.provider_ids()) <= 1
     if scenario.spends:
         reservations = [Reservation.objects.get(operation=operation) for operation in operations]
         for operation, reservation in zip(operations, reservations, strict=True):
@@ -50,13 +50,13 @@ def check_end(scenario):
     """The provider acted once or never, and every record agrees."""
     applied, shop, cell = scenario.is_applied(), scenario.shop, scenario.cell
     check_consistent(scenario)
-    made = scenario.made()
-    assert len(made) == applied, f"the provider has {made}"
+    provider_ids = scenario.provider_ids()
+    assert len(provider_ids) == applied, f"the provider has {provider_ids}"
     if scenario.path:
         is_duplicate = cell.follow_up == "staff repeat" and not cell.leaves_unsent_operation
         assert len(scenario.writes()) == applied + is_duplicate, scenario.writes()
     succeeded = scenario.operations().filter(status="succeeded")
-    assert [operation.reference for operation in succeeded] == made
+    assert [operation.reference for operation in succeeded] == provider_ids
     scenario.check(applied=applied)
     if scenario.mandate:
         spent = AMOUNT if applied and scenario.spends else 0

@@ -1,4 +1,4 @@
-"""The ways to finish after a crash. The worker is paused, so each shows its own effect."""
+"""Follow-ups after a crash. The worker is paused, so that each is tested in isolation."""
 
 from __future__ import annotations
 
@@ -22,12 +22,12 @@ def nobody(scenario):
     age(scenario.stack, scenario.shop)
     if _in_flight(scenario):
         with _outage(scenario):
-            _look_up_in_vain(scenario)
+            _look_up_without_result(scenario)
     return _recover(scenario) or ("done" if scenario.is_applied() else "nothing")
 
 
 def event(scenario):
-    """A webhook ends the operation at once, while its dead sender still counts as alive."""
+    """A webhook resolves the operation before the crashed sender's lease expires."""
     scenario.deliver_events()
     assert scenario.operations().get().is_final
     _recover(scenario)
@@ -43,10 +43,10 @@ def same_key(scenario):
     if not (is_queued or scenario.shop.handler == "paypal"):
         assert first.status == scenario.status, first.content
     check_consistent(scenario)
-    if ending := _recover(scenario):
+    if resolution := _recover(scenario):
         assert scenario.send().status == 402
         assert _send_until_final(scenario, new_key()).status == scenario.status
-        return ending
+        return resolution
     again = _send_until_final(scenario, scenario.key)
     assert again.status == scenario.status, again.content
     if first.status != 202:
@@ -57,31 +57,31 @@ def same_key(scenario):
 def new_key_follow_up(scenario):
     """A new key succeeds only if the first request had no effect."""
     age(scenario.stack, scenario.shop)
-    key, was_made = new_key(), bool(scenario.made())
+    key, was_applied = new_key(), bool(scenario.provider_ids())
     first = scenario.send(key)
-    assert first.status in ((409,) if was_made else (200, 202, 409)), first.content
+    assert first.status in ((409,) if was_applied else (200, 202, 409)), first.content
     check_consistent(scenario)
-    ending = _recover(scenario)
+    resolution = _recover(scenario)
     again = _send_until_final(scenario, key)
-    expected = (409, scenario.conflict) if was_made else (200, None)
+    expected = (409, scenario.conflict) if was_applied else (200, None)
     assert (again.status, again.json().get("code")) == expected, again.content
-    return ending or str(again.status)
+    return resolution or str(again.status)
 
 
 def staff(scenario):
     """Staff enter the true outcome during an outage."""
     age(scenario.stack, scenario.shop)
-    made = scenario.made()
+    provider_ids = scenario.provider_ids()
     with _outage(scenario):
-        operation = _look_up_in_vain(scenario)
-        person = staff_at(scenario.stack.url)
-        if made:
+        operation = _look_up_without_result(scenario)
+        user = staff_at(scenario.stack.url)
+        if provider_ids:
             path = f"/admin/orders/operation/{operation.id}/settle/"
-            page = person.do(path, verdict="succeeded", reference=made[0], reason=REASON)
+            page = user.do(path, verdict="succeeded", reference=provider_ids[0], reason=REASON)
         else:
-            page = mark_failed(person, operation.id)
+            page = mark_failed(user, operation.id)
         operation.refresh_from_db()
-        assert operation.status == ("succeeded" if made else "failed"), page
+        assert operation.status == ("succeeded" if provider_ids else "failed"), page
         check_consistent(scenario)
     _recover(scenario)
     return "resolved by staff"
@@ -90,10 +90,10 @@ def staff(scenario):
 def staff_repeat(scenario):
     """Staff send the payout again, which finds the first batch or pays."""
     age(scenario.stack, scenario.shop)
-    operation = _look_up_in_vain(scenario)
+    operation = _look_up_without_result(scenario)
     path = f"/admin/orders/operation/{operation.id}/repeat/"
     page = staff_at(scenario.stack.url).do(path, reason=REASON)
-    assert [scenario.operations().get().reference] == scenario.made(), page
+    assert [scenario.operations().get().reference] == scenario.provider_ids(), page
     check_consistent(scenario)
     _recover(scenario)
     return "resolved by staff"
@@ -104,17 +104,17 @@ def _recover(scenario):
 
     PayPal cannot search for a payout, so its hold must last until a webhook or staff end it.
     """
-    operation, ending = _in_flight(scenario), ""
-    has_webhook = scenario.cell.who == "event"  # stored before the crash
+    operation, resolution = _in_flight(scenario), ""
+    has_webhook = scenario.cell.process_type == "event"  # stored before the crash
     if scenario.shop.handler == "paypal" and operation and not (operation.reference or has_webhook):
-        _look_up_in_vain(scenario)
-        if scenario.made():
+        _look_up_without_result(scenario)
+        if scenario.provider_ids():
             scenario.deliver_events()
         else:
             mark_failed(staff_at(scenario.stack.url), operation.id)
-            ending = "resolved by staff"
+            resolution = "resolved by staff"
     run_worker_until_idle(scenario.stack, scenario.shop)
-    return ending
+    return resolution
 
 
 def _send_until_final(scenario, key):
@@ -134,7 +134,7 @@ def _in_flight(scenario):
     return scenario.operations().filter(status__in=IN_FLIGHT).first()
 
 
-def _look_up_in_vain(scenario):
+def _look_up_without_result(scenario):
     """Let the worker look the operation up once more, and check that it stays unknown."""
     operation = _in_flight(scenario)
     row = scenario.operations().filter(id=operation.id)

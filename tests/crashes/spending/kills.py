@@ -10,7 +10,7 @@ import requests
 from django.db.models.functions import Now
 
 from tests.crashes.point_names import DEFERRED, WAITING
-from tests.crashes.steps import die_waiting, wait_for, wait_until_dead
+from tests.crashes.steps import crash_during_lock_wait, wait_for, wait_until_dead
 from tests.shop import new_key
 
 GATES = {"provider working": "before", "provider acted": "after"}
@@ -24,7 +24,7 @@ def kill(scenario):
         "event": _kill_event,
         "look-up": _kill_look_up,
     }
-    kills[scenario.cell.who](scenario, scenario.cell.point)
+    kills[scenario.cell.process_type](scenario, scenario.cell.point)
     scenario.stack.pause_worker()
     scenario.stack.wait_until_up()
     wait_for(lambda: not scenario.provider.requests(state="in_progress"))
@@ -33,9 +33,11 @@ def kill(scenario):
 def _kill_web(scenario, point):
     with ThreadPoolExecutor(1) as pool:
         if point == WAITING:
-            sent = die_waiting(scenario.stack, *scenario.lock(), lambda: pool.submit(scenario.send))
+            sent = crash_during_lock_wait(
+                scenario.stack, *scenario.lock(), lambda: pool.submit(scenario.send)
+            )
         else:
-            with _dying_at(scenario, point, prefix=DEFERRED if scenario.is_second_write else ""):
+            with _crashing_at(scenario, point, prefix=DEFERRED if scenario.is_second_write else ""):
                 sent = pool.submit(scenario.send)
     assert sent.result() is None, "the request got a response"
 
@@ -48,7 +50,7 @@ def _kill_worker(scenario, point):
 def _kill_event(scenario, point):
     scenario.leave_for_event(partial(_kill_web, scenario))
     scenario.stack.wait_until_up()
-    with _dying_at(scenario, point), suppress(requests.RequestException):
+    with _crashing_at(scenario, point), suppress(requests.RequestException):
         scenario.deliver_events()
 
 
@@ -59,24 +61,24 @@ def _kill_look_up(scenario, point):
 
 
 def _run_worker_to_crash(scenario, point):
-    with scenario.stack.working_until_crash(), _dying_at(scenario, point):
+    with scenario.stack.working_until_crash(), _crashing_at(scenario, point):
         scenario.stack.resume_worker()
 
 
 @contextmanager
-def _dying_at(scenario, point, *, prefix=""):
+def _crashing_at(scenario, point, *, prefix=""):
     """Arm the crash point, run the block, and wait for the process to die."""
-    stack, (who, _, where) = scenario.stack, point.partition(": ")
+    stack, (process_type, _, stage) = scenario.stack, point.partition(": ")
     # No hook has a gate's name, but the worker runs only while a point is armed.
     stack.arm(prefix + point, scenario.shop.id)
-    if where not in GATES:
+    if stage not in GATES:
         yield
         wait_until_dead(stack, point)
         return
     gate = new_key("gate")
-    scenario.provider.gate(gate, when=GATES[where], method="POST", path=scenario.path, times=1)
+    scenario.provider.gate(gate, when=GATES[stage], method="POST", path=scenario.path, times=1)
     yield
-    assert stack.stripe.waiting_at(gate, at_least=1) == 1, "nobody came to the gate"
+    assert stack.stripe.waiting_at(gate, at_least=1) == 1, "no request reached the gate"
     stack.disarm()
-    stack.kill(who)
+    stack.kill(process_type)
     stack.stripe.open_gate(gate)

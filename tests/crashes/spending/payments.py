@@ -20,13 +20,13 @@ class Purchase(Scenario):
     def request(self, key, headers):
         return self.shop.complete(self.checkout, key, headers=headers, mandate=self.mandate)
 
-    def made(self):
+    def provider_ids(self):
         return [payment.reference for payment in self.provider.payments()]
 
     def check(self, *, applied):
         assert self.provider.summary().amount_captured == AMOUNT * applied
         orders = Order.objects.filter(merchant=self.shop.id, payment_status="captured")
-        assert list(orders.values_list("payment_reference", flat=True)) == self.made()
+        assert list(orders.values_list("payment_reference", flat=True)) == self.provider_ids()
 
 
 class StripePayout(Scenario):
@@ -45,7 +45,7 @@ class StripePayout(Scenario):
         transfers = connect(self.shop).transfers()
         return [(item["id"], item["destination"], item["amount"]) for item in transfers]
 
-    def made(self):
+    def provider_ids(self):
         return [reference for reference, _, _ in self.paid()]
 
     def check(self, *, applied):
@@ -79,10 +79,10 @@ class Onboarding(Scenario):
     def request(self, key, headers):
         return post_beneficiary(self.shop, key=key)
 
-    def made(self):
+    def provider_ids(self):
         return [account["id"] for account in connect(self.shop).accounts()]
 
     def check(self, *, applied):
         saved = Beneficiary.objects.filter(merchant=self.shop.id).exclude(status="failed")
-        expected = [(account, "onboarding") for account in self.made()]
+        expected = [(account, "onboarding") for account in self.provider_ids()]
         assert list(saved.values_list("destination", "status")) == expected

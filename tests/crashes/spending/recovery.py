@@ -1,4 +1,4 @@
-"""Skip the waits of a recovery, and wait for its end."""
+"""Advance time and run the worker until recovery is complete."""
 
 from __future__ import annotations
 

@@ -32,9 +32,9 @@ SCENARIOS = {
 
 
 def run_spending_cell(stack, shop, cell):
-    """Return how the cell ended, and the seconds from its first request. Raises AssertionError."""
+    """Return the cell's outcome, and the seconds from its first request. Raises AssertionError."""
     is_paypal = cell.provider == "paypal"
-    scenario_class = payments.PayPalPayout if is_paypal else SCENARIOS[cell.verb.split(": ")[1]]
+    scenario_class = payments.PayPalPayout if is_paypal else SCENARIOS[cell.scenario.split(": ")[1]]
     scenario = scenario_class(stack, shop, cell)
     try:
         scenario.prepare()

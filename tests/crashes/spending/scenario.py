@@ -16,7 +16,7 @@ AMOUNT = 3500
 
 
 class Scenario:
-    """One write at the provider: how to request it, and what it leaves on both sides."""
+    """A write at the provider, with its request and its expected results."""
 
     path = ""  # matches the write's path at the provider
     status = 200  # of the response to a success
@@ -32,13 +32,13 @@ class Scenario:
         self._earlier_operations, self._earlier_requests = [], 0
 
     def prepare(self):
-        """Create what the request needs."""
+        """Create the objects that the request needs."""
 
     def request(self, key, headers):
         """Send the client's request."""
         raise NotImplementedError
 
-    def made(self):
+    def provider_ids(self):
         """Return the provider's ids of the objects that show the write."""
         raise NotImplementedError
 
@@ -93,10 +93,10 @@ class Scenario:
         self.shop.deliver_events()
 
     def finish(self):
-        """Do what follows the operation at the provider."""
+        """Simulate the provider's next actions after the operation."""
 
     def is_resent_by_sarvex(self):
-        """Whether Sarvex starts another attempt after one that never left."""
+        """Whether Sarvex starts another attempt after one that was not sent."""
         return False
 
     def is_applied(self):

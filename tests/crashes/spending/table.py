@@ -18,7 +18,7 @@ from tests.crashes.point_names import (
     WORKER,
 )
 
-# After these, the operation is `submitting`, and the provider has acted or never heard of it.
+# After these, the operation is `submitting`, and the provider has acted or never received it.
 ACTED = {APPROVED, *WEB[2:6], *WORKER[3:7]}
 UNSENT = NEVER_SENT - NEVER_ACCEPTED
 DIRECT = (WAITING, *WEB, *EVENT, *LOOK_UP)
@@ -37,7 +37,7 @@ class Row:
     has_event: bool = True  # a webhook reports the operation's success
 
     def follow_ups_after(self, point: str, provider: str) -> list[str]:
-        """Return who can finish the work. After `nobody`, the worker does."""
+        """Return the follow-ups that apply after this crash point."""
         is_open = point in ACTED or point in UNSENT
         applies = {
             "nobody": True,
