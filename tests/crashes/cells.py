@@ -16,7 +16,7 @@ from tests.crashes.point_names import (
 from tests.crashes.spending.table import SPENDING
 from tests.variants import VARIANTS, Variant
 
-FOLLOW_UPS = ("same key", "new key", "nobody")
+FOLLOW_UPS = ("same key", "new key", "no retry")
 
 
 @dataclass(frozen=True, order=True)
@@ -59,7 +59,7 @@ class Cell:
     @property
     def nothing_was_sent(self) -> bool:
         """Whether the request never reaches the provider and the client does not retry."""
-        return self.follow_up == "nobody" and self.point in NEVER_SENT
+        return self.follow_up == "no retry" and self.point in NEVER_SENT
 
 
 BASIC_SCENARIOS = ("complete", "capture", "refund", "void")
@@ -68,8 +68,8 @@ HAND_OFFS = {
     "hand-off paid": (
         "web: provider working",
         "web: provider acted",
-        "web: answered, not settled",
-        "web: settled, not answered",
+        "web: outcome received, not settled",
+        "web: settled, response not sent",
         *RESOLUTION_POINTS,
     ),
     "hand-off expired": RESOLUTION_POINTS,

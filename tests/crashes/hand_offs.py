@@ -35,7 +35,7 @@ def run_hand_off(stack, purchase, cell):
         assert purchase.send(purchase.key).status == 202
         _crash_during_resolution(stack, shop, cell)
     let_time_pass(stack, shop)
-    key = {"same key": purchase.key, "new key": new_key(), "nobody": None}[cell.follow_up]
+    key = {"same key": purchase.key, "new key": new_key(), "no retry": None}[cell.follow_up]
     response = retry_until_final(purchase, key) if key else None
     wait_for(lambda: Operation.objects.get(idempotency_key=purchase.key).is_final)
     let_time_pass(stack, shop)

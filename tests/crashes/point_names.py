@@ -9,24 +9,28 @@ WEB = (
     "web: accepted, not sent",
     "web: provider working",
     "web: provider acted",
-    "web: answered, not settled",
+    "web: outcome received, not settled",
     "web: settle not committed",
-    "web: settled, not answered",
+    "web: settled, response not sent",
 )
 WORKER = (
-    "worker: leased, not worked on",
+    "worker: leased, not processed",
     "worker: claimed, not begun",
     "worker: begun, not sent",
     "worker: provider working",
     "worker: provider acted",
-    "worker: answered, not settled",
+    "worker: outcome received, not settled",
     "worker: settle not committed",
     "worker: settled, not marked delivered",
 )
-EVENT = ("event: kept, not worked on", "event: settle not committed", "event: settled, not marked")
+EVENT = (
+    "event: stored, not processed",
+    "event: settle not committed",
+    "event: settled, not marked",
+)
 LOOK_UP = (
-    "look-up: begun, not asked",
-    "look-up: answered, not settled",
+    "look-up: begun, not sent",
+    "look-up: outcome received, not settled",
     "look-up: settle not committed",
     "look-up: settled",
 )
@@ -35,7 +39,7 @@ PREPARE = ("web: prepared, not saved", "web: prepared, not sent")
 # Only for card writes that a worker starts on its own.
 STARTED_BY_WORKER = ("worker: accept not committed", "worker: accepted, not sent")
 # Only for card payments.
-APPROVED = "web: approved, not answered"
+APPROVED = "web: approved, response not sent"
 POSTED = "event: capture not committed"
 POINTS = (WAITING, *WEB, *WORKER, *EVENT, *LOOK_UP)
 # These points precede any provider call, so no money may have moved.

@@ -165,19 +165,24 @@ def install() -> None:
     _wrap(prepared_charges, "_save", before=PREPARE[:1], after=PREPARE[1:])
     _before(submit, "_begin", "worker: claimed, not begun")
     _after(submit, "_begin", "worker: begun, not sent")
-    _before(submit, "settle", "web: answered, not settled", "worker: answered, not settled")
+    _before(
+        submit,
+        "settle",
+        "web: outcome received, not settled",
+        "worker: outcome received, not settled",
+    )
     _after_storing_response(
         settle, *(f"{process_type}: settle not committed" for process_type in SETTLERS)
     )
     _after_pending("web: settle not committed", "worker: settle not committed")
-    _after(accept, "submit", "web: settled, not answered")
+    _after(accept, "submit", "web: settled, response not sent")
     _after(submit, "submit_queued", "worker: settled, not marked delivered")
-    _before(delivery, "deliver_leased", "worker: leased, not worked on")
+    _before(delivery, "deliver_leased", "worker: leased, not processed")
     # A hand-off's second request.
     _after(continue_charge, "write", "web: accept not committed")
     _after(continue_charge, "_begin", "web: accepted, not sent")
-    _before(continue_charge, "settle", "web: answered, not settled")
-    _after(continue_charge, "settle", "web: settled, not answered")
+    _before(continue_charge, "settle", "web: outcome received, not settled")
+    _after(continue_charge, "settle", "web: settled, response not sent")
     # Cards.
     _after(sync, "submit_queued", "worker: settled, not marked delivered")
     _after(system_writes, "move_money", "worker: settled, not marked delivered")
@@ -185,15 +190,15 @@ def install() -> None:
     _after(authorize, "accept", APPROVED)
     _after(postings, "post", POSTED)
     # Manual resolution.
-    _before(resolve_operation, "_resolve", "web: provider asked, nothing written")
-    _after_storing_response(keys, "web: answer stored, not committed")
-    _after(resolve_operation, "_resolve", "web: settled by hand, not answered")
+    _before(resolve_operation, "_resolve", "web: looked up, nothing written")
+    _after_storing_response(keys, "web: response stored, not committed")
+    _after(resolve_operation, "_resolve", "web: resolved manually, response not sent")
     # The provider's event.
-    _after(stored_events, "store", "event: kept, not worked on")
+    _after(stored_events, "store", "event: stored, not processed")
     _after(receive_event, "apply_event", "event: settled, not marked")
     # Look-ups.
-    _after(look_up, "_begin", "look-up: begun, not asked")
-    _before(look_up, "settle", "look-up: answered, not settled")
+    _after(look_up, "_begin", "look-up: begun, not sent")
+    _before(look_up, "settle", "look-up: outcome received, not settled")
     _after(look_up, "look_up", "look-up: settled")
 
 

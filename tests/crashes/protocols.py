@@ -71,7 +71,7 @@ def run_protocol_cell(stack: CrashStack, shop: Shop, cell: Cell) -> str:
     crash(stack, purchase, cell)
     let_time_pass(stack, shop)
     outcome = None
-    if cell.follow_up != "nobody":
+    if cell.follow_up != "no retry":
         key = purchase.key if cell.follow_up == "same key" else new_key("other")
         outcome = purchase.final_outcome(key)
         let_time_pass(stack, shop)

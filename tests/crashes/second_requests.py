@@ -28,7 +28,7 @@ def run_second_request(stack, purchase, cell):
     let_time_pass(stack, shop)
     stack.wait_until_up()
     was_sent, released = cell.point not in NEVER_SENT, ""
-    key = {"same key": purchase.key, "new key": new_key(), "nobody": None}[cell.follow_up]
+    key = {"same key": purchase.key, "new key": new_key(), "no retry": None}[cell.follow_up]
     if cell.follow_up == "same key":
         wait_for(buyer.send)
     elif not was_sent:

@@ -22,45 +22,45 @@ PURCHASES = tuple(zip(POINTS, cycle(FOLLOW_UPS)))
 # The crash points and follow-ups for the other Stripe scenarios.
 OTHER_SCENARIOS = (
     ("web: provider acted", "same key"),
-    ("worker: answered, not settled", "new key"),
+    ("worker: outcome received, not settled", "new key"),
     ("look-up: provider working", "new key"),
 )
 OTHER_PROVIDERS = (
     ("complete", "web: provider acted", "new key"),
     ("complete", "web: accepted, not sent", "new key"),
     (SECOND_REQUEST, "web: provider acted", "same key"),
-    ("capture", "worker: answered, not settled", "nobody"),
+    ("capture", "worker: outcome received, not settled", "no retry"),
     ("refund", "web: provider acted", "same key"),
 )
 # Cover every operation type under a mandate, and every follow-up.
 SPENDING_CELLS = (
     Cell("spending: purchase", "web: accepted, not sent", "new key"),
-    Cell("spending: payout", "worker: answered, not settled", "same key"),
-    Cell("spending: payout", "web: provider acted", "nobody", "paypal"),
+    Cell("spending: payout", "worker: outcome received, not settled", "same key"),
+    Cell("spending: payout", "web: provider acted", "no retry", "paypal"),
     Cell("spending: payout", "web: accepted, not sent", "staff repeat", "paypal"),
     Cell("spending: onboarding", "web: provider acted", "staff"),
-    Cell("spending: card issue", "web: answered, not settled", "nobody"),
+    Cell("spending: card issue", "web: outcome received, not settled", "no retry"),
     Cell("spending: activation", "web: provider acted", "same key"),
-    Cell("spending: freeze", "web: accepted, not sent", "nobody"),
+    Cell("spending: freeze", "web: accepted, not sent", "no retry"),
     Cell("spending: unfreeze", "web: settle not committed", "event"),
-    Cell("spending: close on revoke", "worker: provider acted", "nobody"),
-    Cell("spending: card payment", "web: approved, not answered", "nobody"),
+    Cell("spending: close on revoke", "worker: provider acted", "no retry"),
+    Cell("spending: card payment", "web: approved, response not sent", "no retry"),
 )
 PROTOCOL_CELLS = (
     Cell("protocol: mcp", "web: provider acted", "new key"),
     Cell(CART, "web: accepted, not sent", "same key"),
     Cell(CART, "web: settle not committed", "new key"),
-    Cell("protocol: ucp", "web: answered, not settled", "same key"),
-    Cell("protocol: ucp over mcp", "web: settled, not answered", "same key"),
+    Cell("protocol: ucp", "web: outcome received, not settled", "same key"),
+    Cell("protocol: ucp over mcp", "web: settled, response not sent", "same key"),
     Cell("protocol: page", "web: provider acted", "new key"),
     Cell("protocol: page", "web: accepted, not sent", "new key"),
     Cell("protocol: acp", "web: accepted, not sent", "same key"),
 )
 SAMPLE_SIZE = 8
 COMMON_CELLS = (
-    Cell("complete", "web: accepted, not sent", "nobody"),
+    Cell("complete", "web: accepted, not sent", "no retry"),
     Cell("complete", "web: provider acted", "same key"),
-    Cell("complete", "worker: answered, not settled", "new key"),
+    Cell("complete", "worker: outcome received, not settled", "new key"),
     Cell("refund", "web: provider acted", "same key"),
 )
 

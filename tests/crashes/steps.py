@@ -56,7 +56,7 @@ def _send_and_kill(
     elif cell.process_type == "look-up":
         provider.fault("drop_after", kind=kind)
     if not gate:
-        point = "web: answered, not settled" if cell.process_type == "event" else cell.point
+        point = "web: outcome received, not settled" if cell.process_type == "event" else cell.point
         stack.arm(point, request.shop.id)
     headers = {"Prefer": "respond-async"} if cell.process_type == "worker" else {}
     sent = pool.submit(request.send, request.key, headers)
@@ -100,7 +100,7 @@ def _crash_during_webhook(
 ) -> None:
     """Kill the request's process after the provider has acted, then the event's process."""
     shop = request.shop
-    wait_until_dead(stack, "web: answered, not settled")
+    wait_until_dead(stack, "web: outcome received, not settled")
     sent.result(PATIENCE)
     stack.wait_until_up()
     stack.arm(point, shop.id)

@@ -43,7 +43,7 @@ DROPS = dict.fromkeys(("drop_before", "drop_after", "drop_then_act"), 2000 // PU
 # The sender dies while the store has such a write, before or after the store applies it.
 SENDER_KILLS = [(write, when) for write in WRITES for when in ("before", "after")]
 WORKER_KILLS = (
-    "worker: answered, not settled",
+    "worker: outcome received, not settled",
     "worker: settle not committed",
     "worker: settled, not marked delivered",
 )

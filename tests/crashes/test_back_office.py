@@ -21,10 +21,10 @@ from tests.people import Form, Person, staff_of
 from tests.shop import Shop, new_key, open_shop
 
 SETTLING = (
-    "web: provider asked, nothing written",
+    "web: looked up, nothing written",
     "web: settle not committed",
-    "web: answer stored, not committed",
-    "web: settled by hand, not answered",
+    "web: response stored, not committed",
+    "web: resolved manually, response not sent",
 )
 # The other actions use the same back office code as a refund.
 STAFF_ACTIONS = ("refund", "approve", "capture", "void") if proof.IS_FULL else ("refund",)
@@ -37,7 +37,7 @@ COLLEAGUE_POINTS = {
     "web: accept not committed",
     "web: accepted, not sent",
     "web: settle not committed",
-    "web: provider asked, nothing written",
+    "web: looked up, nothing written",
 }
 # Messages that mean that the outcome is not final yet.
 RETRY_MESSAGES = (
@@ -116,7 +116,7 @@ def _settle(stack: CrashStack, shop: Shop, user: Person, colleague: Person) -> A
 
 def crash(stack: CrashStack, form: Form, point: str, shop: Shop) -> None:
     """Send a form, and return once the process that served it is dead."""
-    gate = f"gate-{secrets.token_hex(4)}" if ": provider " in point and "asked" not in point else ""
+    gate = f"gate-{secrets.token_hex(4)}" if ": provider " in point else ""
     if gate:
         when = "before" if point.endswith("working") else "after"
         stack.stripe.gate(gate, when=when, account=shop.account, method="POST", times=1)

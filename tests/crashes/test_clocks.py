@@ -17,7 +17,7 @@ from tests.processes import sandbox_process
 from tests.shop import open_shop
 
 HOUR = 3600
-POINTS = ("web: provider acted", "web: answered, not settled", "worker: provider working")
+POINTS = ("web: provider acted", "web: outcome received, not settled", "worker: provider working")
 CELLS = (
     list(product(POINTS, FOLLOW_UPS))
     if proof.IS_FULL

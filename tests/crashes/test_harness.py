@@ -30,7 +30,7 @@ def test_another_merchants_event_does_not_trigger_the_crash(stack, stripe, monke
         return send(*args)
 
     monkeypatch.setattr(ClientRequest, "send", send_late)
-    cell = Cell("complete", "worker: leased, not worked on", "nobody")
+    cell = Cell("complete", "worker: leased, not processed", "no retry")
     shop = shop_for(stack, cell)
 
     assert run_cell(stack, shop, cell).outcome == "done"
@@ -41,7 +41,7 @@ def test_another_merchants_event_does_not_trigger_the_crash(stack, stripe, monke
 
 
 def test_no_worker_recovers_a_spending_cell_before_its_follow_up(stack, stripe, monkeypatch):
-    cell = Cell("spending: queued close", "worker: answered, not settled", "event")
+    cell = Cell("spending: queued close", "worker: outcome received, not settled", "event")
     shop = shop_for(stack, cell)
     wait_until_dead = kills.wait_until_dead
 

@@ -100,7 +100,7 @@ class TestKilledWebProcess:
         ("point", "card", "is_charged"),
         [
             ("web: accepted, not sent", VISA, False),
-            ("web: answered, not settled", DECLINED, False),
+            ("web: outcome received, not settled", DECLINED, False),
             ("web: settle not committed", VISA, True),
         ],
     )

@@ -16,9 +16,9 @@ from tests.shop import Shop, open_shop
 POINTS = [
     "web: accept not committed",
     "web: accepted, not sent",
-    "web: answered, not settled",
+    "web: outcome received, not settled",
     "web: settle not committed",
-    "web: settled, not answered",
+    "web: settled, response not sent",
 ]
 
 RETRY_MESSAGES = ["it is being checked.", "still being worked on", "Press the button again."]

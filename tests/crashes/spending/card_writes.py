@@ -64,7 +64,7 @@ class ActivationByWorker(Activation):
     """The request dies between creating the card and activating it."""
 
     def enqueue(self):
-        self.stack.arm("web: settled, not answered", self.shop.id)
+        self.stack.arm("web: settled, response not sent", self.shop.id)
         assert self.send() is None
         wait_until_dead(self.stack, "after creating the card")
 

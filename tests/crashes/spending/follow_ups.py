@@ -17,7 +17,7 @@ IN_FLIGHT = ("submitting", "indeterminate")
 REASON = "Checked in the provider's dashboard"
 
 
-def nobody(scenario):
+def no_retry(scenario):
     """The outcome stays unknown during an outage, and the worker finds it afterwards."""
     age(scenario.stack, scenario.shop)
     if _in_flight(scenario):
@@ -157,7 +157,7 @@ def _outage(scenario):
 
 
 FOLLOW_UPS = {
-    "nobody": nobody,
+    "no retry": no_retry,
     "event": event,
     "same key": same_key,
     "new key": new_key_follow_up,

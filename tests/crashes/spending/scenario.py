@@ -87,7 +87,7 @@ class Scenario:
 
     def leave_for_event(self, kill_web):
         """Have the provider act, so that a webhook is the first to report it."""
-        kill_web("web: answered, not settled")
+        kill_web("web: outcome received, not settled")
 
     def deliver_events(self):
         self.shop.deliver_events()
@@ -102,7 +102,7 @@ class Scenario:
     def is_applied(self):
         """Whether the provider must have acted in the end."""
         cell = self.cell
-        if cell.point not in NEVER_SENT or cell.follow_up not in ("nobody", "staff"):
+        if cell.point not in NEVER_SENT or cell.follow_up not in ("no retry", "staff"):
             return True
         if cell.point in NEVER_ACCEPTED:
             return self.is_started_by_sarvex

@@ -40,7 +40,7 @@ class Row:
         """Return the follow-ups that apply after this crash point."""
         is_open = point in ACTED or point in UNSENT
         applies = {
-            "nobody": True,
+            "no retry": True,
             "same key": "same key" in self.retries,
             "new key": "new key" in self.retries and point.startswith("web"),
             "event": self.has_event and point in ACTED,
