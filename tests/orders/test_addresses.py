@@ -68,7 +68,7 @@ def test_normalizes_codes_and_drops_blanks():
 
 
 @pytest.mark.parametrize(
-    ("typed", "received"),
+    ("entered", "received"),
     [
         ("new york|100011234|U.S.A.", "NY|10001-1234|US"),
         ("NY| 10001 1234|us", "NY|10001-1234|US"),
@@ -86,8 +86,8 @@ def test_normalizes_codes_and_drops_blanks():
         ("Doha|n/a|qatar", "Doha|n/a|QA"),
     ],
 )
-def test_a_store_receives_the_usual_spelling(typed, received):
-    assert "|".join(store_address(address(f"||{typed}")).values()) == received
+def test_a_store_receives_the_usual_spelling(entered, received):
+    assert "|".join(store_address(address(f"||{entered}")).values()) == received
 
 
 @pytest.mark.parametrize(
@@ -114,7 +114,7 @@ def test_a_store_receives_the_usual_spelling(typed, received):
         "1-1 Chiyoda|Tokyo||〒100-0001|JP",
     ],
 )
-def test_accepts_what_people_type(text):
+def test_accepts_common_address_formats(text):
     assert missing_fields(address(text)) == wrong_fields(address(text)) == []
 
 

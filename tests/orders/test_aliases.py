@@ -22,7 +22,7 @@ class TestAliases:
 
         assert wrong == []
 
-    def test_leave_the_new_module_its_name(self):
+    def test_do_not_rename_the_target_module(self):
         module = import_module("orders.actions.refund_order")
 
         assert module.__name__ == module.__spec__.name == "orders.refunds.refund_order"

@@ -13,30 +13,30 @@ NOON = datetime(2026, 12, 1, 12, tzinfo=UTC)
 HOUR = timedelta(hours=1)
 
 
-def ago(*, running: float, wall: float) -> Stopwatch:
+def ago(*, monotonic: float, wall: float) -> Stopwatch:
     """Return a reading that is this many seconds old on the monotonic and wall clocks."""
     now = Stopwatch.now()
-    return Stopwatch(now.monotonic - running, now.wall - wall)
+    return Stopwatch(now.monotonic - monotonic, now.wall - wall)
 
 
 class TestARemoteClock:
     def test_advances_from_the_last_response(self) -> None:
         clock = RemoteClock()
 
-        clock.hear(NOON, asked_at=ago(running=60, wall=60))
+        clock.hear(NOON, asked_at=ago(monotonic=60, wall=60))
 
         now = clock.now()
         assert now is not None
         assert now - NOON >= timedelta(seconds=60)
         assert not clock.is_worth_asking
 
-    @pytest.mark.parametrize(("running", "wall"), [(60, 3660), (60, -300), (60, 360)])
+    @pytest.mark.parametrize(("monotonic", "wall"), [(60, 3660), (60, -300), (60, 360)])
     def test_is_unknown_after_a_local_clock_jumps_or_pauses(
-        self, running: float, wall: float
+        self, monotonic: float, wall: float
     ) -> None:
         clock = RemoteClock()
 
-        clock.hear(NOON, asked_at=ago(running=running, wall=wall))
+        clock.hear(NOON, asked_at=ago(monotonic=monotonic, wall=wall))
 
         assert clock.now() is None
         assert clock.is_worth_asking

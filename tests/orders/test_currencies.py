@@ -162,7 +162,7 @@ class TestAmountValidation:
         assert refusal_for(amount, currency, charge=True) is None
 
     @pytest.mark.parametrize(
-        ("amount", "currency", "refused"),
+        ("amount", "currency", "is_rejected"),
         [
             (1, "usd", False),
             (0, "usd", True),
@@ -175,9 +175,9 @@ class TestAmountValidation:
         ],
     )
     def test_has_no_minimum_charge_for_prices_and_refunds(
-        self, amount: int, currency: str, refused: bool
+        self, amount: int, currency: str, is_rejected: bool
     ) -> None:
-        assert bool(refusal_for(amount, currency)) == refused
+        assert bool(refusal_for(amount, currency)) == is_rejected
 
     def test_error_states_the_valid_amounts(self) -> None:
         assert refusal_for(49, "usd", charge=True) == (

@@ -71,8 +71,8 @@ def row_form(email, action):
     return {"invitation": invitation.id, "action": action, "intent": intent()}
 
 
-def membership(person):
-    return Member.objects.get(user__username=person.username)
+def membership(user):
+    return Member.objects.get(user__username=user.username)
 
 
 def sign_in(name, password=PASSWORD, *, path="/orders/sign-in", client=None):
@@ -98,7 +98,7 @@ def manager(acme):
 
 
 @pytest.fixture
-def stranger():
+def anonymous():
     """A client with an IP address of its own, so that rate limits start at zero."""
     return Client(REMOTE_ADDR=f"2001:db8:{secrets.token_hex(2)}:{secrets.token_hex(2)}::1")
 
@@ -189,13 +189,13 @@ class TestANewMerchant:
         first = merchant_form(id=secrets.token_hex(6))
         support.send(NEW_MERCHANT, first)
 
-        def status(person, merchant_id):
+        def status(user, merchant_id):
             form = {"email": an_email(), "intent": intent()}
-            return person.confirm(f"/admin/orders/merchant/{merchant_id}/invite/", form).status_code
+            return user.confirm(f"/admin/orders/merchant/{merchant_id}/invite/", form).status_code
 
         assert auditor.send(NEW_MERCHANT, merchant_form()).status_code == 403
-        assert [status(person, first["id"]) for person in (auditor, support)] == [403, 200]
-        assert [status(person, acme.id) for person in (support, finance)] == [403, 200]
+        assert [status(user, first["id"]) for user in (auditor, support)] == [403, 200]
+        assert [status(user, acme.id) for user in (support, finance)] == [403, 200]
         member_of(acme, "manager")
         assert status(finance, acme.id) == 422
         path, revoke = f"/admin/orders/merchant/{first['id']}/invitations/", "revoke"
@@ -348,7 +348,7 @@ class TestSigningInByEmail:
         User.objects.filter(username=colleague.username).update(email=email)
         assert username_for(email, is_staff=False) == email
 
-    def test_needs_the_password_and_a_free_address_to_change(self, acme, manager):
+    def test_needs_the_password_and_an_unused_email_to_change(self, acme, manager):
         taken, free = add_email(member_of(acme, "viewer")), an_email()
         for email, password, message in [
             (free, "wrong", "Incorrect password"),
@@ -361,47 +361,47 @@ class TestSigningInByEmail:
 
 class TestAPasswordReset:
     @pytest.mark.parametrize("path", ["/orders/sign-in", "/admin/login/"])
-    def test_ends_sessions_and_the_lockout(self, acme, mails, stranger, path):  # noqa: F811
-        person = staff_of("auditor") if "admin" in path else member_of(acme, "viewer")
-        email = add_email(person)
-        person.see(person.home)
+    def test_ends_sessions_and_the_lockout(self, acme, mails, anonymous, path):  # noqa: F811
+        user = staff_of("auditor") if "admin" in path else member_of(acme, "viewer")
+        email = add_email(user)
+        user.see(user.home)
         for _ in range(5):
             sign_in(email, "wrong", path=path)
 
-        stranger.post(FORGOT, {"email": email.upper()}, HTTP_HOST="localhost")
+        anonymous.post(FORGOT, {"email": email.upper()}, HTTP_HOST="localhost")
         [mail] = received(mails, email)
         link = link_in(mail)
         assert f"https://sarvex.example.com{link}" in mail
-        assert stranger.get(link).status_code == 200
+        assert anonymous.get(link).status_code == 200
         assert_not_stored(link)
 
-        assert stranger.post(link, CHOSEN).url == path
-        assert stranger.post(link, CHOSEN).status_code == 410
-        for client in (stranger, person.client):
-            assert client.get(person.home).status_code == 302
-        assert sign_in(email, path=path).url == person.home
-        entries = MutationAttempt.objects.filter(handler_response__username=person.username)
+        assert anonymous.post(link, CHOSEN).url == path
+        assert anonymous.post(link, CHOSEN).status_code == 410
+        for client in (anonymous, user.client):
+            assert client.get(user.home).status_code == 302
+        assert sign_in(email, path=path).url == user.home
+        entries = MutationAttempt.objects.filter(handler_response__username=user.username)
         assert {"request_password_reset", "reset_password"} < {row.mutation_type for row in entries}
 
-    def test_keeps_the_second_factor(self, manager, mails, stranger):  # noqa: F811
+    def test_keeps_the_second_factor(self, manager, mails, anonymous):  # noqa: F811
         email, thief = add_email(manager), Client()
         TOTPDevice.objects.create(user=membership(manager).user, confirmed=True)
         assert sign_in(email, manager.password, client=thief)["Location"] == "/orders/sign-in/code"
 
-        stranger.post(FORGOT, {"email": email})
-        stranger.post(link_in(*received(mails, email)), CHOSEN)
+        anonymous.post(FORGOT, {"email": email})
+        anonymous.post(link_in(*received(mails, email)), CHOSEN)
 
         assert sign_in(email)["Location"] == "/orders/sign-in/code"
         assert thief.get("/orders/sign-in/code").url == "/orders/sign-in"
 
-    def test_response_is_the_same_for_every_email(self, acme, manager, mails, stranger):  # noqa: F811
+    def test_response_is_the_same_for_every_email(self, acme, manager, mails, anonymous):  # noqa: F811
         removed = member_of(acme, "viewer")
         emails = [add_email(manager), add_email(removed), an_email()]
         manager.do(f"/orders/team/{membership(removed).id}/remove")
         pages = set()
 
         for email in emails:
-            responses = [stranger.post(FORGOT, {"email": email}) for _ in range(4)]
+            responses = [anonymous.post(FORGOT, {"email": email}) for _ in range(4)]
             assert [response.status_code for response in responses] == [200, 200, 200, 429]
             pages.add(responses[0].text.replace(email, ""))
 
@@ -409,10 +409,10 @@ class TestAPasswordReset:
         links = [LINK.findall("".join(received(mails, email))) for email in emails]
         assert [*map(len, links)] == [3, 0, 0]
 
-    def test_is_limited_per_client(self, mails, stranger, monkeypatch):  # noqa: F811
+    def test_is_limited_per_client(self, mails, anonymous, monkeypatch):  # noqa: F811
         monkeypatch.setattr(password_reset, "MAX_PER_IP", 1)
 
-        responses = [stranger.post(FORGOT, {"email": an_email()}) for _ in range(2)]
+        responses = [anonymous.post(FORGOT, {"email": an_email()}) for _ in range(2)]
 
         assert [response.status_code for response in responses] == [200, 429]
 
@@ -426,5 +426,5 @@ class TestAPasswordReset:
         for bad in (token, "", "9" * 30, "٣-a-b", f"{user.pk}-\0-\0", "9999999999-a-b"):
             assert Client().get("/orders/password/reset", {"token": bad}).status_code == 410
 
-    def test_is_not_promised_without_mail(self, stranger):
-        assert "cannot send reset emails" in stranger.post(FORGOT, {"email": an_email()}).text
+    def test_is_not_promised_without_mail(self, anonymous):
+        assert "cannot send reset emails" in anonymous.post(FORGOT, {"email": an_email()}).text

@@ -9,7 +9,7 @@ PLATFORM = {"name": "<b>shopper", "profile_url": "https://platform.example/p", "
 
 
 class TestAgentsPage:
-    def test_saves_settings_and_keeps_what_was_typed_after_an_error(self, acme):
+    def test_saves_settings_and_keeps_the_input_after_an_error(self, acme):
         manager = member_of(acme, "manager")
 
         rejected = manager.do(f"{PAGE}/links", terms="https://acme.example/t", privacy="privacy")

@@ -103,8 +103,8 @@ def test_the_agents_page_counts_assistants_and_lists_providers_that_save(rival):
     shop = open_shop("acme", handlers=("stripe", "shop_pay"))
     manager = member_of(shop, "manager")
     a_connection(rival)
-    gone, *_ = (a_connection(shop, f"{name}@example.com") for name in ("ada", "bob", "cy"))
-    disconnect(gone.id, actor="system:tests", now=timezone.now())
+    disconnected, *_ = (a_connection(shop, f"{name}@example.com") for name in ("ada", "bob", "cy"))
+    disconnect(disconnected.id, actor="system:tests", now=timezone.now())
 
     def facts():
         return dict(re.findall(r"<dt>([^<]+)</dt><dd>(?:<span[^>]*>)?([^<]+)", manager.see(AGENTS)))

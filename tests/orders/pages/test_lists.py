@@ -55,16 +55,16 @@ class TestPagination:
     ) -> None:
         at = timezone.now()
         created = {create_order(acme, created_at=at) for _ in range(2 * PAGE_SIZE + 2)}
-        seen, query, pages = [], "", []
+        listed_ids, query, pages = [], "", []
         while True:
             ids, page = listed(viewer, query)
-            seen += ids
+            listed_ids += ids
             pages.append(ids)
             query = link_query(OLDER.search(page))
             create_order(acme)
             if not query:
                 break
-        assert (len(seen), set(seen)) == (len(created), created)
+        assert (len(listed_ids), set(listed_ids)) == (len(created), created)
         for expected in reversed(pages[:-1]):
             ids, page = listed(viewer, link_query(NEWER.search(page)))
             assert ids == expected

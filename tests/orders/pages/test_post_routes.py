@@ -23,7 +23,7 @@ NEEDS_PASSWORD = """
     orders_webhookendpoint_enable orders_merchant_hosts
     erase-customer
 """
-ONLY_STOPS = """
+ONLY_RESTRICTS = """
     revoke-key revoke-public-key require-mandate suspend-mandate revoke-mandate reject-request
     freeze-card close-card disable-webhook delete-webhook orders_webhookendpoint_disable
     disable-provider sign-out logout
@@ -31,7 +31,7 @@ ONLY_STOPS = """
 """
 NEEDS_NO_SESSION = "sign-in login second-step invitation forgot-password new-password"
 # These grant no access, and move money only between the parties of an existing payment.
-DAILY_WORK = """
+ROUTINE_ACTIONS = """
     capture void refund refund-items cancel-order capture-items assign
     paid-another-way confirm decide ship shipping ship-many shipment receipt
     accept-order-request decline-order-request
@@ -88,10 +88,12 @@ def test_every_post_route_is_classified():
         route.name for route in post_routes() if not READ_ONLY_ADMIN_PAGE.fullmatch(route.name)
     }
 
-    assert names == set(f"{NEEDS_PASSWORD} {ONLY_STOPS} {NEEDS_NO_SESSION} {DAILY_WORK}".split())
+    assert names == set(
+        f"{NEEDS_PASSWORD} {ONLY_RESTRICTS} {NEEDS_NO_SESSION} {ROUTINE_ACTIONS}".split()
+    )
 
 
 def test_action_forms_require_the_password_as_classified():
     for route in post_routes():
-        if step := getattr(unwrap(route.callback), "step", None):
-            assert step.needs_password == (route.name in NEEDS_PASSWORD.split()), route.name
+        if action_form := getattr(unwrap(route.callback), "step", None):
+            assert action_form.needs_password == (route.name in NEEDS_PASSWORD.split()), route.name

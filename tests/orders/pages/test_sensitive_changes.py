@@ -40,19 +40,19 @@ class Team:
 
     def change(self, path, notice, *, by=None, repeats=2, **fields):
         """Check that a form does nothing without the password, and mails once with it."""
-        person, form = by or self.manager, {"intent": intent(), **fields}
+        user, form = by or self.manager, {"intent": intent(), **fields}
         entries = MutationAttempt.objects.filter(merchant_id=self.shop.id)
         before, earlier = entries.count(), [mail.id for mail in self.notices.all()]
         notices = self.notices.exclude(id__in=earlier)
 
-        page = person.send(path, form).text
+        page = user.send(path, form).text
         assert (entries.count(), notices.count()) == (before, 0), path
         assert f'name="{PASSWORD_FIELD}"' in page, path
 
         for _ in range(repeats):
-            person.confirm(path, form)
+            user.confirm(path, form)
         assert sorted(mail.recipient for mail in notices) == self.emails, path
-        assert notices[0].text.startswith(person.username)
+        assert notices[0].text.startswith(user.username)
         assert notice in notices[0].text
         assert not re.search(f"sk_test|whsec_|token|svx_\\w{{30}}|{PASSWORD}", notices[0].text)
 
@@ -120,11 +120,11 @@ class TestEachChange:
             "enabled",
             by=staff_of("finance"),
         )
-        for verb in ("created", "changed"):
+        for action in ("created", "changed"):
             fields = {"agent": "default", "format_name": "acp", "url": url, "secret": intent()}
             team.change(
                 f"{base}/platform",
-                verb,
+                action,
                 **{f"platform-{name}": value for name, value in fields.items()},
             )
 
@@ -156,14 +156,14 @@ class TestEachChange:
         mandate = new_mandate(acme, max_total=10000)
         path = f"/orders/spending/mandates/{mandate}/change"
 
-        def shown():
+        def snapshot():
             return team.manager.form(path)["seen"]
 
-        outdated = shown()
+        outdated = snapshot()
         team.change_without_password(path, seen=outdated, max_total="50")
         team.manager.send(path, {"intent": intent(), "seen": outdated, "max_total": "90"})
         assert read_mandate(acme, mandate)["max_total"] == 5000
-        team.change(path, "raised limits", seen=shown(), max_total="90")
+        team.change(path, "raised limits", seen=snapshot(), max_total="90")
 
     def test_of_beneficiaries(self, team, acme):
         base = "/orders/spending/beneficiaries"
@@ -217,9 +217,9 @@ class TestSilencingAManager:
 
 class TestAWrongPassword:
     def test_keeps_the_input_and_is_not_repeated(self, team, caplog):
-        typed = {"description": "typed-name", "agent": "default", "currency": "usd"}
+        fields = {"description": "typed-name", "agent": "default", "currency": "usd"}
         form = team.manager.opens(
-            "/orders/spending/mandates/create", **typed, current_password="wrong-guess"
+            "/orders/spending/mandates/create", **fields, current_password="wrong-guess"
         )
 
         page = form.send().text

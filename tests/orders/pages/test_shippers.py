@@ -1,4 +1,4 @@
-"""A shipper fulfils orders, and can neither give money back nor change settings."""
+"""A shipper fulfils orders, and can neither refund nor change settings."""
 
 from io import StringIO
 

@@ -9,7 +9,12 @@ from audit.snapshot import one_moment
 from orders.base.inline import planned_for_a_page
 from tests.people import member_of, staff_of
 
-SHOWN = ("orders_order", "orders_operation", "orders_checkoutsession", "orders_webhookendpoint")
+DISPLAYED_TABLES = (
+    "orders_order",
+    "orders_operation",
+    "orders_checkoutsession",
+    "orders_webhookendpoint",
+)
 
 
 def test_a_page_reads_everything_in_one_repeatable_read_transaction(acme):
@@ -24,16 +29,18 @@ def test_a_page_reads_everything_in_one_repeatable_read_transaction(acme):
         "/admin/orders/operation/",
         "/admin/purchases/{order}/",
     ]:
-        person = staff if path.startswith("/admin/") else manager
-        client, url = person.client, path.format(order=order_id)
+        user = staff if path.startswith("/admin/") else manager
+        client, url = user.client, path.format(order=order_id)
 
         with CaptureQueriesContext(connection) as captured:
             assert client.get(url).status_code == 200
 
         queries = [query["sql"] for query in captured]
-        [begin] = [place for place, sql in enumerate(queries) if "REPEATABLE READ" in sql]
+        [begin] = [index for index, sql in enumerate(queries) if "REPEATABLE READ" in sql]
         outside = queries[:begin] + queries[queries.index("COMMIT", begin) :]
-        assert [sql for sql in outside if any(table in sql for table in SHOWN)] == [], path
+        assert [sql for sql in outside if any(table in sql for table in DISPLAYED_TABLES)] == [], (
+            path
+        )
 
 
 def test_planner_settings_end_with_their_block():

@@ -122,15 +122,15 @@ class TestAnOrderThatIsBeingRefunded:
     ) -> None:
         """This also applies to a form that was opened before the refund."""
         order_id = acme.bought("pm_card_pendingRefund")
-        person, path = member_of(acme, "manager"), f"/orders/{order_id}/ship"
-        stale_form = person.opens(path, carrier="DHL")
+        user, path = member_of(acme, "manager"), f"/orders/{order_id}/ship"
+        stale_form = user.opens(path, carrier="DHL")
         assert acme.order_action(order_id, "refund").status == 202
 
         response = stale_form.send()
 
         assert "Do not ship: a full refund is in progress." in response.text
         assert acme.order(order_id)["status"] == "confirmed"
-        assert "The order is shipped." in person.do(path, despite_refund="on")
+        assert "The order is shipped." in user.do(path, despite_refund="on")
 
 
 class TestPendingRefund:

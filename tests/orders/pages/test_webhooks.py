@@ -118,14 +118,14 @@ class TestAnEndpoint:
             while publish_events():
                 pass
         for filters, number in (("", 85), ("only=undelivered", 55)):
-            seen: list[str] = []
+            delivery_ids: list[str] = []
             query: str | None = filters
             while query is not None:
                 page = manager.get(f"/orders/webhooks/{endpoint.id}?{query}").text
-                seen += re.findall(r"/orders/webhooks/(wd_\w+)", page)
+                delivery_ids += re.findall(r"/orders/webhooks/(wd_\w+)", page)
                 older = re.search(r'rel="next" href="\?([^"]+)"', page)
                 query = older[1].replace("&amp;", "&") if older else None
-            assert (len(seen), len(set(seen))) == (number, number)
+            assert (len(delivery_ids), len(set(delivery_ids))) == (number, number)
 
     def test_resends_one_event(self, acme: Shop, manager: Client) -> None:
         with receiver() as shop:
@@ -165,10 +165,10 @@ class TestAnEndpoint:
                 (local + timedelta(minutes=minutes)).strftime("%Y-%m-%dT%H:%M")
                 for minutes in (2, -2)
             )
-            person = member_of(acme, "manager")
+            user = member_of(acme, "manager")
             count = {"says": "Count the events"}
-            empty_preview = person.do(f"/orders/webhooks{path}", since=later, **count)
-            form = person.opens(f"/orders/webhooks{path}", since=earlier, **count)
+            empty_preview = user.do(f"/orders/webhooks{path}", since=later, **count)
+            form = user.opens(f"/orders/webhooks{path}", since=earlier, **count)
             preview = form.send().text
             form.fields["says"] = f"Resend all since {earlier.replace('T', ' ')}"
             response = form.send().text
@@ -198,10 +198,10 @@ class TestRotating:
             [old] = endpoint.secrets_at(timezone.now())
             path = f"/{endpoint.id}/secret"
             form = {"replaces": filled_in(manager.get(f"/orders/webhooks{path}").text)["replaces"]}
-            new, again = (secret_in(post(manager, path, **form)) for _ in range(2))
+            new, replayed = (secret_in(post(manager, path, **form)) for _ in range(2))
             post(manager, f"/{endpoint.id}/test")
 
-        assert new == again != old
+        assert new == replayed != old
         for secret in (old, new):
             Webhook(secret).verify(shop.received[0].body, shop.received[0].headers)
         assert "valid until" in manager.get(f"/orders/webhooks/{endpoint.id}").text

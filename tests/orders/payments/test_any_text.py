@@ -1,4 +1,4 @@
-"""Optional data never costs a charge its order."""
+"""Unusual optional data never stops a charge from creating its order."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ class TestUnicode:
         for query in ("Zoe¨ Martin", "zoe martin"):
             assert [order["buyer"]["name"] for order in acme.orders(q=query)] == ["Zoe¨ Martin"]
 
-    def test_a_shrug_can_be_bought(self, acme):
+    def test_an_item_named_with_an_emoticon_can_be_bought(self, acme):
         order_id = acme.bought(line_items=[{**TEE, "name": r"¯\_(ツ)_/¯"}])
 
         assert [order["order_id"] for order in acme.orders(q=r"¯\_(ツ)_/¯")] == [order_id]
@@ -124,7 +124,7 @@ class TestOptionalData:
             {"response": None, "message": None, "trace_reference": 5},
         ],
     )
-    def test_malformed_provider_extras_do_not_fail_a_settle(self, acme, monkeypatch, extras):
+    def test_malformed_provider_extras_do_not_fail_settlement(self, acme, monkeypatch, extras):
         send = StripeHandler.charge
         monkeypatch.setattr(StripeHandler, "charge", lambda *args: replace(send(*args), **extras))
 
@@ -149,7 +149,7 @@ class TestOptionalData:
 
 
 def write_an_empty_term(checkout):
-    """Fail a settle as a release did, which wrote search terms in it."""
+    """Fail like an earlier release, which wrote search terms during settlement."""
     with connection.cursor() as cursor:
         cursor.execute("SELECT $$''$$::tsvector")
 

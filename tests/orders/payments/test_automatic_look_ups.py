@@ -29,13 +29,13 @@ class TestAnOperationOfUnknownOutcome:
         held = acme.complete(checkout, new_key())
         acme.let_time_pass(60)
 
-        looked_at = dict(
+        statuses = dict(
             look_up.look_up_what_is_due(actor="system:test", at_most=timedelta(hours=1))
         )
 
         [operation] = acme.operations()
         assert held.json()["code"] == "checkout_in_progress"
-        assert looked_at[operation["id"]] == "failed"
+        assert statuses[operation["id"]] == "failed"
         assert acme.complete(checkout, new_key()).status == 200
 
 

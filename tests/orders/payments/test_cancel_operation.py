@@ -1,4 +1,4 @@
-"""Canceling an operation that waits for a worker."""
+"""Cancelling an operation that waits for a worker."""
 
 from __future__ import annotations
 

@@ -73,7 +73,7 @@ def test_an_empty_look_up_does_not_release_a_key_that_another_request_used(error
 
 
 class TestAnEmptyLookUp:
-    def doubt(self, operation_type, *, our_age, providers_age):
+    def inconclusive_reason(self, operation_type, *, our_age, providers_age):
         sent_at = timezone.now()
         operation = Operation(type=operation_type, handler="stripe", provider_sent_at=sent_at)
         return absences._inconclusive_reason(
@@ -85,10 +85,16 @@ class TestAnEmptyLookUp:
 
     @pytest.mark.parametrize(("our_age", "providers_age"), [(3600, 59), (59, 3600)])
     def test_proves_nothing_until_both_clocks_have_waited(self, our_age, providers_age):
-        assert self.doubt("refund", our_age=our_age, providers_age=providers_age) == "not_seen_yet"
+        assert (
+            self.inconclusive_reason("refund", our_age=our_age, providers_age=providers_age)
+            == "not_seen_yet"
+        )
 
     @pytest.mark.parametrize("operation_type", ["charge", "payout"])
     def test_proves_nothing_in_another_account(self, monkeypatch, operation_type):
         monkeypatch.setattr(absences, "doubt_of_account", lambda *_: "other_account")
 
-        assert self.doubt(operation_type, our_age=60, providers_age=60) == "other_account"
+        assert (
+            self.inconclusive_reason(operation_type, our_age=60, providers_age=60)
+            == "other_account"
+        )

@@ -44,7 +44,7 @@ class Challenge:
     def end_in(self, tab):
         return tab.go(f"{tab.link}/end-authentication", "POST", f"operation={self.id}")
 
-    def answer_at_adyen(self):
+    def authenticate_at_adyen(self):
         return answer_challenge(Client().get(self.operation["next_action"]["url"])["Location"])
 
     def state(self):
@@ -104,7 +104,7 @@ class TestEnding:
         assert (challenge.retry().status, challenge.state()) == (402, RELEASED)
 
     def test_is_recorded_once(self, acme, challenge):
-        assert {reply.status for reply in at_once(*[challenge.end] * 4)} <= {200, 202}
+        assert {response.status for response in at_once(*[challenge.end] * 4)} <= {200, 202}
 
         entries = MutationAttempt.objects.filter(mutation_type="end_authentication")
         assert entries.filter(merchant_id=acme.id).count() == 1
@@ -116,7 +116,7 @@ class TestEnding:
         assert "Cancel this payment" not in challenge.tab().text
 
     def test_at_adyen_waits_for_the_webhook_and_ignores_a_late_return(self, at_adyen):
-        shop, tab, return_url = at_adyen.shop, at_adyen.tab(), at_adyen.answer_at_adyen()
+        shop, tab, return_url = at_adyen.shop, at_adyen.tab(), at_adyen.authenticate_at_adyen()
 
         assert "Cancelling your payment" in at_adyen.end_in(tab)
         Client().get(return_url)
@@ -128,7 +128,7 @@ class TestEnding:
 
     def test_at_adyen_is_refused_once_the_result_was_sent(self, at_adyen):
         at_adyen.shop.provider().fault("drop_after", path=DETAILS)
-        Client().get(at_adyen.answer_at_adyen())
+        Client().get(at_adyen.authenticate_at_adyen())
 
         assert (at_adyen.end().status, at_adyen.state()) == (409, HELD)
         at_adyen.shop.deliver_events()
@@ -208,7 +208,7 @@ class TestTheMerchant:
         assert "declined" not in page.lower()
         assert challenge.state() == RELEASED
 
-    def test_staff_are_told_that_the_buyer_paid_first(self, stripe, challenge):
+    def test_staff_see_that_the_buyer_paid_first(self, stripe, challenge):
         stripe.authenticate(challenge.intent)
 
         page = staff_of("support").do(f"/admin/orders/operation/{challenge.id}/end-authentication/")

@@ -35,7 +35,7 @@ from tests.threads import Threads, at_once
 
 pytestmark = pytest.mark.slow
 
-WAITS_FOR_US = """
+HAS_WAITER_SQL = """
 SELECT EXISTS (SELECT FROM pg_locks WHERE NOT granted AND transactionid = pg_current_xact_id()::xid)
 """
 
@@ -71,7 +71,7 @@ def operation_in(rows):
     return next(row for row in rows if isinstance(row, Operation))
 
 
-def order_id_thief(shop):
+def order_id_collision(shop):
     """Return a change that gives the planned order id to another order."""
     order, checkout = Order.objects.get(id=shop.bought()), shop.checkout()
 
@@ -83,9 +83,9 @@ def order_id_thief(shop):
     return take
 
 
-def is_waited_for():
+def has_waiter():
     with connection.cursor() as cursor:
-        cursor.execute(WAITS_FOR_US)
+        cursor.execute(HAS_WAITER_SQL)
         return cursor.fetchone()[0]
 
 
@@ -115,7 +115,7 @@ def test_both_paths_store_the_same_key(acme, race):
     ],
     ids=["other items", "same items", "limit", "new card"],
 )
-def test_a_budgets_purchase_notices_what_happens_after_its_read(acme, race, change, code):
+def test_a_purchase_from_a_budget_detects_changes_after_its_read(acme, race, change, code):
     assistant = Assistant.of(stocked(acme))
     assistant.grant()
     results = race(accept, lambda _: change(assistant))
@@ -126,7 +126,7 @@ def test_a_budgets_purchase_notices_what_happens_after_its_read(acme, race, chan
 
 
 class TestAccept:
-    def test_notices_a_change_that_leaves_the_status_as_it_was(self, acme, race):
+    def test_notices_a_change_that_keeps_the_status(self, acme, race):
         checkout = acme.checkout()
         rows = CheckoutSession.objects.filter(id=checkout)
         race(accept, lambda _: rows.update(expires_at=F("created_at")))
@@ -179,7 +179,7 @@ class TestAccept:
         assert charges(acme) == 0
 
     def test_picks_another_order_id_if_the_planned_one_is_taken(self, acme, race):
-        results = race(accept, order_id_thief(acme))
+        results = race(accept, order_id_collision(acme))
 
         assert acme.complete(acme.checkout(), "buy").status == 200
         assert (results, len(acme.orders())) == (["lost"], 3)
@@ -215,7 +215,7 @@ class TestAccept:
             with transaction.atomic():
                 checkout = rows.select_for_update(no_key=True).get()
                 response = threads.submit(acme.complete, checkout.id, "buy")
-                eventually(is_waited_for)
+                eventually(has_waiter)
                 rows.update(status="canceled")
 
             assert response.result().json()["code"] == "checkout_canceled"
@@ -260,7 +260,7 @@ class TestSettle:
 
     @pytest.mark.fast
     def test_never_ends_a_charge_without_its_order(self, acme, race):
-        race(settle, order_id_thief(acme))
+        race(settle, order_id_collision(acme))
 
         response = acme.complete(acme.checkout(), "buy")
 
@@ -329,7 +329,7 @@ class TestCartUnderMandate:
             ("hold", "out_of_stock"),
         ],
     )
-    def test_sees_what_the_holder_of_a_lock_committed(self, acme, mugs, change, code):
+    def test_sees_changes_committed_by_the_lock_holder(self, acme, mugs, change, code):
         mandate, cart, other = new_mandate(acme, max_total=5999), open_cart(acme), open_cart(acme)
         acme.bought()  # so that the provider's time is known, and the first attempt is guarded
         rows = Mandate.objects.filter(id=mandate)
@@ -339,7 +339,7 @@ class TestCartUnderMandate:
             with transaction.atomic():
                 locked.select_for_update(no_key=True).get()
                 response = threads.submit(acme.complete, cart, "buy", mandate=mandate)
-                eventually(is_waited_for)
+                eventually(has_waiter)
                 if change == "revoke":
                     rows.update(status="revoked")
                 elif change == "hold":
@@ -354,7 +354,7 @@ class TestCartUnderMandate:
             assert (response.result().json()["code"], charges(acme)) == (code, 1)
 
     @pytest.mark.fast
-    def test_settles_beside_a_change_of_stock(self, acme, race):
+    def test_settles_during_a_stock_change(self, acme, race):
         products = Product.objects.filter(merchant=acme.id)
         results = race(settle, lambda _: products.update(stock=2))
 
@@ -380,7 +380,7 @@ class TestCartUnderMandate:
             with transaction.atomic():
                 Product.objects.select_for_update(no_key=True).get(id=mugs.id)
                 submitted = threads.submit(submit.submit_accepted, queued["id"])
-                eventually(is_waited_for)
+                eventually(has_waiter)
                 assert holds.select_for_update(skip_locked=True).exists()
 
             assert submitted.result()
@@ -397,15 +397,17 @@ class TestCartUnderMandate:
 
 
 @pytest.mark.fast
-@pytest.mark.parametrize("verb", ["charge", "refund"])
+@pytest.mark.parametrize("operation_type", ["charge", "refund"])
 def test_a_queued_operation_whose_commit_was_not_acknowledged_is_left_to_the_worker(
-    acme, stripe, monkeypatch, verb
+    acme, stripe, monkeypatch, operation_type
 ):
-    later = {"Prefer": "respond-async"}
-    if verb == "charge":
-        request = partial(acme.complete, acme.checkout(), "key", headers=later)
+    async_headers = {"Prefer": "respond-async"}
+    if operation_type == "charge":
+        request = partial(acme.complete, acme.checkout(), "key", headers=async_headers)
     else:
-        request = partial(acme.order_action, acme.bought(), "refund", key="key", headers=later)
+        request = partial(
+            acme.order_action, acme.bought(), "refund", key="key", headers=async_headers
+        )
     requests_before = len(stripe.requests(account=acme.account))
 
     def lose_response_while_a_worker_begins(**fields):

@@ -1,4 +1,4 @@
-"""How the payment flow honours what a handler declares, tried on variants of Stripe's."""
+"""The payment flow honours a handler's capabilities. Tested with Stripe handler subclasses."""
 
 import json
 from dataclasses import replace
@@ -187,7 +187,7 @@ class FailedCapture(StripeHandler):
         return replace(payment, status="authorized", captured_amount=0, capture_failed=True)
 
 
-def test_a_failed_capture_is_announced_once_and_stops_shipping(acme, use):
+def test_a_failed_capture_emits_one_event_and_stops_shipping(acme, use):
     order = acme.bought()
     use(FailedCapture)
 

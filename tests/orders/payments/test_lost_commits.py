@@ -20,7 +20,7 @@ Send = Callable[[Shop, str], Reply]
 
 
 @pytest.fixture(scope="module")
-def wired(
+def proxied_server(
     database: str, stripe_url: str, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[tuple[str, Wire]]:
     """Run a web server that reaches its database through a fault-injecting proxy."""
@@ -35,50 +35,52 @@ def wired(
 
 
 def create(shop: Shop) -> Send:
-    return lambda at, key: at.call("POST", "/checkout", BASKET, role="merchant", key=key)
+    return lambda client, key: client.call("POST", "/checkout", BASKET, role="merchant", key=key)
 
 
 def cancel(shop: Shop) -> Send:
     path = f"/checkout/{shop.checkout()}/cancel"
-    return lambda at, key: at.call("POST", path, role="merchant", key=key)
+    return lambda client, key: client.call("POST", path, role="merchant", key=key)
 
 
 def confirm(shop: Shop) -> Send:
     order_id = shop.bought()
-    return lambda at, key: at.order_action(order_id, "confirm", key=key)
+    return lambda client, key: client.order_action(order_id, "confirm", key=key)
 
 
 def ship(shop: Shop) -> Send:
     order_id = shop.bought()
     assert shop.order_action(order_id, "confirm").status == 200
-    return lambda at, key: at.order_action(order_id, "ship", key=key)
+    return lambda client, key: client.order_action(order_id, "ship", key=key)
 
 
-@pytest.mark.parametrize("verb", [create, cancel, confirm, ship])
+@pytest.mark.parametrize("action", [create, cancel, confirm, ship])
 class TestUnacknowledgedCommit:
     def test_is_reported_as_unknown_and_has_one_effect(
-        self, wired: tuple[str, Wire], verb: Callable[[Shop], Send]
+        self, proxied_server: tuple[str, Wire], action: Callable[[Shop], Send]
     ) -> None:
-        (url, wire), key = wired, new_key()
+        (url, wire), key = proxied_server, new_key()
         shop = open_shop("byhand", confirm="manual").at(url)
-        send = verb(shop)
+        send = action(shop)
 
         # Creating reads the key first, outside the statement that commits.
-        wire.cut_after_the_commit_of(TEE["name"] if verb is create else key)
-        lost, again = send(shop, key), send(shop, key)
+        wire.cut_after_the_commit_of(TEE["name"] if action is create else key)
+        lost, retry = send(shop, key), send(shop, key)
 
         detail = problem(lost, "service_unavailable")["detail"]
         assert "not known" in detail
         assert "same Idempotency-Key" in detail
-        assert (again.status // 100, again.replayed) == (2, True)
+        assert (retry.status // 100, retry.replayed) == (2, True)
         assert len(shop.mutations(idempotency_key=key)) == 1
 
 
 class TestAGuardedStatement:
-    # Of a purchase's statements only accept has the token, and only settle this actor.
+    # Only the accept statement contains the token, and only the settle statement this actor.
     @pytest.mark.parametrize("marker", ["pm_card_visa", "system:auto-confirm"])
-    def test_whose_response_is_lost_still_gives_one_charge_and_one_order(self, wired, acme, marker):
-        url, wire = wired
+    def test_whose_response_is_lost_still_gives_one_charge_and_one_order(
+        self, proxied_server, acme, marker
+    ):
+        url, wire = proxied_server
         shop, checkout = acme.at(url), acme.checkout()
 
         wire.cut_after_the_commit_of(marker)
@@ -88,8 +90,10 @@ class TestAGuardedStatement:
         assert (first.status, first.replayed, retry.content) == (200, False, first.content)
         assert (acme.provider().summary().charges, len(acme.orders())) == (1, 1)
 
-    def test_that_accepts_after_the_client_has_left_is_not_accepted_twice(self, wired, acme):
-        url, wire = wired
+    def test_that_accepts_after_the_client_has_left_is_not_accepted_twice(
+        self, proxied_server, acme
+    ):
+        url, wire = proxied_server
         shop, checkout = acme.at(url), acme.checkout()
 
         wire.cut_before_delivering("pm_card_visa")
@@ -107,9 +111,9 @@ class TestAGuardedStatement:
         ("marker", "first_status"), [("pm_card_visa", 503), ("system:auto-confirm", 200)]
     )
     def test_that_arrives_after_the_purchase_changes_nothing(
-        self, wired, acme, marker, first_status
+        self, proxied_server, acme, marker, first_status
     ):
-        url, wire = wired
+        url, wire = proxied_server
         shop, checkout = acme.at(url), acme.checkout()
 
         wire.cut_before_delivering(marker)

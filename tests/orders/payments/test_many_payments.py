@@ -121,8 +121,8 @@ class TestManyPaymentsPerMerchantOrder:
             stripe.waiting_at(gate, at_least=1)
             call_command("set_merchant", shop.id, "--order-payments=one", stdout=StringIO())
 
-            def settle_after_query(execute: Any, sql: str, *rest: Any) -> Any:
-                result = execute(sql, *rest)
+            def settle_after_query(execute: Any, sql: str, *args: Any) -> Any:
+                result = execute(sql, *args)
                 if connection.in_atomic_block and "merchant_order_id" in sql and not first.done():
                     stripe.open_gate(gate)
                     first.result(PATIENCE)

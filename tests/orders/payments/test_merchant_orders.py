@@ -102,7 +102,7 @@ def authorised(shop: Shop, stripe: SandboxControl) -> None:
     paid(shop, capture="manual")
 
 
-Before = Callable[[Shop, SandboxControl], None]
+Arrange = Callable[[Shop, SandboxControl], None]
 
 
 class TestMerchantOrder:
@@ -136,7 +136,7 @@ class TestMerchantOrder:
         assert stripe.summary(acme.account).charges == 1
 
     @pytest.mark.parametrize(
-        "before",
+        "arrange",
         [
             refunded,
             refunded_after_shipping,
@@ -149,9 +149,9 @@ class TestMerchantOrder:
         ],
     )
     def test_can_be_paid_again_if_no_funds_remain(
-        self, acme: Shop, stripe: SandboxControl, before: Before
+        self, acme: Shop, stripe: SandboxControl, arrange: Arrange
     ) -> None:
-        before(acme, stripe)
+        arrange(acme, stripe)
 
         assert pay(acme).status == 200
         assert pay(acme).status == 409
@@ -159,7 +159,7 @@ class TestMerchantOrder:
 
     @pytest.mark.fast
     @pytest.mark.parametrize(
-        "before",
+        "arrange",
         [
             authorised,
             refunded_in_part,
@@ -169,9 +169,9 @@ class TestMerchantOrder:
         ],
     )
     def test_cannot_be_paid_again_while_funds_may_remain(
-        self, acme: Shop, stripe: SandboxControl, before: Before
+        self, acme: Shop, stripe: SandboxControl, arrange: Arrange
     ) -> None:
-        before(acme, stripe)
+        arrange(acme, stripe)
 
         assert pay(acme).json()["code"] == "merchant_order_already_paid"
         assert stripe.summary(acme.account).charges == 1
@@ -180,12 +180,12 @@ class TestMerchantOrder:
         stripe.fault("drop_after", account=acme.account, method="POST")
         unknown = pay(acme)
 
-        meanwhile = problem(pay(acme), "checkout_in_progress")
+        conflict = problem(pay(acme), "checkout_in_progress")
         acme.post_events(stripe, "payment_intent.succeeded")
 
         assert unknown.status == 202
-        assert meanwhile["retryable"]
-        assert meanwhile["operation"]["id"] == unknown.json()["id"]
+        assert conflict["retryable"]
+        assert conflict["operation"]["id"] == unknown.json()["id"]
         assert pay(acme).json()["code"] == "merchant_order_already_paid"
         assert stripe.summary(acme.account).charges == 1
 

@@ -59,20 +59,20 @@ class TestResponseAboutAnotherOperation:
         assert unknown_reason(acme.complete(checkout, key)) == "other_payment"
         assert acme.complete(checkout, key).status == 200
 
-    @pytest.mark.parametrize("verb", ["capture", "void"])
+    @pytest.mark.parametrize("action", ["capture", "void"])
     def test_does_not_settle_an_operation_on_the_payment(
-        self, acme: Shop, stripe: SandboxControl, verb: str
+        self, acme: Shop, stripe: SandboxControl, action: str
     ) -> None:
         order, key, other_payment = (
             acme.bought(capture="manual"),
             new_key(),
             self.other_payment(acme, stripe),
         )
-        other_payment["status"] = "succeeded" if verb == "capture" else "canceled"
+        other_payment["status"] = "succeeded" if action == "capture" else "canceled"
         self.respond_with(acme, stripe, other_payment, method="POST", status=200)
 
-        assert acme.order_action(order, verb, {}, key=key).status == 202
-        assert acme.order_action(order, verb, {}, key=key).status == 200
+        assert acme.order_action(order, action, {}, key=key).status == 202
+        assert acme.order_action(order, action, {}, key=key).status == 200
 
     def test_does_not_settle_a_refund(self, acme: Shop, stripe: SandboxControl) -> None:
         first, second = acme.bought(), acme.bought()

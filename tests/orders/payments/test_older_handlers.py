@@ -1,4 +1,4 @@
-"""A handler written before partial captures and `waiting_for` keeps its meaning."""
+"""A handler written before partial captures and `waiting_for` still works."""
 
 from dataclasses import replace
 

@@ -43,33 +43,32 @@ def declined_purchase(shop: Shop) -> Send:
     return partial(shop.complete, shop.checkout(), "buy", "pm_card_chargeDeclined")
 
 
-def purchase_without_an_answer(shop: Shop) -> Send:
-    """Buy, and lose the provider's response."""
+def purchase_with_a_lost_response(shop: Shop) -> Send:
     return partial(shop.complete, shop.checkout(), "buy", "pm_sandbox_drop_after")
 
 
 def purchase_that_is_looked_up(shop: Shop) -> Send:
     """Retry after a lost response."""
-    again = purchase_without_an_answer(shop)
-    assert again().status == 202
-    return again
+    send = purchase_with_a_lost_response(shop)
+    assert send().status == 202
+    return send
 
 
 def purchase_that_is_tried_again(shop: Shop) -> Send:
     """Retry after a look-up has proven that the provider received nothing."""
-    again = partial(shop.complete, shop.checkout(), "buy", "pm_sandbox_drop_before")
-    assert again().status == 202
+    send = partial(shop.complete, shop.checkout(), "buy", "pm_sandbox_drop_before")
+    assert send().status == 202
     shop.let_time_pass(120)
-    assert again().status == 202
+    assert send().status == 202
     shop.let_time_pass(120)
-    return again
+    return send
 
 
 def repeated_purchase(shop: Shop) -> Send:
     """Retry a completed purchase."""
-    again = purchase(shop)
-    assert again().status == 200
-    return again
+    send = purchase(shop)
+    assert send().status == 200
+    return send
 
 
 def second_purchase_of_a_checkout(shop: Shop) -> Send:
@@ -86,9 +85,9 @@ def accepted_purchase(shop: Shop) -> Send:
 
 def accepted_purchase_after_it_was_sent(shop: Shop) -> Send:
     """Retry an asynchronous purchase that a worker has since sent."""
-    again = accepted_purchase(shop)
-    submit.submit_accepted(again().json()["id"])
-    return again
+    send = accepted_purchase(shop)
+    submit.submit_accepted(send().json()["id"])
+    return send
 
 
 def cancelled_checkout(shop: Shop) -> Send:
@@ -104,23 +103,23 @@ def refund_beyond_the_payment(shop: Shop) -> Send:
     return partial(shop.order_action, shop.bought(), "refund", {"amount": 3501}, key="verb")
 
 
-def verb(name: str, **checkout: str) -> Callable[[Shop], Send]:
+def action_case(name: str, **checkout: str) -> Callable[[Shop], Send]:
     """Return a case that runs the named action on a new order."""
 
-    def ready(shop: Shop) -> Send:
+    def prepare(shop: Shop) -> Send:
         return partial(shop.order_action, shop.bought(**checkout), name, key="verb")
 
-    return ready
+    return prepare
 
 
 CASES: dict[str, Callable[[Shop], Send]] = {
     **{
-        ready.__name__: ready
-        for ready in (
+        prepare.__name__: prepare
+        for prepare in (
             purchase,
             purchase_with_everything,
             declined_purchase,
-            purchase_without_an_answer,
+            purchase_with_a_lost_response,
             purchase_that_is_looked_up,
             purchase_that_is_tried_again,
             repeated_purchase,
@@ -132,10 +131,10 @@ CASES: dict[str, Callable[[Shop], Send]] = {
             refund_beyond_the_payment,
         )
     },
-    "refund": verb("refund"),
-    "shipping": verb("ship"),
-    "capture": verb("capture", capture="manual"),
-    "void": verb("void", capture="manual"),
+    "refund": action_case("refund"),
+    "shipping": action_case("ship"),
+    "capture": action_case("capture", capture="manual"),
+    "void": action_case("void", capture="manual"),
 }
 
 

@@ -25,7 +25,7 @@ pytestmark = pytest.mark.slow
 
 class TestReplacedSecretKey:
     @pytest.mark.fast
-    def test_is_not_used_for_a_charge_that_began_with_the_former_one(
+    def test_is_not_used_for_a_charge_that_began_with_the_previous_key(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         former, checkout, key = acme.account, acme.checkout(), new_key()
@@ -38,9 +38,9 @@ class TestReplacedSecretKey:
 
         with monkeypatch.context() as replacing:
             replacing.setattr(accept, "submit", submit_with_new_key)
-            refused = acme.complete(checkout, key)
+            response = acme.complete(checkout, key)
 
-        assert problem(refused, "payment_handler_unavailable")
+        assert problem(response, "payment_handler_unavailable")
         assert stripe.summary(former).charges == 0
         assert acme.complete(checkout, key).status == 200
         assert stripe.summary(f"{former}_new").charges == 1
@@ -95,7 +95,7 @@ class TestARetryThatTheProviderHasNoRecordOf:
     @pytest.mark.parametrize(
         ("has_waited", "result"), [(False, Result.UNKNOWN), (True, Result.DECLINED)]
     )
-    def test_is_declined_for_a_replayed_error_only_after_waiting_it_out(
+    def test_is_declined_for_a_replayed_error_only_after_the_waiting_period(
         self, monkeypatch, has_waited, result
     ):
         monkeypatch.setattr(submit.absences, "has_waited_out_error", lambda _: has_waited)

@@ -1,4 +1,4 @@
-"""Recovery events of uneventful payments are cleared in batches, and no others are."""
+"""Recovery events are cleared in batches, but only for payments that finished normally."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from tests.shop import new_key
 pytestmark = pytest.mark.slow
 
 
-def waiting(shop):
+def pending_events(shop):
     return OutboxEvent.objects.filter(merchant=shop.id, topic=ORDER_INTENT, delivered_at=None)
 
 
@@ -26,12 +26,12 @@ def test_clears_finished_purchases_together_once_due(acme, django_assert_max_num
     acme.bought()
     acme.complete(acme.checkout(), new_key(), "pm_card_chargeDeclined")
     deliver_due(at_most=timedelta(hours=1))
-    assert waiting(acme).update(due_at=Now()) == 3
+    assert pending_events(acme).update(due_at=Now()) == 3
 
     with django_assert_max_num_queries(3):
         assert deliver_due(at_most=timedelta(hours=1)).delivered == 3
 
-    assert not waiting(acme)
+    assert not pending_events(acme)
 
 
 def test_leaves_queued_and_unknown_payments_to_the_subscriber(acme):
@@ -40,7 +40,7 @@ def test_leaves_queued_and_unknown_payments_to_the_subscriber(acme):
     acme.let_time_pass(120)
 
     sweep_finished()
-    assert waiting(acme).count() == 2
+    assert pending_events(acme).count() == 2
 
     deliver_due(at_most=timedelta(hours=1))
     assert len(acme.orders()) == 2
@@ -50,28 +50,28 @@ def test_leaves_queued_and_unknown_payments_to_the_subscriber(acme):
 def test_leaves_a_finished_payment_that_may_need_a_follow_up(acme, change):
     acme.complete(acme.checkout(), new_key(), "pm_card_chargeDeclined")
     Operation.objects.filter(merchant=acme.id).update(**change)
-    waiting(acme).update(due_at=Now())
+    pending_events(acme).update(due_at=Now())
 
     sweep_finished()
 
-    assert waiting(acme).update(delivered_at=Now()) == 1
+    assert pending_events(acme).update(delivered_at=Now()) == 1
 
 
 def test_leaves_a_payment_check(acme):
     acme.bought()
-    waiting(acme).update(due_at=Now(), sequence=1)
+    pending_events(acme).update(due_at=Now(), sequence=1)
 
     sweep_finished()
 
-    assert waiting(acme).update(delivered_at=Now()) == 1
+    assert pending_events(acme).update(delivered_at=Now()) == 1
 
 
 def test_leaves_every_event_to_a_custom_subscriber(acme, settings):
     subscribers = [*settings.OUTBOX_SUBSCRIBERS[ORDER_INTENT], "builtins.print"]
     settings.OUTBOX_SUBSCRIBERS = {ORDER_INTENT: subscribers}
     acme.bought()
-    waiting(acme).update(due_at=Now())
+    pending_events(acme).update(due_at=Now())
 
     sweep_finished()
 
-    assert waiting(acme).update(delivered_at=Now()) == 1
+    assert pending_events(acme).update(delivered_at=Now()) == 1

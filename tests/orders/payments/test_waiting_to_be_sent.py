@@ -106,10 +106,10 @@ class TestOperationQueuedBeforeARestore:
 
         after_restore()
         deliver_outbox()
-        again = acme.complete(order["checkout_session_id"], new_key())
+        response = acme.complete(order["checkout_session_id"], new_key())
 
         assert acme.order(order["order_id"])["payment"]["status"] == "voided"
-        assert (again.status, again.json().get("code")) == (409, "checkout_already_completed")
+        assert (response.status, response.json().get("code")) == (409, "checkout_already_completed")
 
 
 class TestQueuedCharge:
@@ -124,7 +124,7 @@ class TestQueuedCharge:
         reconciled(acme)
 
         submit.submit_accepted(accepted["id"])
-        again = acme.complete(checkout, key)
+        response = acme.complete(checkout, key)
 
         assert stripe.summary(acme.account).charges == 1
-        assert (again.status, again.json()["code"]) == (409, "checkout_in_progress")
+        assert (response.status, response.json()["code"]) == (409, "checkout_in_progress")

@@ -16,7 +16,7 @@ from tests.databases import switch_timeline
 from tests.payouts import connect
 from tests.shop import new_key
 
-LOST = {
+PAYOUT_ROWS = {
     "idempotency_outboxevent": "merchant = %(merchant)s",
     "orders_reservation": "mandate_id = %(mandate)s",
     "orders_mandateday": "mandate_id = %(mandate)s",
@@ -44,8 +44,8 @@ def run_recovery(shop):
 def reconcile(shop):
     """Return the kinds of the discrepancies of the last day."""
     merchant, now, day = Merchant.objects.get(id=shop.id), timezone.now(), timedelta(days=1)
-    found = reconcile_payouts(merchant, shop.handler, now - day, now + day, "system:tests")
-    return [discrepancy.kind for discrepancy in found]
+    discrepancies = reconcile_payouts(merchant, shop.handler, now - day, now + day, "system:tests")
+    return [discrepancy.kind for discrepancy in discrepancies]
 
 
 def staff_claim(shop, operation_id, key=""):
@@ -89,13 +89,13 @@ def transfer_late(payee, operation_id, amount=2500):
 
 def lose_payouts(payee):
     """Delete every payout under a mandate, as a database restore would."""
-    names = {"merchant": payee.shop.id, "mandate": payee.mandate}
+    params = {"merchant": payee.shop.id, "mandate": payee.mandate}
     with transaction.atomic(), connection.cursor() as cursor:
-        for table in LOST:
+        for table in PAYOUT_ROWS:
             cursor.execute(f"ALTER TABLE {table} DISABLE TRIGGER USER")
-        for table, where in LOST.items():
-            cursor.execute(f"DELETE FROM {table} WHERE {where}", names)  # noqa: S608
+        for table, where in PAYOUT_ROWS.items():
+            cursor.execute(f"DELETE FROM {table} WHERE {where}", params)  # noqa: S608
         cursor.execute("SET CONSTRAINTS ALL IMMEDIATE")
-        for table in LOST:
+        for table in PAYOUT_ROWS:
             cursor.execute(f"ALTER TABLE {table} ENABLE TRIGGER USER")
     switch_timeline()

@@ -19,7 +19,7 @@ from tests.shop import new_key, open_shop
 pytestmark = pytest.mark.slow
 
 CREATE = {"method": "POST", "path": "/v1/accounts"}
-STORES = (
+TABLES = (
     "idempotency_idempotencyrecord",
     "idempotency_outboxevent",
     "audit_mutationattempt",
@@ -50,7 +50,7 @@ def finish(link):
 
 def is_stored(text):
     with connection.cursor() as cursor:
-        for table in STORES:
+        for table in TABLES:
             query = f"SELECT 1 FROM {table} t WHERE strpos(t::text, %s) + strpos(t::text, %s) > 0"  # noqa: S608
             cursor.execute(query, [text, text.encode().hex()])
             if cursor.fetchone():
@@ -64,9 +64,9 @@ class TestExistingAccount:
         first = post_beneficiary(acme, destination=destination, key=key)
         connect(acme).fault("error_before", times=None)
 
-        again = post_beneficiary(acme, destination=destination, key=key)
+        retry = post_beneficiary(acme, destination=destination, key=key)
 
-        assert (first.status, again.content, again.replayed) == (201, first.content, True)
+        assert (first.status, retry.content, retry.replayed) == (201, first.content, True)
         assert (first.json()["status"], first.json()["destination"]) == ("active", destination)
         assert (listed(acme), connect(acme).requests(method="POST")) == ([first.json()], [])
 
@@ -145,15 +145,15 @@ class TestNewAccount:
 
     def test_is_replayed_with_a_new_link_that_is_never_stored(self, acme, caplog):
         key = new_key()
-        first, again = (post_beneficiary(acme, key=key).json() for _ in range(2))
+        first, retry = (post_beneficiary(acme, key=key).json() for _ in range(2))
         extra = post_link(acme, first["id"]).json()
 
         links = {
             beneficiary["onboarding_url"].rpartition("/")[2]
-            for beneficiary in (first, again, extra)
+            for beneficiary in (first, retry, extra)
         }
 
-        assert (again["id"], len(links), len(connect(acme).accounts())) == (first["id"], 3, 1)
+        assert (retry["id"], len(links), len(connect(acme).accounts())) == (first["id"], 3, 1)
         assert is_stored(first["destination"])
         assert not any(is_stored(link) or link in caplog.text for link in links)
         assert len(acme.mutations(mutation_type="create_onboarding_link")) == 1
@@ -186,8 +186,8 @@ class TestNewAccount:
         mandate = new_mandate(acme, beneficiaries=[beneficiary])
         assert execute(acme, mandate, beneficiary).json()["code"] == "beneficiary_not_ready"
         assert post_link(acme, beneficiary).json()["code"] == "beneficiary_not_ready"
-        again = post_beneficiary(acme, key=key)
-        assert (again.status, again.json()["id"]) == (201, beneficiary)
+        retry = post_beneficiary(acme, key=key)
+        assert (retry.status, retry.json()["id"]) == (201, beneficiary)
         assert len(connect(acme).requests(**CREATE)) == 1
 
     def test_whose_request_never_arrived_is_created_by_a_retry(self, acme):

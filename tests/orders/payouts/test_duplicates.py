@@ -23,17 +23,17 @@ class TestInvoice:
     def test_is_paid_once_across_spellings_beneficiaries_and_agents(self, acme, payee):
         first = payee.pay("INV-1001").json()["payout_id"]
         token = acme.another_key("agent", "other")
-        twin = payee.saved_again().under_another_mandate(agent="other")
+        duplicate_payee = payee.saved_again().under_another_mandate(agent="other")
 
         for response in (
             payee.pay("inv-1001"),
             payee.pay("#INV-1001"),
-            twin.pay("INV-1001", token=token),
+            duplicate_payee.pay("INV-1001", token=token),
         ):
             problem = response.json()
             assert (response.status, problem.get("code")) == (409, "payout_reference_used")
             assert problem["payout_id"] == first
-        assert (len(connect(acme).transfers()), twin.spent_and_held()) == (1, (0, 0))
+        assert (len(connect(acme).transfers()), duplicate_payee.spent_and_held()) == (1, (0, 0))
 
     def test_is_recognised_in_other_digits_and_without_any(self, payee):
         references = ["請求１００１", "請求 1001", "Rent", "rent", "1-11", "11-1", "#", "-"]
@@ -53,19 +53,24 @@ class TestInvoice:
         assert len(connect(acme).transfers()) == 1
 
     @pytest.mark.parametrize(
-        ("status", "end"), [("UNCLAIMED", "RETURNED"), ("SUCCESS", "REFUNDED")]
+        ("status", "final_status"), [("UNCLAIMED", "RETURNED"), ("SUCCESS", "REFUNDED")]
     )
-    def test_is_paid_again_at_paypal_only_after_it_came_back(self, paypal_payee, status, end):
-        shop, twin = paypal_payee.shop, paypal_payee.saved_again(destination="Ada@Example.COM")
+    def test_is_paid_again_at_paypal_only_after_it_was_returned(
+        self, paypal_payee, status, final_status
+    ):
+        shop, duplicate_payee = (
+            paypal_payee.shop,
+            paypal_payee.saved_again(destination="Ada@Example.COM"),
+        )
         shop.provider().configure(payout_status=status)
         paypal_payee.pay("INV-1")
         shop.catch_up()
-        assert twin.pay("inv 1").status == 409
+        assert duplicate_payee.pay("inv 1").status == 409
 
-        shop.provider().act("set_payout_status", payout=batches(shop)[0]["id"], status=end)
+        shop.provider().act("set_payout_status", payout=batches(shop)[0]["id"], status=final_status)
         shop.catch_up()
 
-        assert (twin.pay("inv 1").status, len(batches(shop))) == (202, 2)
+        assert (duplicate_payee.pay("inv 1").status, len(batches(shop))) == (202, 2)
 
 
 @pytest.mark.fast

@@ -52,9 +52,9 @@ class TestExecution:
         first = payee.pay(key=key)
         change_mandate(acme, payee.mandate, "revoke")
 
-        again = payee.pay(key=key)
+        retry = payee.pay(key=key)
 
-        assert (again.content, again.replayed) == (first.content, True)
+        assert (retry.content, retry.replayed) == (first.content, True)
         assert payee.pay("INV-2").json()["code"] == "mandate_revoked"
         assert len(connect(acme).transfers()) == 1
 
@@ -168,13 +168,13 @@ class TestMandate:
         payout, other = payee.pay().json()["payout_id"], acme.another_key("agent", "other")
         new_beneficiary(acme)
 
-        for name, own in (("payouts", payout), ("beneficiaries", payee.beneficiary)):
+        for name, own_id in (("payouts", payout), ("beneficiaries", payee.beneficiary)):
             read = partial(acme.call, "GET")
             path = f"/merchants/{acme.id}/{name}"
-            assert [row["id"] for row in read(path).json()["data"]] == [own]
-            assert read(f"{path}/{own}").status == 200
+            assert [row["id"] for row in read(path).json()["data"]] == [own_id]
+            assert read(f"{path}/{own_id}").status == 200
             assert read(path, token=other).json()["data"] == []
-            assert read(f"{path}/{own}", token=other).status == 404
+            assert read(f"{path}/{own_id}", token=other).status == 404
 
 
 class TestReference:
@@ -211,7 +211,7 @@ class TestReference:
     def test_is_paid_once_by_simultaneous_requests_under_several_mandates(self, acme, payee):
         payees = [payee, *(payee.under_another_mandate() for _ in range(3))] * 2
 
-        responses = at_once(*(each.pay for each in payees))
+        responses = at_once(*(candidate.pay for candidate in payees))
 
         assert sorted(response.status for response in responses) == [200] + [409] * 7
         assert len(connect(acme).transfers()) == 1

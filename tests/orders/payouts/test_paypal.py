@@ -103,7 +103,7 @@ class TestPayout:
 
     @pytest.mark.fast
     @pytest.mark.parametrize("item", ["REFUNDED", "REVERSED", "RETURNED"])
-    def test_that_comes_back_after_it_was_paid_counts_as_a_refund(self, shop, payee, item):
+    def test_that_is_returned_after_it_was_paid_counts_as_a_refund(self, shop, payee, item):
         restoring = payee.under_another_mandate(refunds_restore=True)
         restoring.pay()
         shop.catch_up()
@@ -116,7 +116,7 @@ class TestPayout:
             (0, 0),
         )
 
-    def test_takes_whole_yen_and_no_dinars(self, shop, payee):
+    def test_accepts_whole_yen_and_rejects_dinars(self, shop, payee):
         assert payee.under_another_mandate(currency="jpy").pay(amount=501).status == 202
         assert payee.under_another_mandate(currency="kwd").pay("INV-2", amount=1230).status == 400
         shop.catch_up()
@@ -173,8 +173,8 @@ class TestLostResponse:
         assert (payee.statuses(), payee.spent_and_held()) == (["failed"], (0, 0))
 
 
-class TestFailingByHand:
-    def test_a_lost_response_needs_the_persons_acceptance(self, shop, payee):
+class TestMarkingAsFailed:
+    def test_a_lost_response_needs_confirmation(self, shop, payee):
         with pytest.raises(Invalid, match="may still complete"):
             resolve(shop, unknown(payee, "drop_after"), "failed", accept=False)
 
@@ -245,7 +245,7 @@ class TestRepeat:
         assert (payee.statuses(), len(batches(shop))) == (["paid"], 1)
 
     @pytest.mark.fast
-    def test_is_sent_once_for_each_order(self, shop, payee):
+    def test_is_sent_once_per_idempotency_key(self, shop, payee):
         operation_id, key = unknown(payee, "drop_before"), new_key()
         shop.provider().fault("drop_before", **SEND)
 
@@ -263,7 +263,7 @@ class TestRepeat:
         assert (payee.statuses(), payee.spent_and_held()) == (["indeterminate"], (0, 2500))
 
     @pytest.mark.fast
-    def test_under_a_stopped_mandate_needs_the_persons_acceptance(self, shop, payee):
+    def test_under_a_stopped_mandate_needs_confirmation(self, shop, payee):
         operation_id = unknown(payee, "drop_before")
         change_mandate(shop, payee.mandate, "revoke")
 

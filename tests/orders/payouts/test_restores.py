@@ -48,9 +48,7 @@ class TestLostTransfer:
         assert payee.pay("INV-2").status == 200
 
     @pytest.mark.fast
-    def test_is_not_paid_again_under_its_key_before_anyone_has_noticed(
-        self, acme, payee, lost, key
-    ):
+    def test_is_not_paid_again_under_its_key_before_reconciliation(self, acme, payee, lost, key):
         assert payee.pay(key=key).status == 202
 
         reconcile(acme)
@@ -59,7 +57,7 @@ class TestLostTransfer:
         assert (payee.statuses(), held(acme), len(connect(acme).transfers())) == (["paid"], [], 1)
 
     @pytest.mark.fast
-    def test_of_another_merchant_on_the_same_account_is_left_alone(self, acme, rival, payee):
+    def test_of_another_merchant_on_the_same_account_is_ignored(self, acme, rival, payee):
         payee.pay()
         rival.set_stripe_key(acme.account)
 

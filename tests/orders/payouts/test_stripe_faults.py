@@ -38,8 +38,8 @@ class TestLostResponse:
 
         assert (first.status, payee.statuses()) == (202, ["indeterminate"])
         assert (payee.spent_and_held(), payee.pay().status) == ((0, 2500), 409)
-        again = payee.pay(key=key)
-        assert (again.status, again.json()["id"]) == (200, first.json()["id"])
+        retry = payee.pay(key=key)
+        assert (retry.status, retry.json()["id"]) == (200, first.json()["id"])
         assert (payee.statuses(), payee.spent_and_held(), sends(acme)) == (["paid"], (2500, 0), 1)
 
     def test_is_resolved_by_the_webhook(self, acme, payee):
@@ -107,7 +107,7 @@ class TestRequestThatNeverArrived:
 
 
 class TestLateTransfer:
-    def test_holds_its_reference_counts_and_ends_as_paid_unsent(self, acme, payee):
+    def test_holds_its_reference_and_is_marked_paid_without_resending(self, acme, payee):
         key = new_key()
         transfer = transfer_late(payee, unsent_operation(payee, key))
 
@@ -132,7 +132,7 @@ class TestLateTransfer:
         run_recovery(acme)
         assert (payee.statuses(), payee.spent_and_held(), sends(acme)) == (["paid"], (2500, 0), 1)
 
-    def test_is_recorded_above_the_limit_beside_a_payout_that_took_its_reference(self, acme):
+    def test_is_recorded_above_the_limit_if_another_payout_has_its_reference(self, acme):
         payee = new_payee(acme, max_total=2500)
         operation_id = unsent_operation(payee)
         payee.pay()

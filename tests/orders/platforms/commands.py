@@ -9,7 +9,7 @@ from orders.api.protocols import caches
 
 
 def run(*arguments, stdin=b""):
-    """Return what the command printed, once its change applies to this process."""
+    """Run the command, clear this process's caches, and return the output."""
     output = StringIO()
     with patch("sys.stdin", BytesIO(stdin)):
         call_command(*arguments, stdout=output, stderr=output)

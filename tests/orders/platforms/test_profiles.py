@@ -1,4 +1,4 @@
-"""Platform profiles are fetched once, kept, refreshed and bounded."""
+"""Platform profiles are fetched once, cached, refreshed and bounded."""
 
 import json
 from contextlib import suppress
@@ -72,7 +72,7 @@ def host():
 
 @pytest.fixture
 def wait(monkeypatch):
-    """Stop the clocks that profiles age by, and return a function that advances them."""
+    """Freeze the profile cache's clocks, and return a function that advances them."""
     with time_machine.travel(timezone.now(), tick=False) as traveller:
         monkeypatch.setattr(caches, "monotonic", lambda: timezone.now().timestamp())
         yield lambda **duration: traveller.shift(timedelta(**duration))
@@ -103,7 +103,7 @@ class TestFetchedProfile:
         ("cache_control", "seconds"),
         [("", 300), ("max-age=1", 60), ("public, max-age=900", 900), ("max-age=999999", 3600)],
     )
-    def test_is_kept_for_its_max_age_within_bounds(self, get, host, wait, cache_control, seconds):
+    def test_is_cached_for_its_max_age_within_bounds(self, get, host, wait, cache_control, seconds):
         host.headers = {"Cache-Control": cache_control}
         get()
         host.body = encoded(profile("second"))
@@ -145,7 +145,7 @@ class TestFetchedProfile:
         ],
         ids=["redirect", "html", "too large"],
     )
-    def test_failure_is_remembered_and_not_stored(self, acme, get, host, response, error, message):
+    def test_failure_is_cached_and_not_stored(self, acme, get, host, response, error, message):
         vars(host).update(response)
 
         for _ in range(2):
@@ -183,7 +183,9 @@ class TestFetchedProfile:
 
 
 class TestEnteredProfile:
-    def test_is_one_merchants_and_is_never_fetched(self, acme, rival, get, host, wait, tmp_path):
+    def test_belongs_to_one_merchant_and_is_never_fetched(
+        self, acme, rival, get, host, wait, tmp_path
+    ):
         file = tmp_path / "profile.json"
         with pytest.raises(CommandError, match="cannot read"):
             run("set_platform_profile", acme.id, host.url, str(file))

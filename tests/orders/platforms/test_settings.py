@@ -34,7 +34,7 @@ def agent_of(shop):
 
 class TestHost:
     @override_settings(ALLOWED_HOSTS=[".example"])
-    def test_serves_one_merchant_and_the_default_serves_the_rest(self, acme, rival):
+    def test_serves_one_merchant_and_the_default_serves_other_hosts(self, acme, rival):
         host = f"{acme.id}.example"
         run("set_agent_settings", acme.id, f"--add-host={host.upper()}.")
 

@@ -10,7 +10,7 @@ from orders.models import Order
 
 
 def text_of(page) -> str:
-    """Return a page's words on one line."""
+    """Return a page's text on one line."""
     markup = page if isinstance(page, str) else page.content.decode()
     return " ".join(html.unescape(strip_tags(re.sub("<", " <", markup))).split())
 
@@ -21,7 +21,7 @@ def buyer_path(order_id: str) -> str:
 
 
 def pdf_text(pdf: bytes) -> str:
-    """Return the words of a reportlab PDF, read through each embedded font's Unicode map."""
+    """Return the text of a reportlab PDF, read through each embedded font's Unicode map."""
     objects = dict(re.findall(rb"(\d+) 0 obj\n(.*?)\nendobj", pdf, re.DOTALL))
 
     def stream(number: bytes) -> bytes:
@@ -35,14 +35,14 @@ def pdf_text(pdf: bytes) -> str:
         if font := re.search(rb"/Name /(\S+).*/ToUnicode (\d+) 0 R", body, re.DOTALL):
             pairs = re.findall(rb"<(\w\w)> <(\w{4})>", stream(font[2]))
             maps[font[1]] = {int(code, 16): int(point, 16) for code, point in pairs}
-    words, current = [], {}
+    fragments, current = [], {}
     for number in re.findall(rb"/Contents (\d+) 0 R", pdf):
         operators = rb"/(\S+) [\d.]+ Tf|\(((?:\\.|[^\\)])*)\) Tj|T\*|ET"
-        for name, shown in re.findall(operators, stream(number)):
+        for name, literal in re.findall(operators, stream(number)):
             current = maps[name] if name else current
-            codes = re.sub(rb"\\([()])", rb"\1", shown).decode("unicode_escape")
-            words.append(codes.translate(current) if name or shown else " ")
-    return " ".join("".join(words).split())
+            codes = re.sub(rb"\\([()])", rb"\1", literal).decode("unicode_escape")
+            fragments.append(codes.translate(current) if name or literal else " ")
+    return " ".join("".join(fragments).split())
 
 
 def page_count(pdf: bytes) -> int:

@@ -17,7 +17,7 @@ def archive(shop, order_id):
     return open_sealed(shop.get(f"{{m}}/orders/{order_id}/evidence").content).members
 
 
-def test_a_disputed_order_offers_a_pdf_with_the_facts_of_the_page(acme, stripe):
+def test_a_disputed_order_offers_a_pdf_with_the_same_content_as_the_page(acme, stripe):
     order_id = buy_items(acme)
     for number, quantities in enumerate([(2,), (0, 1)], 1):
         parcel = {"carrier": "UPS", "tracking_number": f"1Z{number}"}
@@ -54,11 +54,11 @@ def test_a_disputed_order_offers_a_pdf_with_the_facts_of_the_page(acme, stripe):
             "1 × The mug (9.99 USD)",
         ):
             assert expected in text
-    address = f"/admin/orders/order/{order_id}/evidence/"
-    assert staff_of("finance").client.post(address, {"format": "pdf"}).content.startswith(b"%PDF")
+    url = f"/admin/orders/order/{order_id}/evidence/"
+    assert staff_of("finance").client.post(url, {"format": "pdf"}).content.startswith(b"%PDF")
 
 
-def test_prints_names_as_they_are_or_says_that_it_cannot(acme, stripe):
+def test_prints_names_verbatim_or_flags_unprintable_characters(acme, stripe):
     name, markup = "Łukasz Дмитрий 山田 김", '<img src="x"/> &amp; <b'
     order_id = acme.bought(
         buyer={"name": name},

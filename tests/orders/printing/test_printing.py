@@ -100,15 +100,15 @@ class TestTheReceipt:
 
 
 class TestThePackingSlip:
-    def test_lists_what_is_left_or_one_parcel_without_prices(self, acme, order_id):
+    def test_lists_unshipped_items_or_one_parcel_without_prices(self, acme, order_id):
         client, path = member_of(acme, "shipper").client, f"/orders/{order_id}/packing-slip"
 
-        left, parcel = text_of(client.get(path)), text_of(client.get(f"{path}?parcel=1"))
+        remaining, parcel = text_of(client.get(path)), text_of(client.get(f"{path}?parcel=1"))
 
-        assert "The mug MUG 1 of 3 The tee TEE 1" in left
-        assert "12 Mill Lane" in left
-        assert "Tracked 48" in left
-        assert "USD" not in left + parcel
+        assert "The mug MUG 1 of 3 The tee TEE 1" in remaining
+        assert "12 Mill Lane" in remaining
+        assert "Tracked 48" in remaining
+        assert "USD" not in remaining + parcel
         assert "The mug MUG 1 of 3" in parcel
         assert "RM1" in parcel
         assert "TEE" not in parcel

@@ -1,4 +1,4 @@
-"""Watch a purchase's history, which may only grow."""
+"""Check that a purchase's history is append-only."""
 
 from __future__ import annotations
 

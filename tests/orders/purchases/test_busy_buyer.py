@@ -29,11 +29,13 @@ ORDERS = 120
 BUYER = {"email": "purchasing@example.com", "name": "Purchasing", "phone": "07700 900123"}
 
 
-def place(shop: Shop, count: int, *, carts: int, apart: str = "1 second", buyer: str = "") -> Order:
+def create_orders(
+    shop: Shop, count: int, *, carts: int, interval: str = "1 second", buyer: str = ""
+) -> Order:
     """Buy once, and copy that purchase into the past. Every `carts`th one has the same item."""
     order = Order.objects.get(id=shop.bought(buyer=BUYER, line_items=[TEE | {"sku": "0"}]))
     changes = f"""
-        'created_at', old.created_at - n * interval '{apart}', 'search', null,
+        'created_at', old.created_at - n * interval '{interval}', 'search', null,
         'status', %(status)s::text, 'settled_at', null,
         'line_items', jsonb_set(%(items)s::jsonb, '{{0,sku}}', to_jsonb(mod(n, {carts})::text)),
         'buyer', %(buyer)s::jsonb || jsonb_build_object({buyer})
@@ -85,7 +87,7 @@ def with_rows_read(run_query: Callable[[], Any]) -> tuple[Any, int]:
 
 @pytest.mark.parametrize("carts", [1, ORDERS - 2])
 def test_each_order_is_read_a_few_times(acme: Shop, carts: int) -> None:
-    place(acme, ORDERS, carts=carts)
+    create_orders(acme, ORDERS, carts=carts)
     orders, now = newest_first(acme), timezone.now()
     pairs = [(first.id, second.id) for second, first in zip(orders, orders[carts:], strict=False)]
 
@@ -95,18 +97,18 @@ def test_each_order_is_read_a_few_times(acme: Shop, carts: int) -> None:
     recent, read_recent = with_rows_read(
         lambda: list(repeated_lately(since=now - timedelta(hours=1), merchant_id=acme.id))
     )
-    twins, read_twins = with_rows_read(lambda: unresolved_duplicates(orders))
+    duplicates, read_duplicates = with_rows_read(lambda: unresolved_duplicates(orders))
 
     assert [tuple(anomaly.order_ids) for anomaly in weekly] == pairs
     assert {(order.before_id, order.id) for order in recent} == set(pairs)
-    assert set(twins) == {order_id for pair in pairs for order_id in pair}
-    assert max(read_weekly, read_recent, read_twins) < 20 * ORDERS
+    assert set(duplicates) == {order_id for pair in pairs for order_id in pair}
+    assert max(read_weekly, read_recent, read_duplicates) < 20 * ORDERS
 
 
 def test_the_watcher_records_every_batch_and_the_tab_stops_counting(acme, monkeypatch):
     monkeypatch.setattr(watch_anomalies, "PAGE", 4)
     monkeypatch.setattr(purchase_tabs, "COUNTED", 5)
-    place(acme, 10, carts=1)
+    create_orders(acme, 10, carts=1)
 
     assert watch_anomalies.watch_anomalies() == []
 
@@ -120,7 +122,7 @@ def test_the_watcher_records_every_batch_and_the_tab_stops_counting(acme, monkey
 @pytest.mark.parametrize(("carts", "repeats"), [(1, 6), (5, 6), (400, 0)])
 def test_many_new_orders_are_matched_with_the_whole_day(acme, monkeypatch, carts, repeats):
     monkeypatch.setattr(matching_orders, "CROWD", 2)
-    place(acme, 20, carts=carts, apart="4 minutes")
+    create_orders(acme, 20, carts=carts, interval="4 minutes")
     orders = newest_first(acme)
 
     recent = repeated_lately(since=orders[6].created_at, merchant_id=acme.id)
@@ -131,7 +133,9 @@ def test_many_new_orders_are_matched_with_the_whole_day(acme, monkeypatch, carts
 
 def test_a_shared_phone_matches_only_an_order_without_another_email(acme: Shop) -> None:
     # Only the fourth newest has no email. The others each have their own email and name.
-    place(acme, 6, carts=1, buyer="'email', nullif(n, 3) || '@example.com', 'name', 'Buyer ' || n")
+    create_orders(
+        acme, 6, carts=1, buyer="'email', nullif(n, 3) || '@example.com', 'name', 'Buyer ' || n"
+    )
     orders = newest_first(acme)
 
     found = anomalies(acme.id, now=timezone.now(), kinds=(LIKELY_DUPLICATE,))
@@ -141,12 +145,14 @@ def test_a_shared_phone_matches_only_an_order_without_another_email(acme: Shop) 
         *([ids[3], ids[n]] for n in range(3)),
         [ids[4], ids[3]],
     ]
-    twins = unresolved_duplicates(orders)
-    assert all(unresolved_duplicates([order]) == {order.id: twins[order.id]} for order in orders)
+    duplicates = unresolved_duplicates(orders)
+    assert all(
+        unresolved_duplicates([order]) == {order.id: duplicates[order.id]} for order in orders
+    )
 
 
-def test_a_connections_new_cart_is_compared_with_its_newest_equal_orders(acme: Shop) -> None:
-    order, actor = place(acme, ORDERS, carts=2), a_connection(acme).actor
+def test_a_connections_new_cart_is_compared_with_its_newest_matching_orders(acme: Shop) -> None:
+    order, actor = create_orders(acme, ORDERS, carts=2), a_connection(acme).actor
     Order.objects.filter(merchant=acme.id).update(actor=actor)
 
     def repeat_of(items: list[dict[str, Any]]) -> Repeat | None:

@@ -33,7 +33,7 @@ REFUNDED = "Charged 89.00 USD in error, refunded"
 
 
 def overcharged(shop: Shop, **changes: Any) -> tuple[str, dict[str, Any]]:
-    """Return a checkout of 88.00 and its charge, for which the provider took 89.00."""
+    """Return a checkout of 88.00 and its charge, for which the provider charged 89.00."""
     checkout = shop.checkout(line_items=LAMP, **changes)
     return checkout, shop.complete(checkout, new_key(), "pm_sandbox_wrong_amount").json()
 
@@ -66,7 +66,7 @@ def test_summary(currency: str, state: str, refunded: int, summary: str) -> None
 
 
 class TestAWrongAmount:
-    def test_is_followed_to_its_refund(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_is_tracked_until_it_is_refunded(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, operation = overcharged(acme)
         history, manager = History(checkout), member_of(acme, "manager")
         history.check()
@@ -138,7 +138,7 @@ class TestAWrongAmount:
         history.check()
         assert status(acme, checkout).startswith("Charged 89.00 USD in error, not refunded yet.")
 
-    def test_that_staff_could_not_see_is_learned_from_its_events(
+    def test_that_staff_could_not_see_is_recorded_from_its_events(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, operation = overcharged(acme)

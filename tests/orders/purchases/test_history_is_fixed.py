@@ -1,4 +1,4 @@
-"""A step adds entries to a purchase's history and never changes an earlier one."""
+"""An action adds entries to a purchase's history and never changes an earlier one."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from tests.shop import Shop, new_key
 pytestmark = pytest.mark.slow
 
 
-def test_through_an_orders_life(acme: Shop, stripe: SandboxControl) -> None:
+def test_throughout_the_order_lifecycle(acme: Shop, stripe: SandboxControl) -> None:
     checkout = acme.checkout(capture="manual", buyer={"email": "zoe@example.com"})
     history = History(checkout)
     history.check()
@@ -48,7 +48,9 @@ def test_through_an_orders_life(acme: Shop, stripe: SandboxControl) -> None:
     assert titles[-1] == "Shipping details updated"
 
 
-def test_when_a_failed_payment_turns_out_to_be_made(acme: Shop, stripe: SandboxControl) -> None:
+def test_when_a_failed_payment_is_later_reported_as_succeeded(
+    acme: Shop, stripe: SandboxControl
+) -> None:
     checkout = acme.checkout()
     history = History(checkout)
     charge = acme.complete(checkout, new_key(), "pm_sandbox_drop_after").json()

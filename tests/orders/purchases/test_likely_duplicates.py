@@ -76,15 +76,15 @@ def test_every_view_agrees_on_the_same_buyer(acme: Shop) -> None:
     }
 
     with CaptureQueriesContext(connection) as queries:
-        twins = unresolved_duplicates(order for pair in pairs.values() for order in pair)
+        duplicates = unresolved_duplicates(order for pair in pairs.values() for order in pair)
     listed = [anomaly.order_ids for anomaly in anomalies(acme.id, now=timezone.now())]
     recent = list(repeated_lately(since=start).filter(merchant=acme.id))
 
     assert len(queries) == 3
     for name, (first, second) in pairs.items():
         views = [
-            twins.get(first.id) == [second],
-            twins.get(second.id) == [first],
+            duplicates.get(first.id) == [second],
+            duplicates.get(second.id) == [first],
             [first.id, second.id] in listed,
             second in recent,
             double_charge_check(first).sentence.startswith("Possibly"),

@@ -48,7 +48,7 @@ def test_a_dispute_under_review_asks_for_no_response(
 
 
 @pytest.mark.parametrize("found_by", ["event", "capture"])
-def test_an_expired_authorisation_says_so(
+def test_an_expired_authorisation_is_reported_as_expired(
     acme: Shop, stripe: SandboxControl, found_by: str
 ) -> None:
     order_id = acme.bought(capture="manual")

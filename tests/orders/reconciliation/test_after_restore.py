@@ -142,10 +142,10 @@ class TestOrderFromBeforeTheLostPeriod:
             look_up.look_up(operation["id"], actor="system:test", now=database_now())
         after_restore()
 
-        again = acme.complete(order["checkout_session_id"], new_key())
+        response = acme.complete(order["checkout_session_id"], new_key())
 
         assert acme.order(order["order_id"])["payment"]["status"] == "voided"
-        assert (again.status, again.json().get("code")) == (409, "checkout_already_completed")
+        assert (response.status, response.json().get("code")) == (409, "checkout_already_completed")
         assert acme.complete(acme.checkout(metadata=shop_order), new_key()).status == 200
 
 
@@ -261,9 +261,9 @@ class TestLostPurchaseRetriedBeforeReconciliation:
         lose_purchase(checkout)
         with settable_clock() as shift_clock:
             shift_clock(timedelta(days=-3))
-            again = acme.complete(checkout, key)
+            response = acme.complete(checkout, key)
 
-        assert (again.status, again.json().get("order_id")) == (200, order["order_id"])
+        assert (response.status, response.json().get("order_id")) == (200, order["order_id"])
 
     def test_gets_its_order_however_much_was_sold_since(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
@@ -302,7 +302,7 @@ class TestLostRefundWithAnExpiredProviderKey:
         lose_refunds(acme, order_id)
         let_days_pass(acme, stripe, 2)
 
-        again = acme.order_action(order_id, "refund", {"amount": 3500}, key=key)
+        response = acme.order_action(order_id, "refund", {"amount": 3500}, key=key)
 
-        assert (again.status, again.json().get("reference")) == (200, first["reference"])
+        assert (response.status, response.json().get("reference")) == (200, first["reference"])
         assert stripe.summary(acme.account).refunds == 1

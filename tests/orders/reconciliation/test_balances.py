@@ -25,14 +25,14 @@ from tests.shop import Shop, open_shop
 
 pytestmark = pytest.mark.slow
 
-SOON = timedelta(hours=1)
+HOUR = timedelta(hours=1)
 
 
 def balance_of(stripe: SandboxControl, shop: Shop) -> dict[str, int]:
     """Return the provider's balance by currency."""
     url, key = f"{stripe.base_url}/v1/balance", (shop.account, "")
     document = requests.get(url, auth=key, timeout=PATIENCE).json()
-    return {part["currency"]: part["amount"] for part in document["available"]}
+    return {entry["currency"]: entry["amount"] for entry in document["available"]}
 
 
 def read(shop: Shop) -> None:
@@ -43,7 +43,7 @@ def read(shop: Shop) -> None:
 
 def exported(shop: Shop) -> list[dict[str, str]]:
     now = timezone.now()
-    rows = movements([shop.id], begin=now - SOON, end=now + SOON)
+    rows = movements([shop.id], begin=now - HOUR, end=now + HOUR)
     content = csv_lines(movement_rows(rows, spelling=PLAIN, complete_until=None))
     text = b"".join(content).decode("utf-8-sig")
     return list(csv.DictReader(io.StringIO(text, newline="")))
@@ -51,7 +51,7 @@ def exported(shop: Shop) -> list[dict[str, str]]:
 
 class TestMoneyMovements:
     def test_add_up_to_the_providers_balance(self, acme: Shop, stripe: SandboxControl) -> None:
-        kept, refunded, disputed = (
+        paid, refunded, disputed = (
             acme.bought(metadata={"merchant_order_id": f"W-{number}"}) for number in (1, 2, 3)
         )
         assert acme.order_action(refunded, "refund", {"amount": 1000}).status == 200
@@ -69,7 +69,7 @@ class TestMoneyMovements:
         by_order = {(row["type"], row["merchant_order_id"]): row["gross"] for row in rows}
         assert by_order["refund", "W-2"] == "-10.00"
         assert by_order["dispute", "W-3"] == "-35.00"
-        assert kept in {row["order_id"] for row in rows}
+        assert paid in {row["order_id"] for row in rows}
 
     def test_are_read_after_a_wrong_clock_postponed_them(self, acme):
         read(acme)
@@ -146,7 +146,7 @@ class TestAnIncompleteFile:
     @pytest.mark.parametrize("is_complete", [True, False])
     def test_has_a_warning_in_its_last_line(self, acme: Shop, *, is_complete: bool) -> None:
         now = timezone.now()
-        rows = movements([acme.id], begin=now - SOON, end=now + SOON)
+        rows = movements([acme.id], begin=now - HOUR, end=now + HOUR)
         until = None if is_complete else now
 
         *_, last = movement_rows(rows, spelling=PLAIN, complete_until=until)

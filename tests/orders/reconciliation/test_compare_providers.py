@@ -100,15 +100,15 @@ class TestScheduledReconciliation:
         assert reconciliation.compared_until == begin
 
     @pytest.mark.parametrize(
-        ("step", "took", "following"),
+        ("batch_hours", "seconds", "expected_hours"),
         [(24, 11, 12), (1, 600, 1), (6, 5, 6), (6, 1, 12), (24, 1, 24)],
     )
     def test_uses_smaller_batches_if_they_are_slow(
-        self, step: int, took: int, following: int
+        self, batch_hours: int, seconds: int, expected_hours: int
     ) -> None:
-        next_hours = next_step(timedelta(hours=step), took=timedelta(seconds=took))
+        next_hours = next_step(timedelta(hours=batch_hours), took=timedelta(seconds=seconds))
 
-        assert next_hours == timedelta(hours=following)
+        assert next_hours == timedelta(hours=expected_hours)
 
     def refunded_elsewhere(self, shop: Shop, stripe: SandboxControl) -> str:
         order_id = shop.bought()

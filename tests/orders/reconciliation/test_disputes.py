@@ -58,7 +58,7 @@ class TestADispute:
         assert not inquiry_overlaps
         assert ExternalMovement.objects.get(order_id=order_id).overlaps
 
-    def test_of_a_part_holds_everything_because_the_provider_allows_no_refund(
+    def test_of_a_partial_amount_holds_the_total_because_the_provider_allows_no_refund(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = acme.bought()

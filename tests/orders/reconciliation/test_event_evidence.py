@@ -12,7 +12,7 @@ from orders.payments import look_up
 from orders.sandbox.client import SandboxControl
 from tests.databases import settable_clock
 from tests.orders.api.intents import make_intent
-from tests.orders.payments.outcomes.test_absences import NOTHING, lost
+from tests.orders.payments.outcomes.test_absences import EMPTY_LIST, lost
 from tests.restores import lose_purchase
 from tests.shop import Shop, new_key
 
@@ -30,7 +30,9 @@ class TestEventForAChargeThatLookUpsDoNotFind:
         charge.update(looking_until=database_now() + timedelta(minutes=1))
         acme.post_events(stripe, kind)
         charge.update(looking_until=None)
-        stripe.fault("error_before", account=acme.account, method="GET", status=200, body=NOTHING)
+        stripe.fault(
+            "error_before", account=acme.account, method="GET", status=200, body=EMPTY_LIST
+        )
 
         look_up.look_up(charge.get().id, actor="system:test", now=database_now())
 
@@ -43,7 +45,7 @@ class TestEventForAChargeThatLookUpsDoNotFind:
         self, acme: Shop, rival: Shop, stripe: SandboxControl
     ) -> None:
         """A merchant can sign any event with its own secret."""
-        checkout, key = lost(acme, stripe, made=False)
+        checkout, key = lost(acme, stripe, charged=False)
         charge = Operation.objects.get(idempotency_key=key)
         event_object = {
             "object": "charge",
@@ -103,11 +105,11 @@ class TestEventAfterTheDatabaseClockWasSetBack:
 class TestEventForAnExternalPaymentThatNamesARejectedCharge:
     def test_is_processed_every_time(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout = acme.checkout()
-        refused = acme.complete(checkout, new_key(), "pm_card_chargeDeclined").json()["operation"]
+        declined = acme.complete(checkout, new_key(), "pm_card_chargeDeclined").json()["operation"]
         assert acme.complete(checkout, new_key()).status == 200
 
         for _ in range(2):
-            payment = make_intent(stripe, acme, refused["id"])
+            payment = make_intent(stripe, acme, declined["id"])
             acme.post_events(stripe)
             [anomaly] = acme.get("{m}/anomalies").json()["data"]
             assert payment in anomaly["detail"]

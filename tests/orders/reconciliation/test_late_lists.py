@@ -45,7 +45,7 @@ def test_the_schedule_never_passes_the_end_of_the_lists(merchant):
     assert begin < cursor.compared_until <= datetime.now(UTC) - LAG
 
 
-def test_a_day_that_is_not_fully_listed_is_not_called_reconciled(merchant):
+def test_a_day_that_is_not_fully_listed_is_not_marked_reconciled(merchant):
     run = run_of(merchant=merchant, handler="stripe", begin=midnight(datetime.now(UTC) - LAG))
 
     with pytest.raises(NotListedYet, match="Stripe has only listed payments up to"):
@@ -82,7 +82,7 @@ class Settling(Late):
         return now - timedelta(days=2)
 
 
-class Silent(StripeHandler):
+class NoBalances(StripeHandler):
     balance_transactions = Handler.balance_transactions
 
 
@@ -108,7 +108,7 @@ def days_ago(moment):
         ("Reporting", 1, (1, 1)),
         ("Reporting", 400, (4, 2)),
         ("Settling", 3, (3, 2)),
-        ("Silent", 3, (3, 3)),
+        ("NoBalances", 3, (3, 3)),
     ],
 )
 def test_balances_are_read_only_where_the_provider_has_final_entries(

@@ -39,12 +39,12 @@ class TestAnEventAboutAPaymentThatIsBeingLookedUp:
         operation.save(update_fields=["looking_until"])  # a look-up whose process has died
 
         responses = [*acme.post_events(stripe), *acme.post_events(stripe)]
-        waited = pending_events(acme)
+        pending_before = pending_events(acme)
         acme.let_time_pass(300)
         call_command("reconcile_operations")
 
         assert {response.status for response in responses} == {200}
-        assert (waited > 0, pending_events(acme)) == (True, 0)
+        assert (pending_before > 0, pending_events(acme)) == (True, 0)
         [order] = acme.orders(idempotency_key=key)
         assert order["amount_refunded"] == 1000
         assert stripe.summary(acme.account).charges == 1

@@ -21,7 +21,7 @@ CAPTURED_MORE, DIFFERS, OVERLAP = (
     "overlapping_refund",
 )
 LONG = "x" * 300
-MILLIONS = 10**30
+HUGE_AMOUNT = 10**30
 
 
 def captured_intent(amount: int, **fields: Any) -> dict[str, Any]:
@@ -100,7 +100,7 @@ AUTHORISED_CASES: list[tuple[str, dict[str, Any], int, list[str]]] = [
     ("less captured", captured_intent(3000), 3000, []),
     ("nothing captured", captured_intent(0), 0, [DIFFERS]),
     ("negative amount captured", captured_intent(-100), 0, [DIFFERS]),
-    ("huge amount captured", captured_intent(MILLIONS), 10**15, [CAPTURED_MORE]),
+    ("huge amount captured", captured_intent(HUGE_AMOUNT), 10**15, [CAPTURED_MORE]),
     ("captured in another currency", captured_intent(3500, currency="eur"), 0, [DIFFERS]),
     ("captured in no currency", captured_intent(3500, currency="doubloons"), 0, [DIFFERS]),
 ]
@@ -113,7 +113,7 @@ CAPTURED_CASES: list[tuple[str, dict[str, Any], tuple[int, int, int, int], list[
     ("a refund above the total", refunds(refund(9900)), (3500, 9900, 0, 0), [OVERLAP]),
     ("a refund of nothing", refunds(refund(0)), (3500, 0, 0, 3500), [OVERLAP]),
     ("a negative refund", refunds(refund(-100)), (3500, 0, 0, 3500), [OVERLAP]),
-    ("a huge refund", refunds(refund(MILLIONS)), (3500, 10**15, 0, 0), [OVERLAP]),
+    ("a huge refund", refunds(refund(HUGE_AMOUNT)), (3500, 10**15, 0, 0), [OVERLAP]),
     (
         "a refund in another currency",
         refunds(refund(currency="eur")),
@@ -155,20 +155,20 @@ CAPTURED_CASES: list[tuple[str, dict[str, Any], tuple[int, int, int, int], list[
 
 class TestProviderReport:
     @pytest.mark.parametrize(
-        ("fact", "captured", "expected_anomalies"),
+        ("provider_state", "captured", "expected_anomalies"),
         [pytest.param(*row, id=label) for label, *row in AUTHORISED_CASES],
     )
     def test_about_an_authorised_payment_is_recorded(
         self,
         acme: Shop,
         stripe: SandboxControl,
-        fact: dict[str, Any],
+        provider_state: dict[str, Any],
         captured: int,
         expected_anomalies: list[str],
     ) -> None:
         order_id = acme.bought(capture="manual")
 
-        responses = [report(acme, stripe, order_id, **fact)]
+        responses = [report(acme, stripe, order_id, **provider_state)]
         responses.append(deliver_refund_event(acme, payment_of(acme, order_id)))
 
         order = acme.order(order_id)
@@ -178,26 +178,26 @@ class TestProviderReport:
         assert anomalies(acme) == expected_anomalies
 
     @pytest.mark.parametrize(
-        ("fact", "figures", "expected_anomalies"),
+        ("provider_state", "amounts", "expected_anomalies"),
         [pytest.param(*row, id=label) for label, *row in CAPTURED_CASES],
     )
     def test_about_a_captured_payment_is_recorded(
         self,
         acme: Shop,
         stripe: SandboxControl,
-        fact: dict[str, Any],
-        figures: tuple[int, int, int, int],
+        provider_state: dict[str, Any],
+        amounts: tuple[int, int, int, int],
         expected_anomalies: list[str],
     ) -> None:
         order_id = acme.bought()
 
-        responses = [report(acme, stripe, order_id, **fact)]
+        responses = [report(acme, stripe, order_id, **provider_state)]
         responses.append(deliver_refund_event(acme, payment_of(acme, order_id)))
 
         order = acme.order(order_id)
         refunded, _, disputed, refundable = money(acme, order_id)
         assert [response.status for response in responses] == [200, 200], responses[0].content
-        assert (order["amount_captured"], refunded, disputed, refundable) == figures
+        assert (order["amount_captured"], refunded, disputed, refundable) == amounts
         assert anomalies(acme) == expected_anomalies
 
     def test_with_a_reference_shared_by_two_orders_is_recorded_for_both(

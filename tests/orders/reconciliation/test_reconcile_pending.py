@@ -41,7 +41,7 @@ class TestReconciliation:
         stripe.authenticate(intent)
         assert hand_off(acme, checkout).status == 200
 
-    def test_accepts_a_pending_refund_beside_an_unsent_one(self, acme):
+    def test_accepts_a_pending_refund_together_with_an_unsent_refund(self, acme):
         order_id = acme.bought("pm_card_pendingRefund")
         acme.order_action(order_id, "refund", {"amount": 1000})
         acme.order_action(order_id, "refund", {"amount": 500}, headers={"Prefer": "respond-async"})

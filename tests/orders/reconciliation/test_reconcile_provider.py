@@ -170,7 +170,7 @@ class TestReconcilingWithTheProvider:
         assert acme.order(refunded)["amount_refunded"] == 0
         assert "order_differed" not in reconciled(acme, day)[0]
 
-    def test_reconciles_the_rest_if_the_key_cannot_read_events(
+    def test_still_reconciles_payments_if_the_key_cannot_read_events(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id = acme.bought()
@@ -211,14 +211,14 @@ class TestReconcilingWithTheProvider:
 
         stripe.dashboard_refund(second, 1000, account=acme.account)
         acme.post_events(stripe)
-        in_part = acme.get("{m}/anomalies").json()["data"]
+        after_partial_refund = acme.get("{m}/anomalies").json()["data"]
         stripe.dashboard_refund(second, account=acme.account)
         acme.post_events(stripe)
 
         assert f"{first} and {second}" in anomaly["detail"]
         assert charged_twice.verdict == "more_than_once"
         assert f"the provider took {first} and {second}" in charged_twice.sentence
-        assert in_part == [anomaly]
+        assert after_partial_refund == [anomaly]
         assert acme.get("{m}/anomalies").json()["data"] == []
         assert verdict_of(order_id).verdict == "once"
         assert f"{second} was also charged, and returned" in verdict_of(order_id).sentence
@@ -258,18 +258,18 @@ class TestReconcilingWithTheProvider:
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         """Another transaction holds the row for longer than the lock timeout."""
-        others, stuck = acme.bought(), acme.bought()
-        payments = [acme.order(order_id)["payment"]["reference"] for order_id in (others, stuck)]
+        unlocked, locked = acme.bought(), acme.bought()
+        payments = [acme.order(order_id)["payment"]["reference"] for order_id in (unlocked, locked)]
         for payment in payments:
             stripe.dashboard_refund(payment, 1000, account=acme.account)
 
         with Threads(1) as pool, transaction.atomic():
-            Order.objects.select_for_update().get(id=stuck)
+            Order.objects.select_for_update().get(id=locked)
             report, needs_review = pool.submit(reconciled, acme).result(PATIENCE)
 
         assert needs_review
         assert f"LOOK not_compared {payments[1]}" in report
-        assert f"mended order_differed {payments[0]} {others}" in report
+        assert f"mended order_differed {payments[0]} {unlocked}" in report
 
     def test_looks_up_unresolved_operations(self, acme: Shop, stripe: SandboxControl) -> None:
         key = new_key()
@@ -313,6 +313,6 @@ class TestReconcilingWithTheProvider:
     def test_rejects_invalid_arguments(
         self, acme: Shop, arguments: tuple[str, ...], message: str
     ) -> None:
-        named = [acme.id if argument == "acme" else argument for argument in arguments]
+        command_arguments = [acme.id if argument == "acme" else argument for argument in arguments]
         with pytest.raises(CommandError, match=message):
-            call_command("reconcile_provider", *named, stdout=StringIO())
+            call_command("reconcile_provider", *command_arguments, stdout=StringIO())

@@ -1,4 +1,4 @@
-"""after_restore and reconcile_provider cover a merchant's own providers, as far as they list."""
+"""after_restore and reconcile_provider cover each provider up to the end of its lists."""
 
 from datetime import timedelta
 from io import StringIO

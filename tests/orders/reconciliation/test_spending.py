@@ -54,7 +54,7 @@ def run_nightly(stripe):
         run(now=timezone.now())
 
 
-def forget(shop, *models):
+def delete_rows(shop, *models):
     """Delete a merchant's rows, as a restore from before the first of them does."""
     with transaction.atomic(), connection.cursor() as cursor:
         tables = [model._meta.db_table for model in models]
@@ -69,7 +69,7 @@ def forget(shop, *models):
 
 
 def restore(shop, *options):
-    """Pause only this merchant, and return what the command prints until it is open again."""
+    """Pause only this merchant, run after_restore, and return its output."""
     close_all()
     others = Merchant.objects.exclude(id=shop.id)
     others.update(restored_since=None, compared_until=None, closed_at=None)
@@ -96,7 +96,7 @@ class TestReconciliation:
         assert spending_calls(acme, stripe) == ["/v1/transfers"]
 
     @pytest.mark.parametrize("is_nightly", [False, True])
-    def test_records_what_no_webhook_reported(self, acme, stripe, is_nightly):
+    def test_records_changes_that_no_webhook_reported(self, acme, stripe, is_nightly):
         payee = new_payee(acme)
         card = new_card(acme, payee.mandate)
         connect(acme).reverse(payee.pay().json()["reference"], amount=500)
@@ -116,7 +116,7 @@ class TestReconciliation:
 
         assert "stopped after reading" in reconciled(acme)[0]
 
-    def test_ends_the_finding_of_a_payout_once_it_can_be_read(self, stripe):
+    def test_resolves_the_finding_of_a_payout_once_it_can_be_read(self, stripe):
         shop = open_shop("acme", handlers=("paypal",))
         new_payee(shop).pay()
         shop.catch_up()
@@ -210,7 +210,9 @@ class TestAfterARestore:
 
     def test_finds_a_payout_that_was_lost_with_the_merchants_only_mandate(self, acme):
         transfer = new_payee(acme).pay().json()["reference"]
-        forget(acme, Reservation, MandateDay, Operation, Payout, Mandate, Beneficiary, OutboxEvent)
+        delete_rows(
+            acme, Reservation, MandateDay, Operation, Payout, Mandate, Beneficiary, OutboxEvent
+        )
 
         assert f"LOOK orphan_payout {transfer}" in restore(acme)
 
@@ -219,7 +221,7 @@ class TestAfterARestore:
         transfer = payee.pay().json()["reference"]
         card = new_card(acme, payee.mandate)
         card.issuing.force_capture(reference := card.reference, 700)
-        forget(
+        delete_rows(
             acme, Reservation, MandateDay, Operation, Payout, Card, IdempotencyRecord, OutboxEvent
         )
 

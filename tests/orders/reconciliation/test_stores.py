@@ -56,8 +56,8 @@ def row(acme, store):
     return row
 
 
-def ago(**length):
-    return timezone.now() - timedelta(**length)
+def ago(**duration):
+    return timezone.now() - timedelta(**duration)
 
 
 def reconcile(shop, *arguments):
@@ -162,7 +162,7 @@ class TestReconcileStore:
 
         assert (reconcile(acme)[1], kinds(acme)) == ("", [])
 
-    def test_has_a_shipment_synced_that_the_poll_missed(self, acme, woo, row):
+    def test_syncs_a_shipment_that_the_poll_missed(self, acme, woo, row):
         woo.complete(row.stored_id)
 
         assert reconcile(acme)[1] == ""
@@ -194,14 +194,14 @@ class TestReconcileStore:
 
     def test_reports_an_unknown_order_until_it_is_cancelled(self, acme, woo, row):
         woo.create_order(status="processing")  # the shop's own
-        stranger = add_copy(row, order_id="f" * 24)
+        unknown_order = add_copy(row, order_id="f" * 24)
 
         reconcile(acme)
         [anomaly] = anomalies(acme)
         assert (anomaly["kind"], anomaly["order_ids"]) == ("store_order_unknown", [])
-        assert f"order {stranger.number} as Sarvex order {'f' * 24}" in anomaly["detail"]
+        assert f"order {unknown_order.number} as Sarvex order {'f' * 24}" in anomaly["detail"]
 
-        woo.cancel(stranger.id)
+        woo.cancel(unknown_order.id)
         assert (reconcile(acme)[1], kinds(acme)) == ("", [])
 
     def test_skips_orders_that_wait_for_their_sync(self, acme, row):
@@ -230,7 +230,7 @@ class TestReconcileStore:
 
         assert (reconcile(acme)[1], kinds(acme)) == ("", [])
 
-    def test_ends_no_finding_if_the_store_fails_half_way(self, acme, woo, row, monkeypatch):
+    def test_resolves_no_finding_if_the_store_fails_half_way(self, acme, woo, row, monkeypatch):
         duplicate = add_copy(row)
         add_copy(row, order_id="f" * 24)  # is read last
         reconcile(acme)
@@ -238,12 +238,12 @@ class TestReconcileStore:
         woo.trash(duplicate.id)
         read_order = WooCommerce.read_order
 
-        def fail_at_the_last(self, order_id, stored_id):
+        def fail_on_last_order(self, order_id, stored_id):
             if order_id != row.pk:
                 woo.down(503)
             return read_order(self, order_id, stored_id)
 
-        monkeypatch.setattr(WooCommerce, "read_order", fail_at_the_last)
+        monkeypatch.setattr(WooCommerce, "read_order", fail_on_last_order)
 
         assert "was not fully reconciled, and no finding was ended" in reconcile(acme)[1]
         assert (anomalies(acme), Store.objects.get(id=row.store_id).reconciled_at) == before
@@ -254,7 +254,7 @@ class TestReconcileStore:
         assert "was not fully reconciled" in reconcile(acme)[1]
         assert kinds(acme) == []
 
-    def test_explains_what_it_cannot_reconcile(self, acme):
+    def test_explains_why_it_cannot_reconcile(self, acme):
         assert "uses the built-in catalogue" in reconcile(acme)[0]
         assert reconcile(acme, "--days", "0")[1] == "--days must be between 1 and 3650"
         assert reconcile(replace(acme, id="nobody"))[1] == "merchant nobody does not exist"
@@ -273,13 +273,15 @@ class TestTheNightlyRun:
         assert store.reconcile_due_at.astimezone(UTC).hour == 2
         assert timezone.now() < store.reconcile_due_at <= ago(days=-1)
 
-    def test_gives_up_on_a_hanging_store_and_goes_on(self, rival, woo, store, stripe, monkeypatch):
+    def test_times_out_on_a_hanging_store_and_continues(
+        self, rival, woo, store, stripe, monkeypatch
+    ):
         other = connect(rival, stripe.woocommerce(rival.id))
         woo.fault("hang")
-        reconcile, usual = store_schedule._reconcile, store_schedule.TIME_LIMIT
+        reconcile, default_limit = store_schedule._reconcile, store_schedule.TIME_LIMIT
 
         def with_a_short_limit_if_it_hangs(due):
-            limit = timedelta(seconds=1) if due.id == store.id else usual
+            limit = timedelta(seconds=1) if due.id == store.id else default_limit
             monkeypatch.setattr(store_schedule, "TIME_LIMIT", limit)
             reconcile(due)
 
@@ -308,7 +310,7 @@ class TestTheNightlyRun:
         assert bool(Store.objects.get(id=row.store_id).reconciled_at) == is_reconciled
 
 
-def test_a_restore_does_not_double_an_order_that_the_store_already_has(acme, woo, store, row):
+def test_a_restore_does_not_duplicate_an_order_that_the_store_already_has(acme, woo, store, row):
     lost = StoreOrder.objects.get(pk=acme.bought())
     copy = add_copy(lost)
     woo.complete(row.stored_id)

@@ -106,11 +106,11 @@ class TestDashboardRefund:
         acme.post_events(stripe, "refund.created")
         acme.let_time_pass(63)
 
-        again = acme.order_action(order_id, "refund", refund, key=key)
+        retry = acme.order_action(order_id, "refund", refund, key=key)
         refund_count = stripe.summary(acme.account).refunds
 
-        assert (again.status, again.json()["code"], refund_count) == (409, "invalid_transition", 1)
-        assert "as re_" in again.json()["violations"][0]
+        assert (retry.status, retry.json()["code"], refund_count) == (409, "invalid_transition", 1)
+        assert "as re_" in retry.json()["violations"][0]
         assert acme.order_action(order_id, "refund", refund).status == 200
 
     @pytest.mark.fast
@@ -121,9 +121,9 @@ class TestDashboardRefund:
         replace_in_dashboard(acme, stripe, order_id, refund, key)
         acme.let_time_pass(63)
 
-        again = acme.order_action(order_id, "refund", refund, key=key)
+        retry = acme.order_action(order_id, "refund", refund, key=key)
 
-        assert (again.status, again.json().get("code")) == (409, "invalid_transition")
+        assert (retry.status, retry.json().get("code")) == (409, "invalid_transition")
         assert stripe.summary(acme.account).refunds == 1
 
     def test_of_an_unknown_charge_finds_its_order(self, acme: Shop, stripe: SandboxControl) -> None:
@@ -195,8 +195,8 @@ class TestDashboardRefund:
         stripe.end_refund(refund["id"], "failed")
         acme.post_events(stripe)
         after_failure = acme.order(order_id)
-        again = stripe.dashboard_refund(payment_of(acme, order_id), account=acme.account)
-        stripe.end_refund(again["id"], "succeeded")
+        retry = stripe.dashboard_refund(payment_of(acme, order_id), account=acme.account)
+        stripe.end_refund(retry["id"], "succeeded")
         acme.post_events(stripe)
 
         assert (while_pending["status"], while_pending["amount_refundable"]) == ("confirmed", 0)
@@ -232,12 +232,12 @@ class TestDashboardRefund:
     ) -> None:
         order_id = acme.bought()
         assert acme.order_action(order_id, "refund", {"amount": 1000}).status == 200
-        ours = acme.operations(order_id=order_id)[0]
+        sarvex_refund = acme.operations(order_id=order_id)[0]
         stripe_client(acme, stripe).v1.refunds.create(
             params={
                 "payment_intent": payment_of(acme, order_id),
                 "amount": 1000,
-                "metadata": {"sarvex_operation": ours["id"]},
+                "metadata": {"sarvex_operation": sarvex_refund["id"]},
             }
         )
 

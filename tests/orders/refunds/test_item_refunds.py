@@ -36,9 +36,9 @@ def test_an_order_shows_its_lines_as_paid(acme):
 def test_an_item_is_refunded_at_the_price_paid_and_restocked_once(acme):
     order_id, key = buy_items(acme), new_key()
 
-    first, again = (refund(acme, order_id, 1, key=key, restock=True) for _ in range(2))
+    first, retry = (refund(acme, order_id, 1, key=key, restock=True) for _ in range(2))
 
-    assert (first.status, first.json()["amount"], again.replayed) == (200, 999, True)
+    assert (first.status, first.json()["amount"], retry.replayed) == (200, 999, True)
     assert first.json()["line_items"] == [{"index": 0, "quantity": 1, "amount": 999}]
     assert (refunded(acme, order_id), stock_of(acme)) == ([1, 0], (8, 0))
 
@@ -64,13 +64,13 @@ def test_a_unit_is_refunded_once_whatever_the_key(acme):
     assert (acme.order(order_id)["amount_refunded"], stock_of(acme, "TEE")) == (2000, (10, 0))
 
 
-def test_a_refund_of_the_rest_restocks_only_the_units_that_are_not_refunded(acme):
+def test_a_refund_of_the_remainder_restocks_only_the_units_that_are_not_refunded(acme):
     order_id = buy_items(acme)
     refund(acme, order_id, 1)
 
-    rest = acme.order_action(order_id, "refund", {"restock": True}).json()
+    remainder = acme.order_action(order_id, "refund", {"restock": True}).json()
 
-    assert (rest["amount"], rest["order"]["status"]) == (5492 - 999, "refunded")
+    assert (remainder["amount"], remainder["order"]["status"]) == (5492 - 999, "refunded")
     assert (stock_of(acme), stock_of(acme, "TEE")) == ((9, 0), (10, 0))
 
 
@@ -219,10 +219,10 @@ def test_a_failed_refund_passes_its_items_on_only_once(acme, stripe):
     stripe.end_refund(refund(acme, order_id, 1, restock=True).json()["reference"], "failed")
     acme.post_events(stripe)
 
-    for sent, status in ((999, "succeeded"), (999, "failed"), (999, "succeeded")):
-        made = acme.refund_in_dashboard(stripe, order_id, sent)
+    for amount, status in ((999, "succeeded"), (999, "failed"), (999, "succeeded")):
+        dashboard_refund = acme.refund_in_dashboard(stripe, order_id, amount)
         acme.post_events(stripe)
-        stripe.end_refund(made["id"], status)
+        stripe.end_refund(dashboard_refund["id"], status)
         acme.post_events(stripe)
 
     assert (refunded(acme, order_id), stock_of(acme)) == ([1, 0], (8, 0))
@@ -278,11 +278,11 @@ def test_a_refund_that_was_resolved_as_failed_but_was_made_keeps_its_items(acme,
 
 
 @pytest.mark.parametrize("currency", ["jpy", "usd", "kwd"])
-def test_the_provider_takes_every_part_of_a_total_that_does_not_divide(acme, currency):
+def test_partial_refunds_add_up_to_a_total_that_does_not_divide_evenly(acme, currency):
     lines = [{"quantity": 3, "unit_amount": 1010}, {"quantity": 1, "unit_amount": 770}]
     order_id = acme.bought(currency=currency, line_items=lines, tax_amount=310, discount_amount=170)
 
-    responses = [refund(acme, order_id, *chosen) for chosen in [(1,), (0, 1), (1,), (1,)]]
+    responses = [refund(acme, order_id, *quantities) for quantities in [(1,), (0, 1), (1,), (1,)]]
     responses.append(acme.order_action(order_id, "refund", {"shipping_amount": 500}))
 
     assert sum(response.json()["amount"] for response in responses) == 4440

@@ -124,7 +124,7 @@ class TestAfterPayingAnotherWay:
         assert acme.order(order_id)["amount_refunded"] == 1500
         assert "paid twice" not in purchase(acme, order_id)["status_advice"]
 
-    def test_a_dashboard_refund_brings_a_warning(self, acme: Shop, stripe: SandboxControl) -> None:
+    def test_a_dashboard_refund_shows_a_warning(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = paid_another_way(acme, stripe)
 
         acme.refund_in_dashboard(stripe, order_id, 1000)

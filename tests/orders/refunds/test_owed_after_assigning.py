@@ -31,7 +31,7 @@ def assign(shop, order_id, body):
 
 
 @pytest.mark.parametrize(
-    ("amount", "purpose", "left"),
+    ("amount", "purpose", "still_owed"),
     [
         (500, GOODWILL, 1800),
         (2000, GOODWILL, 1800),
@@ -41,14 +41,16 @@ def assign(shop, order_id, body):
         (1850, MUGS | GOODWILL, 0),
     ],
 )
-def test_an_amount_repays_the_mugs_only_if_it_may_be_for_them(acme, stripe, amount, purpose, left):
+def test_an_amount_repays_the_mugs_only_if_it_may_be_for_them(
+    acme, stripe, amount, purpose, still_owed
+):
     order_id = buy(acme)
     bounce(acme, stripe, refund(acme, order_id, MUGS))
     refund(acme, order_id, {"amount": amount})
 
     assign(acme, order_id, purpose)
 
-    assert owed(order_id) == left
+    assert owed(order_id) == still_owed
 
 
 def test_goodwill_from_the_dashboard_is_owed_as_well_if_it_fails(acme, stripe):
@@ -104,7 +106,7 @@ def test_an_exact_repayment_takes_the_items_that_the_failed_refund_was_assigned_
     assert (owed(order_id), counts(order, "refunded"), order["shipping_holds"]) == (0, [0, 2], [])
 
 
-def test_goodwill_repays_what_smaller_replacements_left_unpaid(acme, stripe):
+def test_goodwill_repays_the_remainder_after_smaller_replacements(acme, stripe):
     order_id = buy(acme)
     bounce(acme, stripe, refund(acme, order_id, MUGS))
     for body in (MUG, MUG | {"amount": 400}, BAG):
@@ -122,12 +124,12 @@ def test_the_shipping_stays_owed_until_it_is_refunded_again(acme, stripe):
     mug, tee = {"line_items": units(1)}, {"line_items": units(0, 1)}
     bounce(acme, stripe, refund(acme, order_id, tee | shipping))
 
-    for body, left in ((tee, 495), (mug, 495), (shipping, 0)):
+    for body, still_owed in ((tee, 495), (mug, 495), (shipping, 0)):
         refund(acme, order_id, body)
-        assert owed(order_id) == left
+        assert owed(order_id) == still_owed
 
 
-def test_money_from_before_a_failure_is_for_another_unit(acme, stripe):
+def test_a_refund_made_before_a_failure_is_for_another_unit(acme, stripe):
     order_id = buy(acme)
     first = refund(acme, order_id, MUG)
     refund_outside(acme, stripe, order_id, 900)
@@ -149,7 +151,7 @@ def test_a_failure_that_was_repaid_passes_on_no_items(acme, stripe):
     assert (owed(order_id), counts(acme.order(order_id), "refunded")) == (0, [1, 1])
 
 
-def test_the_forms_say_what_counts_towards_the_failed_refund(acme, stripe):
+def test_the_forms_say_whether_an_amount_counts_towards_the_failed_refund(acme, stripe):
     order_id, manager = buy(acme), member_of(acme, "manager")
     bounce(acme, stripe, refund(acme, order_id, MUGS))
     path = f"/orders/{order_id}"

@@ -44,8 +44,8 @@ class TestARefund:
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         order_id, key = acme.bought(), new_key()
-        with monkeypatch.context() as unplugged:
-            unplugged.setattr(settings, "STRIPE_API_BASE", "http://127.0.0.1:9")
+        with monkeypatch.context() as patch:
+            patch.setattr(settings, "STRIPE_API_BASE", "http://127.0.0.1:9")
             assert acme.order_action(order_id, "refund", key=key).status == 503
         assert acme.order_action(order_id, "refund", {"amount": 1000}).status == 200
 
@@ -110,21 +110,22 @@ class TestARefund:
         assert not sent(stripe, acme, "refund")
 
     @pytest.mark.parametrize(
-        ("currency", "unit", "part"), [("jpy", 9899, 5800), ("kwd", 12340, 1230), ("inr", 9899, 1)]
+        ("currency", "unit_amount", "first_amount"),
+        [("jpy", 9899, 5800), ("kwd", 12340, 1230), ("inr", 9899, 1)],
     )
     def test_sends_minor_units_unchanged(
-        self, stripe: SandboxControl, currency: str, unit: int, part: int
+        self, stripe: SandboxControl, currency: str, unit_amount: int, first_amount: int
     ) -> None:
         shop = open_shop("acme")
-        item = {"name": "Tee", "quantity": 1, "unit_amount": unit}
+        item = {"name": "Tee", "quantity": 1, "unit_amount": unit_amount}
         order_id = shop.bought(currency=currency, line_items=[item], shipping_amount=0)
 
-        shop.order_action(order_id, "refund", {"amount": part, "currency": currency})
+        shop.order_action(order_id, "refund", {"amount": first_amount, "currency": currency})
         shop.order_action(order_id, "refund")
 
         amounts = [int(request["params"]["amount"]) for request in sent(stripe, shop, "refund")]
-        assert amounts == [part, unit - part]
-        assert stripe.summary(shop.account).amount_refunded == unit
+        assert amounts == [first_amount, unit_amount - first_amount]
+        assert stripe.summary(shop.account).amount_refunded == unit_amount
 
     def test_of_an_amount_that_the_currency_cannot_express_is_refused(
         self, acme: Shop, stripe: SandboxControl
@@ -184,8 +185,8 @@ class TestARefund:
         charge = Operation.objects.get(order_id=order_id)
 
         def request_refund() -> Reply:
-            later = {"Prefer": "respond-async"}
-            return acme.order_action(order_id, "refund", {"amount": 1000}, headers=later)
+            async_headers = {"Prefer": "respond-async"}
+            return acme.order_action(order_id, "refund", {"amount": 1000}, headers=async_headers)
 
         with Threads(1) as pool, transaction.atomic():
             locks.operation(charge.id)

@@ -27,8 +27,8 @@ def orders(draw):
     handler, currency = draw(st.sampled_from(PAYMENTS))
     step = amounts_of(handler).step(currency)
 
-    def money(most):
-        return draw(st.integers(0, most // step)) * step
+    def money(maximum):
+        return draw(st.integers(0, maximum // step)) * step
 
     items = [
         {"quantity": draw(st.integers(1, 7)), "unit_amount": money(3000 * step)}
@@ -63,16 +63,18 @@ def orders(draw):
     )
 
 
-def refund(order, done, choice, amount=None):
+def refund(order, history, choice, amount=None):
     """Make a refund as the payment flow does, without its database and provider."""
     amount = amount_to_refund(order, amount_for_items(order, choice, amount) if choice else amount)
     if choice:
-        refunded_items.hold(order, choice, amount).update(status=SUCCEEDED, refund=str(len(done)))
+        refunded_items.hold(order, choice, amount).update(
+            status=SUCCEEDED, refund=str(len(history))
+        )
     order.amount_refunded += amount
-    done.append(SplitRefund(reference=str(len(done)), amount=amount, at=AT))
+    history.append(SplitRefund(reference=str(len(history)), amount=amount, at=AT))
 
 
-def refund_some_items(data, order, done):
+def refund_some_items(data, order, history):
     quantities = {
         line.index: data.draw(st.integers(0, line.refundable)) for line in units_of(order)
     }
@@ -83,7 +85,7 @@ def refund_some_items(data, order, done):
         restock=True,
     )
     try:
-        refund(order, done, choice)
+        refund(order, history, choice)
     except Invalid as error:
         assert "paid nothing" in error.detail  # noqa: PT017
 
@@ -91,17 +93,17 @@ def refund_some_items(data, order, done):
 @settings(max_examples=150, deadline=None)
 @given(orders(), st.data())
 def test_every_line_its_tax_and_its_units_are_refunded_exactly_once(order, data):
-    step, done = amounts_of(order.payment_handler).step(order.currency), []
+    step, history = amounts_of(order.payment_handler).step(order.currency), []
     for is_by_item in data.draw(st.lists(st.booleans(), max_size=6)):
         if order.amount_refundable and is_by_item:
-            refund_some_items(data, order, done)
+            refund_some_items(data, order, history)
         elif order.amount_refundable:
             steps = data.draw(st.integers(1, order.amount_refundable // step))
-            refund(order, done, None, steps * step)
+            refund(order, history, None, steps * step)
     if order.amount_refundable:
-        refund(order, done, ItemChoice(restock=True))
+        refund(order, history, ItemChoice(restock=True))
 
-    refunds = account_of(order, done).refunds
+    refunds = account_of(order, history).refunds
 
     assert sum(split.amount for split in refunds) == order.amount_total
     assert all(sum(part.amount for part in split.parts) == split.amount for split in refunds)
@@ -117,7 +119,7 @@ def test_every_line_its_tax_and_its_units_are_refunded_exactly_once(order, data)
         assert sum(split.tax for split in refunds) == order.checkout.tax_amount
 
 
-def test_a_line_that_is_all_tax_keeps_none_of_it_after_a_share_below_the_step():
+def test_an_all_tax_line_is_fully_refunded_after_a_share_below_the_smallest_amount():
     items = [{"quantity": 1, "unit_amount": 0}, {"quantity": 1, "unit_amount": 1950}]
     pricing = {"store_id": 1, "quote": {"lines": [{"tax": 100}, {"tax": 50}]}}
     fields = {"currency": "isk", "line_items": items, "amount_total": 2100}
@@ -136,7 +138,7 @@ def test_a_line_that_is_all_tax_keeps_none_of_it_after_a_share_below_the_step():
 
 @settings(max_examples=100, deadline=None)
 @given(orders(), st.randoms())
-def test_units_refunded_one_by_one_and_the_shipping_come_to_the_total(order, random):
+def test_units_refunded_one_by_one_and_the_shipping_add_up_to_the_total(order, random):
     choices = [
         ItemChoice(quantities={index: 1})
         for index, item in enumerate(order.line_items)

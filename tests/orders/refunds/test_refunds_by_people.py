@@ -25,7 +25,7 @@ from tests.orders.payouts.steps import staff_claim
 from tests.orders.ui.purchases.test_refunds_owed import fail, refund
 from tests.shop import new_key
 
-NOTHING = Seen(refunded=0, pending=0)
+NO_REFUNDS = Seen(refunded=0, pending=0)
 QUEUED = {"Prefer": "respond-async"}
 
 
@@ -33,10 +33,10 @@ def claim(shop, order_id, actor="staff:finance"):
     return replace(staff_claim(shop, order_id), actor=actor, route="refund_order")
 
 
-def request_approval(shop, order_id, amount=1000, seen=NOTHING, items=None):
+def request_approval(shop, order_id, amount=1000, snapshot=NO_REFUNDS, items=None):
     support = claim(shop, order_id, "staff:support")
     return request_refund(
-        claim=support, amount=amount, reason="Late", seen=seen, items=items, now=timezone.now()
+        claim=support, amount=amount, reason="Late", seen=snapshot, items=items, now=timezone.now()
     )
 
 
@@ -45,7 +45,7 @@ def approve(shop, request, actor="staff:finance"):
     return approve_refund(request_id=request.id, claim=approver, now=timezone.now())
 
 
-def refuse(shop, request):
+def reject(shop, request):
     finance = claim(shop, request.order_id)
     refuse_refund(request_id=request.id, claim=finance, note="No.", now=timezone.now())
 
@@ -62,7 +62,7 @@ def owed(order_id):
 
 
 class TestARefundRequest:
-    def test_refunds_its_items_once_after_a_second_person_approves(self, acme, stripe):
+    def test_refunds_its_items_once_after_a_second_user_approves(self, acme, stripe):
         order_id = acme.bought()
         request = request_approval(acme, order_id, None, items=ItemChoice(quantities={0: 1}))
         with pytest.raises(AlreadyRequested):
@@ -91,7 +91,7 @@ class TestARefundRequest:
 
         with pytest.raises(InvalidTransition, match="awaiting approval"):
             pay_another_way(acme, order_id, 1000)
-        refuse(acme, request)
+        reject(acme, request)
         with pytest.raises(AlreadyDecided):
             approve(acme, request)
         pay_another_way(acme, order_id, 1000)
@@ -130,7 +130,7 @@ class TestAFailedRefund:
 def test_a_request_that_support_accepts_stays_within_its_limit_and_counts(acme):
     order_id = acme.bought()
     request_id = requested(acme, order_id)["id"]
-    decision = Decision(options=Options(), seen=NOTHING, is_limited=True)
+    decision = Decision(options=Options(), seen=NO_REFUNDS, is_limited=True)
 
     def accept(**changes):
         return accept_request(
@@ -147,7 +147,7 @@ def test_a_request_that_support_accepts_stays_within_its_limit_and_counts(acme):
     with pytest.raises(AmountRefundedChanged):
         accept(expected_amount=0)
     with pytest.raises(PaidMeanwhile):
-        accept(seen=replace(NOTHING, offline=1))
+        accept(seen=replace(NO_REFUNDS, offline=1))
 
     assert accept().status == 200
     assert left_within_limit(Order.objects.get(id=order_id)) == 0

@@ -29,9 +29,9 @@ class TestARefundThatFailsLater:
 
         order = acme.order(order_id)
         assert (order["amount_refund_pending"], order["amount_refunded"]) == (0, 0)
-        again = acme.order_action(order_id, "refund", {"amount": 1000}, key="pending-1")
-        assert (again.status, again.json()["code"]) == (402, "payment_declined")
-        assert again.json()["decline_code"] == "lost_or_stolen_card"
+        retry = acme.order_action(order_id, "refund", {"amount": 1000}, key="pending-1")
+        assert (retry.status, retry.json()["code"]) == (402, "payment_declined")
+        assert retry.json()["decline_code"] == "lost_or_stolen_card"
         assert acme.order_action(order_id, "refund").status == 202
 
     def test_a_pending_refund_can_still_succeed(self, acme: Shop, stripe: SandboxControl) -> None:

@@ -1,4 +1,4 @@
-"""0.4.0 did not store what a refund by item paid. `tests/upgrades` has its real data."""
+"""0.4.0 did not store the amount paid by an item refund. `tests/upgrades` has its real data."""
 
 from importlib import import_module
 from types import SimpleNamespace

@@ -14,12 +14,12 @@ pytestmark = pytest.mark.slow
 BEANS, MUGS, SAMPLE = ({"line_items": units(*counts)} for counts in ([2], [0, 2], [0, 0, 1]))
 
 
-def buy(shop, *, capture="automatic", pm="pm_card_visa", **more):
+def buy(shop, *, capture="automatic", pm="pm_card_visa", **extra):
     for sku, price in {"BEANS": 1500, "MUG": 900, "SAMPLE": 0}.items():
         add_product(shop, sku, price=price)
     cart = open_cart(
         shop,
-        items(BEANS=2, MUG=2, **more),
+        items(BEANS=2, MUG=2, **extra),
         shipping_address=ADDRESS,
         buyer=BUYER,
         capture=capture,
@@ -57,36 +57,36 @@ def test_a_capture_by_item_releases_the_other_units_and_their_stock_once(acme):
     assert (stock_of(acme, "BEANS")[0], stock_of(acme)[0]) == (8, 10)
     assert acme.order_action(order_id, "refund", MUGS).json()["code"] == "refund_exceeds_captured"
     assert (ship(acme, order_id), acme.order(order_id)["status"]) == ([2, 0], "shipped")
-    rest = acme.order_action(order_id, "refund", {"restock": True}).json()
-    assert (rest["amount"], counts(rest["order"], "refunded")) == (3000, [2, 0])
+    remainder = acme.order_action(order_id, "refund", {"restock": True}).json()
+    assert (remainder["amount"], counts(remainder["order"], "refunded")) == (3000, [2, 0])
     assert (stock_of(acme, "BEANS")[0], stock_of(acme)[0]) == (10, 10)
 
 
 @pytest.mark.parametrize(
-    ("more", "amount"), [({}, 2495), ({"shipping_amount": 0}, 2000), ({"amount": 2400}, 2400)]
+    ("extra", "amount"), [({}, 2495), ({"shipping_amount": 0}, 2000), ({"amount": 2400}, 2400)]
 )
-def test_a_capture_by_item_includes_the_shipping_unless_told_otherwise(acme, more, amount):
+def test_a_capture_by_item_includes_the_shipping_by_default(acme, extra, amount):
     stock_shelves(acme)
     cart = open_cart(
         acme, items(MUG=3, TEE=1), shipping_address=ADDRESS, capture="manual", role="merchant"
     )
     order_id = acme.complete(cart, new_key()).json()["order_id"]
 
-    capture = acme.order_action(order_id, "capture", {"line_items": units(0, 1), **more}).json()
+    capture = acme.order_action(order_id, "capture", {"line_items": units(0, 1), **extra}).json()
 
     assert (capture["amount"], capture["order"].get("amount_unassigned")) == (amount, None)
 
 
-def test_a_capture_that_does_not_fit_the_order_takes_nothing(acme):
+def test_a_capture_that_does_not_fit_the_order_is_rejected(acme):
     order_id = buy(acme, capture="manual", SAMPLE=1)
-    wrong = [{"line_items": units(*each)} for each in ([], [3], [0, 0, 0, 1])]
+    invalid = [{"line_items": units(*quantities)} for quantities in ([], [3], [0, 0, 0, 1])]
 
-    for body in (*wrong, SAMPLE, BEANS | {"amount": 3001}, {"shipping_amount": 0}):
+    for body in (*invalid, SAMPLE, BEANS | {"amount": 3001}, {"shipping_amount": 0}):
         assert acme.order_action(order_id, "capture", body).status == 400, body
     assert acme.order(order_id)["amount_captured"] == 0
 
 
-def test_the_rest_of_a_capture_by_amount_is_not_refunded_but_assigned(acme):
+def test_the_remainder_of_a_capture_by_amount_is_not_refunded_but_assigned(acme):
     order_id = buy(acme, capture="manual")
     capture = acme.order_action(order_id, "capture", {"amount": 3000}).json()
     assert capture["order"]["amount_unassigned"] == 1800
@@ -111,18 +111,27 @@ def test_a_dashboard_refund_is_assigned_once_and_its_units_do_not_ship(acme, str
 
 def test_each_of_several_refunds_is_assigned_by_name(acme, stripe):
     order_id = buy(acme)
-    ours = acme.order_action(order_id, "refund", {"amount": 500}).json()["id"]
-    theirs = refund_outside(acme, stripe, order_id, 2000)
+    sarvex_refund = acme.order_action(order_id, "refund", {"amount": 500}).json()["id"]
+    dashboard_refund = refund_outside(acme, stripe, order_id, 2000)
 
-    for body in (MUGS, {"refund": theirs}, MUGS | {"refund": ours}, MUGS | {"refund": "re_0"}):
+    for body in (
+        MUGS,
+        {"refund": dashboard_refund},
+        MUGS | {"refund": sarvex_refund},
+        MUGS | {"refund": "re_0"},
+    ):
         assert acme.order_action(order_id, "assign", body).status == 400, body
-    bodies = [MUGS | {"refund": theirs}, {"refund": ours, "goodwill": True}, {"goodwill": True}]
-    left = [
+    bodies = [
+        MUGS | {"refund": dashboard_refund},
+        {"refund": sarvex_refund, "goodwill": True},
+        {"goodwill": True},
+    ]
+    unassigned = [
         acme.order_action(order_id, "assign", body).json().get("amount_unassigned")
         for body in bodies
     ]
 
-    assert (left, ship(acme, order_id)) == ([700, 200, None], [2, 0])
+    assert (unassigned, ship(acme, order_id)) == ([700, 200, None], [2, 0])
 
 
 @pytest.mark.parametrize("is_outside", [False, True])
@@ -160,16 +169,18 @@ def test_items_that_may_have_been_repaid_by_amount_need_a_confirmation(acme, str
     bounce(acme, stripe, acme.order_action(order_id, "refund", MUGS).json()["reference"])
     acme.order_action(order_id, "refund", {"amount": 1850})
 
-    again = acme.order_action(order_id, "refund", MUGS | {"expected_amount_refunded": 1850})
-    assert (again.status, acme.order(order_id)["amount_refunded"]) == (409, 1850)
-    assert "18.50 USD was refunded" in again.json()["detail"]
+    response = acme.order_action(order_id, "refund", MUGS | {"expected_amount_refunded": 1850})
+    assert (response.status, acme.order(order_id)["amount_refunded"]) == (409, 1850)
+    assert "18.50 USD was refunded" in response.json()["detail"]
     confirmed = acme.order_action(order_id, "refund", MUGS | {"despite_unassigned": True})
 
     assert confirmed.json()["order"]["amount_refunded"] == 3650
 
 
 @pytest.mark.parametrize(("holds_all", "status"), [(False, 200), (True, 409)])
-def test_the_api_asks_about_other_amounts_only_if_the_merchant_wants(acme, holds_all, status):
+def test_other_amounts_need_confirmation_only_if_the_merchant_enforces_holds(
+    acme, holds_all, status
+):
     Merchant.objects.filter(id=acme.id).update(enforces_all_holds=holds_all)
     order_id = buy(acme)
     acme.order_action(order_id, "refund", {"amount": 1000})
@@ -191,7 +202,7 @@ def test_units_that_were_never_charged_are_not_refunded_after_shipping(acme):
 @pytest.mark.parametrize(
     ("earlier", "mugs"), [([1998], 1), ([999, 999], 2), ([500, 499], 1), ([1998 + 495], 2)]
 )
-def test_money_that_fits_whole_units_needs_a_confirmation(acme, earlier, mugs):
+def test_an_earlier_amount_that_matches_whole_units_needs_a_confirmation(acme, earlier, mugs):
     order_id = buy_items(acme)
     for amount in earlier:
         acme.order_action(order_id, "refund", {"amount": amount})
@@ -229,7 +240,7 @@ def test_an_amount_below_the_price_takes_a_unit_only_if_confirmed(acme):
     assert acme.order_action(order_id, "assign", bag | {"despite_shortfall": True}).status == 200
 
 
-def test_a_lost_refund_that_was_called_goodwill_gets_its_items_on_a_retry(acme, stripe):
+def test_a_lost_refund_that_was_assigned_to_goodwill_gets_its_items_on_a_retry(acme, stripe):
     order_id, key = buy(acme), new_key()
     acme.order_action(order_id, "refund", MUGS, key=key)
     lose_refunds(acme, order_id)
@@ -315,14 +326,14 @@ def test_a_manager_sees_the_amount_and_captures_items_once(acme):
     assert counts(acme.order(order_id), "released") == [0, 2]
 
 
-def test_a_manager_is_asked_before_refunding_items_and_assigns_instead(acme, stripe):
+def test_a_manager_is_warned_before_refunding_items_and_assigns_instead(acme, stripe):
     order_id, manager = buy(acme), member_of(acme, "manager")
     reference = refund_outside(acme, stripe, order_id, 1850)
 
     page = manager.do(f"/orders/{order_id}/refund-items", unshipped_1="2")
     assert "may have been for these" in page
-    chosen = {"refund": reference, "unshipped_1": "2", "goodwill": "on"}
-    form = manager.opens(f"/orders/{order_id}/assign", **chosen)
+    fields = {"refund": reference, "unshipped_1": "2", "goodwill": "on"}
+    form = manager.opens(f"/orders/{order_id}/assign", **fields)
 
     assert all("18.50 USD assigned to 2 × The mug and goodwill" in form.send().text for _ in "ab")
     assert (acme.order(order_id)["amount_refunded"], ship(acme, order_id)) == (1850, [2, 0])

@@ -26,10 +26,10 @@ class TestUnreportedDashboardRefund:
         assert acme.order_action(order_id, "refund", {"amount": 1000}, key=key).status == 503
         acme.refund_in_dashboard(stripe, order_id, 1000)
 
-        again = acme.order_action(order_id, "refund", {"amount": 1000}, key=key)
+        retry = acme.order_action(order_id, "refund", {"amount": 1000}, key=key)
 
         assert stripe.summary(acme.account).refunds == 1
-        assert (again.status, again.json()["code"]) == (409, "invalid_transition")
+        assert (retry.status, retry.json()["code"]) == (409, "invalid_transition")
         assert acme.order(order_id)["amount_refunded"] == 1000
 
     def test_counts_against_the_expected_refunded_amount(
@@ -73,23 +73,25 @@ class TestUnreportedDashboardRefund:
         acme.refund_in_dashboard(stripe, order_id, 1000)
         acme.post_events(stripe, "refund.created")
 
-        again = acme.order_action(order_id, "refund", {"amount": 1000}, key=key)
+        retry = acme.order_action(order_id, "refund", {"amount": 1000}, key=key)
 
-        assert (again.status, again.json()["code"]) == (409, "invalid_transition")
+        assert (retry.status, retry.json()["code"]) == (409, "invalid_transition")
         assert stripe.summary(acme.account).refunds == 1
 
     def test_stops_a_queued_refund(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id, key = acme.bought(), new_key()
-        body, later = {"amount": 1000}, {"Prefer": "respond-async"}
-        accepted = acme.order_action(order_id, "refund", body, key=key, headers=later).json()
+        body, async_headers = {"amount": 1000}, {"Prefer": "respond-async"}
+        accepted = acme.order_action(
+            order_id, "refund", body, key=key, headers=async_headers
+        ).json()
         acme.refund_in_dashboard(stripe, order_id, 1000)
         acme.post_events(stripe, "refund.created")
 
         submit.submit_accepted(accepted["id"])
-        again = acme.order_action(order_id, "refund", body, key=key)
+        retry = acme.order_action(order_id, "refund", body, key=key)
 
         assert stripe.summary(acme.account).refunds == 1
-        assert (again.status, again.json()["code"]) == (409, "invalid_transition")
+        assert (retry.status, retry.json()["code"]) == (409, "invalid_transition")
         assert acme.order(order_id)["amount_refund_pending"] == 0
 
     def test_is_no_anomaly_once_the_sarvex_refund_is_proven_unsent(
@@ -100,12 +102,12 @@ class TestUnreportedDashboardRefund:
         assert acme.order_action(order_id, "refund", {"amount": 1000}, key=key).status == 202
         acme.refund_in_dashboard(stripe, order_id, 1000)
         acme.post_events(stripe, "refund.created")
-        doubtful = [anomaly["kind"] for anomaly in list_anomalies(acme)]
+        kinds_before = [anomaly["kind"] for anomaly in list_anomalies(acme)]
         acme.let_time_pass(63)
 
         assert acme.order_action(order_id, "refund", {"amount": 1000}, key=key).status == 409
 
-        assert doubtful == ["overlapping_refund"]
+        assert kinds_before == ["overlapping_refund"]
         assert ExternalMovement.objects.get(order_id=order_id).overlaps
         assert list_anomalies(acme) == []
 

@@ -34,7 +34,7 @@ ALL_TIME = {"since": "2000-01-01", "until": "2999-01-01"}
         (2400, 0, [2400, -1200], [0, 0]),
     ],
 )
-def test_tax_follows_the_money_that_is_kept(total, tax, amounts, shares):
+def test_tax_is_proportional_to_the_net_amount(total, tax, amounts, shares):
     assert tax_shares(amounts, total=total, tax=tax) == shares
 
 
@@ -52,8 +52,11 @@ def test_tax_of_a_sale_refunded_in_halves_sums_to_zero(acme, stripe, currency, h
 
 
 def test_operations_include_bounced_refunds_and_those_made_at_the_provider(acme, stripe):
-    paid, captured, expired, ours = acme.bought(), *(acme.bought(capture="manual") for _ in "123")
-    acme.order_action(ours, "capture")
+    paid, captured, expired, captured_by_sarvex = (
+        acme.bought(),
+        *(acme.bought(capture="manual") for _ in "123"),
+    )
+    acme.order_action(captured_by_sarvex, "capture")
     stripe.end_refund(
         acme.order_action(paid, "refund", {"amount": 700}).json()["reference"], "failed"
     )
@@ -63,8 +66,8 @@ def test_operations_include_bounced_refunds_and_those_made_at_the_provider(acme,
     acme.post_events(stripe)
 
     rows = csv_rows(download_export("viewer", acme, file="operations", **ALL_TIME))
-    address = f"/admin/export/operations/?merchant={acme.id}&type=refund"
-    listed = csv_rows(staff_of("finance").client.post(address))
+    url = f"/admin/export/operations/?merchant={acme.id}&type=refund"
+    listed = csv_rows(staff_of("finance").client.post(url))
 
     assert sorted(
         (row["type"], row["source"], row["status"], row["order_id"], bool(row["reversed_at"]))
@@ -72,7 +75,7 @@ def test_operations_include_bounced_refunds_and_those_made_at_the_provider(acme,
         if row["type"] != "charge"
     ) == [
         ("capture", "provider", "succeeded", captured, False),
-        ("capture", "sarvex", "succeeded", ours, False),
+        ("capture", "sarvex", "succeeded", captured_by_sarvex, False),
         ("refund", "provider", "succeeded", paid, False),
         ("refund", "sarvex", "failed", paid, True),
         ("void", "provider", "succeeded", expired, False),
@@ -83,10 +86,10 @@ def test_operations_include_bounced_refunds_and_those_made_at_the_provider(acme,
 def test_a_payment_made_in_error_is_in_its_own_currency():
     charge = an_operation(mismatch_amount=8900, mismatch_currency="jpy", mismatch_refunded=0)
 
-    header, line = operation_rows(Operation.objects.filter(id=charge.id))
+    header, row = operation_rows(Operation.objects.filter(id=charge.id))
 
     first = header.index("mismatch_amount")
-    assert line[first : first + 3] == ["8900", "JPY", "0"]
+    assert row[first : first + 3] == ["8900", "JPY", "0"]
 
 
 def test_orders_have_address_items_and_a_spreadsheet_date(stripe):

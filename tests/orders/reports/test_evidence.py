@@ -168,11 +168,11 @@ class TestTheEvidence:
         self, acme: Shop, order_id: str, tmp_path: Path
     ) -> None:
         """A forger can edit another installation's audit log and sign it with their own key."""
-        members = open_sealed(download_evidence(acme, order_id)).members
-        evidence = orjson.loads(members["evidence.json"])
+        files = open_sealed(download_evidence(acme, order_id)).members
+        evidence = orjson.loads(files["evidence.json"])
         evidence["trail"]["lines"][0]["line"]["actor"] = "agent:nobody"
         file = tmp_path / "evidence.zip"
-        file.write_bytes(seal({**members, "evidence.json": orjson.dumps(evidence)}))
+        file.write_bytes(seal({**files, "evidence.json": orjson.dumps(evidence)}))
 
         with pytest.raises(CommandError, match="was changed after it was sealed"):
             run_verify(file)
@@ -190,7 +190,7 @@ class TestTheEvidence:
     ) -> None:
         path = f"/admin/orders/order/{order_id}/evidence/"
         finance, support = staff_of("finance"), staff_of("support")
-        member, stranger = member_of(acme, "viewer"), member_of(rival, "manager")
+        member, outsider = member_of(acme, "viewer"), member_of(rival, "manager")
 
         file = finance.client.post(path)
 
@@ -204,4 +204,4 @@ class TestTheEvidence:
         assert Client().post(path).status_code == 302
         page = f"/orders/{order_id}/evidence"
         assert evidence_in(member.client.get(page).content)["order"]["order_id"] == order_id
-        assert stranger.client.get(page).status_code == 404
+        assert outsider.client.get(page).status_code == 404

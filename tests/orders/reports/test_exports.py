@@ -186,9 +186,9 @@ class TestAFile:
         order_id = acme.complete(acme.checkout(), key).json()["order_id"]
 
         _, operation = operation_rows(Operation.objects.filter(merchant_id=acme.id))
-        header, *lines = mutation_rows(attempts(merchant_id=acme.id))
+        header, *rows = mutation_rows(attempts(merchant_id=acme.id))
 
         assert operation[3:8] == ["charge", "succeeded", "USD", "35.00", order_id]
-        kinds = [line[header.index("mutation_type")] for line in lines]
+        kinds = [row[header.index("mutation_type")] for row in rows]
         assert kinds == ["create_checkout", "create", "transition"]
-        assert all(len(line) == len(header) for line in lines)
+        assert all(len(row) == len(header) for row in rows)

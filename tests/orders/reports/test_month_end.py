@@ -66,9 +66,9 @@ def page_text(shop, query="?month=2025-06"):
 
 
 def downloaded(shop, **form):
-    address = f"/orders/month-end?month={timezone.now():%Y-%m}"
+    url = f"/orders/month-end?month={timezone.now():%Y-%m}"
     delimiter = ";" if form else ","
-    return csv_rows(member_of(shop, "viewer").client.post(address, form), delimiter=delimiter)
+    return csv_rows(member_of(shop, "viewer").client.post(url, form), delimiter=delimiter)
 
 
 def test_opens_on_last_month_in_the_merchants_time_zone(acme, merchant):
@@ -89,12 +89,12 @@ def test_opens_on_last_month_in_the_merchants_time_zone(acme, merchant):
 
 
 def test_rejects_a_bad_month_and_a_download_without_the_permission(acme):
-    address = f"/admin/purchases/month-end/?merchant={acme.id}&month="
+    url = f"/admin/purchases/month-end/?merchant={acme.id}&month="
     support = staff_of("support")
 
-    assert "Choose a month." in support.see(f"{address}2025-13", status=400)
-    assert "Download CSV" not in support.see(f"{address}2025-06")
-    assert support.client.post(f"{address}2025-06").status_code == 403
+    assert "Choose a month." in support.see(f"{url}2025-13", status=400)
+    assert "Download CSV" not in support.see(f"{url}2025-06")
+    assert support.client.post(f"{url}2025-06").status_code == 403
 
 
 @pytest.mark.parametrize(
@@ -231,11 +231,11 @@ def test_supplier_payouts_name_their_payee_and_invoice_apart_from_bank_payouts(a
 
     assert int(total["bank_payouts"].replace(",", "")) == bank_payout["amount"]
     assert (supplier["type"], supplier["amount"]) == ("supplier_payout", "25,00")
-    named = [supplier]
+    payout_rows = [supplier]
     for file in ("operations", "money-movements"):
         rows = csv_rows(download_export("viewer", acme, file=file, **ALL_TIME))
-        named += [row for row in rows if row["payout_type"] == "Supplier payout"]
-    payees = [(row["payee"], row["invoice_reference"]) for row in named]
+        payout_rows += [row for row in rows if row["payout_type"] == "Supplier payout"]
+    payees = [(row["payee"], row["invoice_reference"]) for row in payout_rows]
     assert payees == [("Northwind Printing", "INV-7")] * 3
     assert "INV-7 Northwind Printing" in page_text(acme, f"?month={timezone.now():%Y-%m}")
 

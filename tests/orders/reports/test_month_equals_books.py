@@ -81,11 +81,11 @@ def test_the_report_equals_each_providers_books(stripe, monkeypatch):
         rows = [row for file in files for row in file if row["provider"] == provider]
         return int(sum(Decimal(row[column] or 0) for row in rows) * 100)
 
-    everything = Counter()
+    totals = Counter()
     for handler in HANDLERS:
         books = books_of(shop, stripe, handler)
         assert len(+books) == 5, handler
         books["tax"] = 1400 - 200 - 700
         assert {column: reported(label_of(handler), column) for column in books} == books, handler
-        everything.update(books)
-    assert {column: reported("All providers", column) for column in everything} == everything
+        totals.update(books)
+    assert {column: reported("All providers", column) for column in totals} == totals

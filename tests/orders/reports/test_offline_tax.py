@@ -1,4 +1,4 @@
-"""Month end takes the tax of a refund that was paid another way off the tax to report."""
+"""The month-end report deducts the tax of refunds that were paid another way."""
 
 from datetime import timedelta
 
@@ -32,7 +32,7 @@ def figures(shop, *names):
 
 
 @pytest.mark.fast
-def test_it_has_its_items_rate_and_changes_no_figure_of_the_provider(shop, stripe):
+def test_an_offline_refund_uses_its_items_rate_and_changes_no_provider_totals(shop, stripe):
     pay_another_way(shop, stripe, buy(shop), MUGS)
 
     assert figures(
@@ -45,7 +45,7 @@ def test_it_has_its_items_rate_and_changes_no_figure_of_the_provider(shop, strip
 
 
 @pytest.mark.parametrize("refunds", [[{}], [MUGS], [{"amount": 333}, {"amount": 500}]])
-def test_no_tax_is_left_once_all_the_money_is_back(shop, stripe, refunds):
+def test_no_tax_is_left_after_a_full_refund(shop, stripe, refunds):
     order = buy(shop)
     for refund in refunds:
         pay_another_way(shop, stripe, order, refund)
@@ -55,7 +55,7 @@ def test_no_tax_is_left_once_all_the_money_is_back(shop, stripe, refunds):
     assert figures(shop, "tax_to_report") == {name: ["0.00"] for name in ("total", "19", "7")}
 
 
-def test_it_counts_in_its_own_month_even_without_a_sale(shop, stripe):
+def test_an_offline_refund_counts_in_its_own_month_even_without_a_sale(shop, stripe):
     order, month = buy(shop), timezone.now() - timedelta(days=40)
     pay_another_way(shop, stripe, order, MUGS)
 

@@ -98,22 +98,25 @@ class TestAMovement:
 
 
 def test_the_migration_dates_earlier_captures(acme, stripe):
-    ours, theirs, at_once = (
+    via_sarvex, via_provider, automatic = (
         acme.bought(capture="manual"),
         acme.bought(capture="manual"),
         acme.bought(),
     )
-    acme.order_action(ours, "capture")
-    stripe_client(acme, stripe).v1.payment_intents.capture(payment_of(acme, theirs))
+    acme.order_action(via_sarvex, "capture")
+    stripe_client(acme, stripe).v1.payment_intents.capture(payment_of(acme, via_provider))
     acme.post_events(stripe)
     orders = Order.objects.filter(merchant=acme.id)
     orders.update(captured_at=None)
 
     migration = import_module("orders.migrations.0111_ledger_indexes")
     with connection.cursor() as cursor:
-        cursor.execute(migration.DATE_CAPTURES, [[ours, theirs, at_once]])
+        cursor.execute(migration.DATE_CAPTURES, [[via_sarvex, via_provider, automatic]])
 
-    assert set(orders.exclude(captured_at=None).values_list("id", flat=True)) == {ours, theirs}
+    assert set(orders.exclude(captured_at=None).values_list("id", flat=True)) == {
+        via_sarvex,
+        via_provider,
+    }
 
 
 class TestAWonDispute:
@@ -276,9 +279,9 @@ class TestTheReconciliation:
         assert acme.order_action(bounced, "refund", {"amount": 1000}).status == 200
         acme.bought()
 
-        _, found = reconciled(merchant, **around_now())
+        _, reconciliation = reconciled(merchant, **around_now())
 
-        assert found["usd"].differences == {"Not yet reported by Stripe": 1000 - 3500}
+        assert reconciliation["usd"].differences == {"Not yet reported by Stripe": 1000 - 3500}
 
     def test_names_every_other_discrepancy(self, monkeypatch):
         without_balance_report(monkeypatch, "paypal")
@@ -299,10 +302,10 @@ class TestTheReconciliation:
         ):
             a_balance_transaction(merchant=merchant, reference=number, made_at=june(3), **fields)
 
-        totals, found = reconciled(merchant, **JUNE)
+        totals, reconciliation = reconciled(merchant, **JUNE)
 
         assert (totals["usd"].fees, totals["usd"].fees_complete) == (462, False)
-        assert found["usd"].differences == {
+        assert reconciliation["usd"].differences == {
             "Processed by PayPal, which does not report money movements": -3500,
             "Not yet reported by Stripe": -3500,
             "Converted from EUR": 3800,
@@ -310,7 +313,7 @@ class TestTheReconciliation:
             reconcile_totals.OTHER_PERIOD: 3500,
             reconcile_totals.ADJUSTMENTS: -100,
         }
-        assert found["eur"].differences == {"Settled in another currency": -3500}
+        assert reconciliation["eur"].differences == {"Settled in another currency": -3500}
 
 
 class TestAPayoutsRows:
@@ -321,7 +324,7 @@ class TestAPayoutsRows:
             sums[row["payout"]] += Decimal(row["net"]) * 100
         return {payout: amount for payout, amount in sums.items() if amount}
 
-    def test_sum_to_what_reached_the_bank(self, acme, stripe):
+    def test_sum_to_the_payout_amount(self, acme, stripe):
         def sell(amount):
             acme.bought(
                 shipping_amount=0,
@@ -342,5 +345,5 @@ class TestAPayoutsRows:
         [third] = stripe.pay_out(acme.account)
 
         assert self.sums(acme) == {manual["id"]: 2000, third["id"]: 12_500}
-        totals, found = reconciled(Merchant.objects.get(id=acme.id), **around_now())
-        assert (totals["usd"].payouts, found["usd"].differences) == (14_500, {})
+        totals, reconciliation = reconciled(Merchant.objects.get(id=acme.id), **around_now())
+        assert (totals["usd"].payouts, reconciliation["usd"].differences) == (14_500, {})

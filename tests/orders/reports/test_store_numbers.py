@@ -53,11 +53,11 @@ def test_exports_have_the_number(acme, order, file):
 
 
 def test_the_receipt_and_the_evidence_have_the_number_and_the_stores_subtotal(acme, order):
-    letter = receipt(order)
+    mail = receipt(order)
     with ZipFile(BytesIO(test_evidence.download_evidence(acme, order.id))) as archive:
         page = archive.read("evidence.html").decode()
 
-    assert letter.subject.endswith(f"order {order.merchant_order_id}")
-    assert "25.21" in letter.context["items"][0]["amount"]
+    assert mail.subject.endswith(f"order {order.merchant_order_id}")
+    assert "25.21" in mail.context["items"][0]["amount"]
     assert order.merchant_order_id in page
     assert "<td>10.00 USD</td><td>3</td><td>30.00 USD</td>" in page

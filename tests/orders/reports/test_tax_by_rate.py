@@ -30,15 +30,15 @@ def shop(acme, stripe):
     return open_roastery(acme)
 
 
-def filed(shop):
+def reported_rates(shop):
     """Return the file's net sales and tax by country and rate, which must add up to its total."""
     rows = downloaded(shop)
     [total] = [row for row in rows if row["type"] == "total"]
     rates = [row for row in rows if row["type"] == "tax_rate"]
     for column in ("tax_collected", "tax_refunded", "tax_disputed", "tax"):
         assert sum(Decimal(row[column]) for row in rates) == Decimal(total[column])
-    kept = Decimal(total["sales"]) - Decimal(total["refunds"]) - Decimal(total["disputes"])
-    assert sum(Decimal(row["net_sales"]) + Decimal(row["tax"]) for row in rates) == kept
+    net = Decimal(total["sales"]) - Decimal(total["refunds"]) - Decimal(total["disputes"])
+    assert sum(Decimal(row["net_sales"]) + Decimal(row["tax"]) for row in rates) == net
     return [(r["country"], r["tax_rate"] or r["notes"], r["net_sales"], r["tax"]) for r in rates]
 
 
@@ -60,7 +60,7 @@ def test_splits_a_month_by_country_and_rate(shop):
     buy(shop, "AT"), buy(shop, "AT")
     shop.bought(currency="eur", tax_amount=665, shipping_address=None)
 
-    assert filed(shop) == [
+    assert reported_rates(shop) == [
         ("AT", "20", "88.00", "17.60"),
         ("AT", "No tax", "52.80", "0.00"),
         ("DE", "19", "24.20", "4.60"),
@@ -81,7 +81,7 @@ def test_a_woocommerce_order_has_its_stores_rates(acme, stripe, woo):
 
     assert acme.order_action(buy(acme).id, "refund", {"line_items": units(1)}).status == 200
 
-    assert filed(acme) == [("DE", "19", "23.00", "4.37"), ("DE", "7", "15.00", "1.05")]
+    assert reported_rates(acme) == [("DE", "19", "23.00", "4.37"), ("DE", "7", "15.00", "1.05")]
 
 
 def test_refunds_of_everything_leave_nothing_at_any_rate(shop):
@@ -90,9 +90,9 @@ def test_refunds_of_everything_leave_nothing_at_any_rate(shop):
         assert (
             shop.order_action(order.id, "refund", body | {"despite_unassigned": True}).status == 200
         )
-        filed(shop)
+        reported_rates(shop)
 
-    assert filed(shop) == [("DE", "19", "0.00", "0.00"), ("DE", "7", "0.00", "0.00")]
+    assert reported_rates(shop) == [("DE", "19", "0.00", "0.00"), ("DE", "7", "0.00", "0.00")]
 
 
 @pytest.mark.parametrize("is_won", [pytest.param(False, marks=pytest.mark.fast), True])
@@ -105,28 +105,28 @@ def test_a_dispute_has_the_same_tax_as_in_money_movements(shop, stripe, is_won):
         stripe.move_dispute(dispute["id"], "won")
         shop.post_events(stripe)
 
-    rates = filed(shop)
+    rates = reported_rates(shop)
 
     movements = csv_rows(download_export("viewer", shop, file="money-movements", **ALL_TIME))
     tax = sum(Decimal(row["sale_currency_tax"] or 0) for row in movements)
     assert sum(Decimal(row[-1]) for row in rates) == tax
-    kept = [("1.51", "0.29"), ("30.84", "2.16")] if is_won else [("0.00", "0.00")] * 2
-    assert [row[2:] for row in rates[:2]] == kept
+    net = [("1.51", "0.29"), ("30.84", "2.16")] if is_won else [("0.00", "0.00")] * 2
+    assert [row[2:] for row in rates[:2]] == net
 
 
-def test_rollups_keep_the_rates_and_those_of_an_earlier_release_get_them(shop, monkeypatch):
+def test_rollups_store_the_rates_and_older_rollups_are_backfilled(shop, monkeypatch):
     shop.order_action(buy(shop).id, "refund", {"amount": 500})
     merchant, later = Merchant.objects.get(id=shop.id), timezone.now() + timedelta(days=20)
-    expected = filed(shop)
+    expected = reported_rates(shop)
     roll_up(merchant, now=later)
     assert DailyRollup.objects.filter(merchant=merchant).update(tax_by_rate=None)
-    assert filed(shop) == expected
+    assert reported_rates(shop) == expected
 
     monkeypatch.setattr(ledger, "MAX_UNTAXED_ROWS", 0)
-    assert filed(shop) == [("", "Still being calculated", "42.99", "4.81")]
+    assert reported_rates(shop) == [("", "Still being calculated", "42.99", "4.81")]
 
     roll_up(merchant, now=later)
-    assert filed(shop) == expected
+    assert reported_rates(shop) == expected
 
 
 def test_more_orders_cost_no_more_queries(shop):
@@ -152,19 +152,19 @@ class TestPartialCapture:
             assert "Reduction -26.40 EUR Total 26.40 EUR Includes tax 2.65 EUR" in text.replace(
                 "−", "-"
             )
-        assert filed(shop) == [("DE", "19", "8.33", "1.57"), ("DE", "7", "15.42", "1.08")]
+        assert reported_rates(shop) == [("DE", "19", "8.33", "1.57"), ("DE", "7", "15.42", "1.08")]
         assert "7% 15.42 EUR 1.08 EUR Tax (DE) 19% 8.33 EUR 1.57 EUR" in printed
         assert all("7% on 15.42 EUR 1.08 EUR" in text for text in others)
 
     @pytest.mark.parametrize("is_assigned_later", [False, True])
-    def test_by_item_lists_only_what_was_charged(self, shop, is_assigned_later):
+    def test_by_item_lists_only_the_captured_items(self, shop, is_assigned_later):
         order = buy(shop, capture="manual", discount_codes=["TEN"])
 
         if is_assigned_later:
             assert shop.order_action(order.id, "capture", {"amount": 2700}).status == 200
             roll_up(order.merchant, now=timezone.now() + timedelta(days=3))
-            rest = {"line_items": units(0, 2), "shipping_amount": 480}
-            assert shop.order_action(order.id, "assign", rest).status == 200
+            uncaptured = {"line_items": units(0, 2), "shipping_amount": 480}
+            assert shop.order_action(order.id, "assign", uncaptured).status == 200
         else:
             beans = {"line_items": units(2), "shipping_amount": 0}
             assert shop.order_action(order.id, "capture", beans).status == 200
@@ -173,7 +173,7 @@ class TestPartialCapture:
             assert "30.00 EUR Discount (TEN) -3.00 EUR" in text.replace("−", "-")
             assert "Total 27.00 EUR Includes tax 1.77 EUR" in text
             assert not any(phrase in text for phrase in ("18.00", "19%", "Reduction"))
-        assert filed(shop) == [("DE", "7", "25.23", "1.77")]
+        assert reported_rates(shop) == [("DE", "7", "25.23", "1.77")]
 
     def test_of_an_order_with_tax_on_top_adds_up(self, shop):
         mugs = [{"sku": "MUG", "name": "Mug", "quantity": 3, "unit_amount": 1000}]
@@ -187,4 +187,4 @@ class TestPartialCapture:
         assert [(line.quantity, line.amount) for line in prices.lines] == [(2, 2000)]
         assert [row.label for row in prices.sums] == ["Discount", "Tax"]
         assert 2000 + sum(row.amount for row in prices.sums) == order.amount_captured
-        assert prices.sums[-1].text == f"{filed(shop)[0][-1]} EUR"
+        assert prices.sums[-1].text == f"{reported_rates(shop)[0][-1]} EUR"

@@ -19,7 +19,7 @@ class Backup(Snapshot):
         close_all()
 
     def recover(self, *options):
-        """Go back to the backup, and return the output of `after_restore`."""
+        """Restore the backup, and return the output of `after_restore`."""
         self.load()
         output, error = after_restore(*options)
         assert not error, output

@@ -1,4 +1,4 @@
-"""The revocation log, in the forms in which operators have it."""
+"""Reading the revocation log from plain, prefixed and compressed files."""
 
 import bz2
 import gzip
@@ -59,7 +59,7 @@ def test_finds_an_entry_once(read, store):
     assert "Warning" not in str(logs.notes)
 
 
-def test_ignores_and_names_cut_and_forged_entries(read):
+def test_skips_and_reports_truncated_and_forged_entries(read):
     forged = an_entry()[:-32] + an_entry()[-32:]
 
     logs = read(f"{an_entry()[:-1]}\n{forged}\n".encode())
@@ -68,7 +68,7 @@ def test_ignores_and_names_cut_and_forged_entries(read):
     assert ("0.log:1" in logs.notes[-1], "0.log:2" in logs.notes[-1]) == (True, True)
 
 
-def test_needs_the_key_that_signed(read, settings):
+def test_needs_the_signing_key(read, settings):
     content, old_key = an_entry().encode(), settings.SECRET_KEY
     settings.SECRET_KEY = "another key"
     assert not read(content).entries
@@ -76,7 +76,7 @@ def test_needs_the_key_that_signed(read, settings):
     assert read(content).entries
 
 
-def test_reads_a_cut_archive_as_far_as_it_goes(read):
+def test_reads_the_intact_part_of_a_truncated_archive(read):
     logs = read(gzip.compress(f"{an_entry()}\n{an_entry()}\n".encode())[:-20])
 
     assert (len(logs.entries), "is damaged" in logs.notes[0]) == (1, True)

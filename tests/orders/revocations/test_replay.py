@@ -1,4 +1,4 @@
-"""Access that ended after a backup stays ended."""
+"""Access that was revoked after a backup stays revoked after a restore."""
 
 import shutil
 from io import StringIO
@@ -53,8 +53,8 @@ def revoke_key():
     return prefix
 
 
-def tables_with(*words):
-    return places(everything(), words) - {"replay cache", "Redis"}  # other tests share Redis
+def tables_with(*values):
+    return places(everything(), values) - {"replay cache", "Redis"}  # other tests share Redis
 
 
 class TestWithTheLog:
@@ -108,7 +108,7 @@ class TestWithTheLog:
         assert models.Buyer.objects.get().email == EMAIL
         assert models.Connection.objects.get().revoked_at is None
 
-    def test_a_buyers_changes_stay(self, assistant):
+    def test_a_buyers_changes_are_reapplied(self, assistant):
         grant(assistant)
         account, backup = assistant.connection.buyer, Backup()
         remove_address(account, *models.AddressBook.objects.get().entries, now=timezone.now())
@@ -142,7 +142,9 @@ class TestWithTheLog:
         assert (buy(assistant), successor.max_per_day) == (PAUSED, 2000)
 
     @pytest.mark.parametrize(("side", "other"), [(buyer, merchant), (merchant, buyer)])
-    def test_a_pause_stays_until_its_own_side_lifts_it(self, assistant, log_folder, side, other):
+    def test_only_the_party_that_paused_a_budget_can_resume_it(
+        self, assistant, log_folder, side, other
+    ):
         budget, backup = grant(assistant), Backup()
         side("suspend", assistant, budget)
         budgets.lower_budget(assistant.connection.id, budget, limit=5000, now=timezone.now())
@@ -184,7 +186,7 @@ class TestWithTheLog:
 
         assert models.Card.objects.get().target == target
 
-    def test_a_teams_changes_stay(self, acme):
+    def test_a_teams_changes_are_reapplied(self, acme):
         for name in ("left", "demoted", "leaked", "phone", "moved"):
             users.create_member(
                 merchant_id=acme.id, username=name, password="", role="manager", email=EMAIL
@@ -212,7 +214,7 @@ class TestWithTheLog:
         assert not TOTPDevice.objects.exists()
         assert models.Invitation.objects.get().status == "revoked"
 
-    def test_public_keys_endpoints_and_platforms_stay_ended(self, acme):
+    def test_public_keys_endpoints_and_platforms_stay_revoked(self, acme):
         key, shop = models.ApiKey.objects.get(role="agent"), {"merchant_id": acme.id} | by()
         public = generate_private_key(SECP256R1()).public_key()
         pem = public.public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo).decode()

@@ -43,7 +43,7 @@ OVER_LIMIT = "mandate_limit_exceeded"
 
 
 @pytest.mark.fast
-def test_a_budget_does_not_spend_its_month_twice(assistant, acme):
+def test_a_budget_cannot_spend_its_monthly_limit_twice(assistant, acme):
     budget, backup = grant(assistant), Backup()
     assert code_of(assistant.pay_saved(assistant.cart(6))) == PAID
 
@@ -69,7 +69,7 @@ def test_a_lost_payment_counts_once_towards_its_own_mandate(stripe, handler):
     backup.restore()
     switch_timeline()
     shop.catch_up()
-    if handler in ("stripe", "braintree"):  # the others' lists lag, so only their events tell
+    if handler in ("stripe", "braintree"):  # other providers' lists lag, so they rely on events
         period = {"begin": timezone.now() - HOUR, "end": timezone.now() + HOUR}
         merchant = Merchant.objects.get()
         list(
@@ -220,7 +220,7 @@ class TestALostBudget:
 
         return recover
 
-    def test_counts_towards_the_next(self, assistant, recover_and_grant):
+    def test_counts_towards_the_next_budget(self, assistant, recover_and_grant):
         remove(assistant, grant(assistant))
         backup = Backup()
         remove(assistant, grant(assistant))

@@ -1,4 +1,4 @@
-"""The smallest simulator, for testing what the sandbox does around one.
+"""A minimal simulator, for testing the sandbox's faults, gates, webhooks and journal.
 
 `python -m tests.orders.sandbox.minimal_simulator PORT JOURNAL` serves it below `/minimal/`.
 """
@@ -49,7 +49,7 @@ class MinimalSimulator(Simulator):
         return [Payment(name, **record) for name, record in account["payments"].items()]
 
     def sign(self, account, event):
-        return event.body, {"Stripe-Signature": f"by {account.name}"}  # what `receiver` reads
+        return event.body, {"Stripe-Signature": f"by {account.name}"}  # read by `receiver`
 
     @action
     def settle(self, account, payment):

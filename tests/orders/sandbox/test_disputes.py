@@ -67,7 +67,7 @@ class TestDispute:
 
 
 class TestPartialDispute:
-    def test_leaves_the_rest_refundable_once_lost(self, stripe_account, control):
+    def test_leaves_the_remainder_refundable_once_lost(self, stripe_account, control):
         intent = stripe_account.pay(amount=10000)
         dispute = control.dispute(intent.id, amount=3000)
         assert error_of(400, stripe_account.refund, intent, 7000)["code"] == "charge_disputed"

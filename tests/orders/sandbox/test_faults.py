@@ -270,12 +270,12 @@ class TestControlApi:
     def test_logs_requests(self, stripe_account: StripeAccount, control: SandboxControl) -> None:
         paid = stripe_account.pay(key="k", metadata={"a": "b"})
         stripe_account.pay(key="k", metadata={"a": "b"})
-        first, again = control.requests(account=stripe_account.key, idempotency_key="k")
+        first, retry = control.requests(account=stripe_account.key, idempotency_key="k")
 
         assert (first["method"], first["path"]) == ("POST", "/v1/payment_intents")
         assert first["params"]["metadata"] == {"a": "b"}
         assert (first["status"], first["acted"], first["replayed"]) == (200, True, False)
-        assert (again["status"], again["acted"], again["replayed"]) == (200, False, True)
+        assert (retry["status"], retry["acted"], retry["replayed"]) == (200, False, True)
         assert paid.last_response is not None
         assert first["request_id"] == paid.last_response.request_id
 

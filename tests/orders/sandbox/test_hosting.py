@@ -125,17 +125,17 @@ class TestRequests:
 
 class TestWebhooks:
     def test_go_to_the_accounts_endpoints_only(self, provider, control):
-        with receiver() as own, receiver() as stripes:
-            provider.register_webhook(own.url)
-            control.register_webhook(stripes.url, "whsec_all")
+        with receiver() as endpoint, receiver() as stripe_endpoint:
+            provider.register_webhook(endpoint.url)
+            control.register_webhook(stripe_endpoint.url, "whsec_all")
             send(control.provider("minimal", "rival"))
             send(provider)
-            own.wait_for(1)
+            endpoint.wait_for(1)
             control.webhooks(settled_within=PATIENCE)
 
         [event] = provider.events()
-        assert own.received == [(event.body, f"by {provider.account}")]
-        assert stripes.received == []
+        assert endpoint.received == [(event.body, f"by {provider.account}")]
+        assert stripe_endpoint.received == []
 
 
 class TestScheduledActions:

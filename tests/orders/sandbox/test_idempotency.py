@@ -17,15 +17,15 @@ class TestIdempotencyKey:
         self, stripe_account: StripeAccount, control: SandboxControl
     ) -> None:
         first = stripe_account.pay(key="k")
-        again = stripe_account.pay(key="k")
+        retry = stripe_account.pay(key="k")
 
-        assert again.last_response is not None
+        assert retry.last_response is not None
         assert first.last_response is not None
-        assert again.last_response.body == first.last_response.body
+        assert retry.last_response.body == first.last_response.body
         assert header(first, "Idempotent-Replayed") is None
-        assert header(again, "Idempotent-Replayed") == "true"
-        assert header(again, "Original-Request") == header(first, "Request-Id")
-        assert header(again, "Request-Id") != header(first, "Request-Id")
+        assert header(retry, "Idempotent-Replayed") == "true"
+        assert header(retry, "Original-Request") == header(first, "Request-Id")
+        assert header(retry, "Request-Id") != header(first, "Request-Id")
         assert control.summary(stripe_account.key).charges == 1
 
     def test_replays_the_original_state_after_a_change(self, stripe_account: StripeAccount) -> None:

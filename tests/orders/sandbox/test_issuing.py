@@ -1,4 +1,4 @@
-"""Issued cards, their spending controls, and what happens after an authorization."""
+"""Issued cards, their spending controls, and captures, reversals and refunds."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from tests.orders.sandbox.server import error_of, issue_card, outcome
 APPROVED, OVER_LIMIT = (True, "card_active"), (False, "spending_controls")
 
 
-def limit(amount, interval, **more):
-    return {"spending_limits": [{"amount": amount, "interval": interval, **more}]}
+def limit(amount, interval, **extra):
+    return {"spending_limits": [{"amount": amount, "interval": interval, **extra}]}
 
 
 class TestCards:
@@ -148,10 +148,13 @@ class TestAuthorizations:
     def test_reversal_lowers_the_amount(self, issuing, held):
         with pytest.raises(SandboxRefused, match="Only 1000"):
             issuing.reverse(held, 1001)
-        steps = [issuing.reverse(held, 300), issuing.reverse(held)]
-        assert [(s["status"], s["amount"]) for s in steps] == [("pending", 700), ("reversed", 0)]
+        reversals = [issuing.reverse(held, 300), issuing.reverse(held)]
+        assert [(s["status"], s["amount"]) for s in reversals] == [
+            ("pending", 700),
+            ("reversed", 0),
+        ]
 
-    def test_reversing_the_rest_of_a_partial_capture_closes(self, issuing, held):
+    def test_reversing_the_remainder_of_a_partial_capture_closes(self, issuing, held):
         assert issuing.capture(held, 400, close=False)["status"] == "pending"
         closed = issuing.reverse(held)
         assert (closed["status"], closed["amount"]) == ("closed", 400)

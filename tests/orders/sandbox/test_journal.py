@@ -46,9 +46,9 @@ class TestRestart:
             events = [event["id"] for event in control.events(key)]
 
         with restarted(tmp_path, key) as (stripe_account, control):
-            again = stripe_account.pay(key="k", metadata={"sarvex_order": "o1"})
-            assert again.id == paid.id
-            assert header(again, "Idempotent-Replayed") == "true"
+            retry = stripe_account.pay(key="k", metadata={"sarvex_order": "o1"})
+            assert retry.id == paid.id
+            assert header(retry, "Idempotent-Replayed") == "true"
             after = control.summary(key)
             assert (after.charges, after.amount_captured, after.amount_refunded) == (
                 before.charges, before.amount_captured, before.amount_refunded,

@@ -158,7 +158,7 @@ class TestAuthorisation:
             "succeeded", 3500, 0,
         )  # fmt: skip
 
-    def test_partial_capture_releases_the_rest(self, stripe_account: StripeAccount) -> None:
+    def test_partial_capture_releases_the_remainder(self, stripe_account: StripeAccount) -> None:
         held = stripe_account.hold()
         captured = stripe_account.client.v1.payment_intents.capture(
             held.id, params={"amount_to_capture": 3000}

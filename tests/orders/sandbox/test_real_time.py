@@ -79,7 +79,7 @@ def test_invalid_response_follows_the_timeout_setting(
     assert outcome(issuing.authorize(card, 700)) == (on_timeout == "approve", "webhook_error")
 
 
-def test_unreachable_endpoint_declines_and_none_approves(issuing, card):
+def test_unreachable_endpoint_declines_and_unset_endpoint_approves(issuing, card):
     settings = issuing.configure_authorizations(url=f"http://127.0.0.1:{free_port()}/")
     assert settings["timeout_ms"] == 2000
     assert outcome(issuing.authorize(card, 700)) == (False, "webhook_error")
@@ -149,10 +149,10 @@ def test_requests_are_in_flight_together_and_readable_meanwhile(
 
 
 def test_replay_sends_no_second_authorization_request(stripe_account, endpoint, card):
-    first, again = (
+    first, retry = (
         stripe_account.post(HELPER, card=card, amount=1, idempotency_key="k") for _ in range(2)
     )
-    assert (again, len(endpoint.received)) == (first, 1)
+    assert (retry, len(endpoint.received)) == (first, 1)
 
 
 def test_state_survives_a_restart_which_times_out_open_requests(tmp_path):

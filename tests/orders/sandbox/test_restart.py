@@ -108,7 +108,11 @@ def test_keeps_a_woocommerce_shop(tmp_path):
     with running_sandbox(tmp_path, *state) as url:
         woo = SandboxControl(url).woocommerce("acme")
 
-        [kept] = woo.orders()
-        assert (kept["status"], kept["currency"], woo.stock("MUG")) == ("refunded", "EUR", 8)
+        [restored] = woo.orders()
+        assert (restored["status"], restored["currency"], woo.stock("MUG")) == (
+            "refunded",
+            "EUR",
+            8,
+        )
         assert woo.request("GET", "wc/v3/coupons").json()[0]["usage_count"] == 1
         assert woo.create_order()["id"] == refund + 1

@@ -153,8 +153,8 @@ class TestDelivery:
         merchant.wait_for(4)
 
         assert merchant.types() == [*PAID, PAID[0]]
-        first, again = (merchant.events()[0], merchant.events()[3])
-        assert first.id == again.id
+        first, retry = (merchant.events()[0], merchant.events()[3])
+        assert first.id == retry.id
         attempts = [
             (delivery["attempt"], delivery["status"])
             for delivery in control.webhooks(settled_within=30)["deliveries"]

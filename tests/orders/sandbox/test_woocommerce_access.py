@@ -34,10 +34,10 @@ def create(woo):
 class TestAuthentication:
     @pytest.mark.parametrize("digest", ["sha1", "sha256"])
     def test_accepts_a_signature_once(self, woo, digest):
-        first, again = (signed_get(woo, {"search": "a b+ü&~%20"}, digest=digest) for _ in range(2))
+        first, replay = (signed_get(woo, {"search": "a b+ü&~%20"}, digest=digest) for _ in range(2))
 
-        assert (first.status_code, again.status_code) == (200, 401)
-        assert "nonce has already been used" in again.json()["message"]
+        assert (first.status_code, replay.status_code) == (200, 401)
+        assert "nonce has already been used" in replay.json()["message"]
 
     @pytest.mark.parametrize(
         ("arguments", "message"),
@@ -50,7 +50,7 @@ class TestAuthentication:
             ({"params": {"status[]": "pending"}}, "signature does not match"),
         ],
     )
-    def test_refuses(self, woo, arguments, message):
+    def test_rejects_invalid_oauth_parameters(self, woo, arguments, message):
         response = signed_get(woo, **arguments)
 
         assert response.status_code == 401
@@ -81,7 +81,7 @@ class TestAuthentication:
 
         assert (signed_get(woo).status_code, create(woo).status_code) == (200, 401)
 
-    def test_keeps_shops_apart(self, control, woo):
+    def test_isolates_shops(self, control, woo):
         rival = control.woocommerce("rival")
         create(woo)
 

@@ -85,7 +85,7 @@ class TestItems:
             ({"status": "draft"}, "product_not_purchasable"),
         ],
     )
-    def test_refuses_what_it_cannot_sell(self, woo, visitor, fields, code):
+    def test_rejects_an_unavailable_product(self, woo, visitor, fields, code):
         product = woo.add_product("MUG-1", "15.00", **fields)
 
         assert visitor.add(product, 3)["code"] == f"woocommerce_rest_{code}"

@@ -45,7 +45,7 @@ class TestPayment:
         assert (woo.stock("MUG-1"), len(woo.emails())) == (8, 1)
 
     @pytest.mark.parametrize("status", ["on-hold", "cancelled"])
-    def test_succeeds_without_paying_an_order_that_is(self, woo, mug, status):
+    def test_set_paid_has_no_effect_on_a_held_or_cancelled_order(self, woo, mug, status):
         order = update(woo, create(woo, mug, status=status), set_paid=True)
 
         assert (order["status"], order["date_paid"]) == (status, None)
@@ -70,7 +70,7 @@ class TestPayment:
 
 
 class TestTotals:
-    def test_takes_an_unknown_product_at_no_price(self, woo):
+    def test_accepts_an_unknown_product_at_a_price_of_zero(self, woo):
         order = create(woo, 999)
 
         assert (order["total"], order["line_items"][0]["product_id"]) == ("0.00", 0)
@@ -169,7 +169,7 @@ class TestTotals:
 
 
 class TestRefunds:
-    def test_makes_a_second_refund_of_a_repeat_and_ends_as_refunded(self, woo, mug):
+    def test_a_repeated_request_creates_a_second_refund(self, woo, mug):
         order = create(woo, mug, set_paid=True)
 
         statuses = [refund(woo, order, "15.00", reason="op_1").status_code for _ in range(3)]
@@ -178,7 +178,7 @@ class TestRefunds:
         assert woo.order(order["id"])["status"] == "refunded"
         assert update(woo, order, status="processing")["status"] == "processing"
 
-    def test_pays_back_through_its_gateway_by_default(self, woo, mug):
+    def test_refunds_through_its_gateway_by_default(self, woo, mug):
         woo.configure(gateways=["stripe"])
         order = create(woo, mug, set_paid=True, payment_method="stripe")
 
@@ -187,7 +187,7 @@ class TestRefunds:
 
         assert (len(woo.refunds()), woo.gateway_refunds()) == (2, 1)
 
-    def test_records_the_rest_when_the_status_is_set(self, woo, mug):
+    def test_refunds_the_remainder_when_the_status_is_set(self, woo, mug):
         order = create(woo, mug, set_paid=True)
         woo.refund(order["id"], "5.00")
 
@@ -207,7 +207,7 @@ class TestLists:
         assert listed(woo, status="trash") == [trashed]
         assert woo.request("GET", "wc/v3/orders", params={"per_page": 101}).status_code == 400
 
-    def test_forgets_a_deleted_order_and_its_refunds(self, woo, mug):
+    def test_deleting_an_order_deletes_its_refunds(self, woo, mug):
         order = create(woo, mug)
         woo.refund(order["id"], "1.00")
 
@@ -227,7 +227,7 @@ class TestLists:
         assert listed(woo, meta_key="_sarvex_order", meta_value="ordqqq") == [other, order]
 
     @pytest.mark.parametrize("name", ["after", "modified_after"])
-    def test_omits_the_named_second_and_shifts_a_bound_with_a_zone(self, woo, mug, name):
+    def test_date_bounds_are_exclusive_and_shifted_by_a_time_zone_suffix(self, woo, mug, name):
         woo.configure(timezone="Asia/Tokyo")
         created = create(woo, mug)["date_created_gmt"]
         earlier = (datetime.fromisoformat(created) - timedelta(seconds=1)).isoformat()
@@ -285,6 +285,6 @@ class TestStaff:
             (lambda woo: woo.complete(999), "invalid_id"),
         ],
     )
-    def test_get_the_reason_for_a_mistake(self, woo, mug, call, message):
+    def test_get_an_error_message_for_invalid_input(self, woo, mug, call, message):
         with pytest.raises(SandboxRefused, match=f"400 .*{message}"):
             call(woo)

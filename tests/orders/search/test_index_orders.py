@@ -1,4 +1,4 @@
-"""Purchases are indexed by a worker, and found before that too."""
+"""A worker indexes purchases, and search also finds those that are not indexed yet."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from tests.databases import database_url_of
 from tests.people import member_of, staff_of
 from tests.shop import Shop, new_key
 
-PATIENCE = timedelta(minutes=5)
+TIME_LIMIT = timedelta(minutes=5)
 XENIA = {"name": "Xenia Quist", "email": "xq@example.com"}
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
@@ -30,7 +30,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
 @pytest.fixture(autouse=True)
 def _no_backlog(alone: None, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(indexer, "CHECKOUT_DELAY", timedelta(days=-1))
-    index_orders(at_most=PATIENCE)
+    index_orders(at_most=TIME_LIMIT)
     NameWord.objects.all().delete()
 
 
@@ -61,7 +61,7 @@ def names() -> set[str]:
 
 
 class TestAPurchase:
-    def test_writes_no_terms_and_is_found_alike_before_and_after_indexing(
+    def test_writes_no_terms_and_is_found_before_and_after_indexing(
         self, acme: Shop, rival: Shop
     ) -> None:
         order = Order.objects.get(id=acme.bought(buyer=XENIA))
@@ -84,7 +84,7 @@ class TestAPurchase:
             assert {text: found(text, acme) for text in expected} == expected
             assert search("xenia", merchants=None).is_complete
             assert not found("quist", rival)
-            assert index_orders(at_most=PATIENCE) == backlog
+            assert index_orders(at_most=TIME_LIMIT) == backlog
         assert names() == {"xenia", "yusuf", "quist"}
 
     def test_is_found_by_each_declined_attempt(self, acme: Shop) -> None:
@@ -92,7 +92,7 @@ class TestAPurchase:
         for key in keys:
             assert acme.complete(checkout, key, "pm_card_chargeDeclined").status == 402
             assert found(key[-8:], acme) == {checkout}
-            assert index_orders(at_most=PATIENCE) == 1
+            assert index_orders(at_most=TIME_LIMIT) == 1
 
         assert [found(key[-8:], acme) for key in keys] == [{checkout}, {checkout}]
 
@@ -110,7 +110,7 @@ class TestAPurchase:
         assert len(found("xq@example.com", acme)) == 2
         assert warnings(acme) == [True] * 8
 
-        assert index_orders(at_most=PATIENCE) == 2
+        assert index_orders(at_most=TIME_LIMIT) == 2
         result = search("xenia", merchants=[acme.id])
         assert (len(result.purchases), result.is_complete) == (2, True)
         assert warnings(acme) == [False] * 8
@@ -121,7 +121,7 @@ class TestTheIndexer:
         self, acme: Shop, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setattr(unindexed, "MAX_MATCHED", 1)
-        monkeypatch.setattr(tasks, "A_MOMENT", PATIENCE)
+        monkeypatch.setattr(tasks, "A_MOMENT", TIME_LIMIT)
 
         for backlog in (1, 0):
             acme.bought(buyer=XENIA)
@@ -133,17 +133,17 @@ class TestTheIndexer:
         acme.complete(acme.checkout(), new_key(), "pm_card_chargeDeclined")
 
         with CaptureQueriesContext(connection) as queries:
-            assert index_orders(at_most=PATIENCE) == 2
+            assert index_orders(at_most=TIME_LIMIT) == 2
 
         assert len(queries) == 2 * 3
 
-    def test_skips_what_is_locked_changed_or_indexed_meanwhile(self, acme: Shop) -> None:
+    def test_skips_rows_that_are_locked_changed_or_already_indexed(self, acme: Shop) -> None:
         order = acme.bought(buyer=XENIA)
         stale = ORDERS.terms_of(ORDERS.newest_first())
 
         with psycopg.connect(database_url_of(connection.settings_dict["NAME"])) as other:
             other.execute("""UPDATE orders_order SET buyer = '{"name": "Zora"}'""")
-            assert index_orders(at_most=PATIENCE) == 0
+            assert index_orders(at_most=TIME_LIMIT) == 0
         assert write_terms(ORDERS, stale) == 0
         assert not names()
 
@@ -152,12 +152,12 @@ class TestTheIndexer:
         assert "xenia" not in Order.objects.get(id=order).search
         assert names() == {"zora"}
 
-    def test_leaves_a_new_checkout_and_one_that_was_paid_meanwhile(
+    def test_skips_a_new_checkout_and_one_that_was_paid_meanwhile(
         self, acme: Shop, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setattr(indexer, "CHECKOUT_DELAY", timedelta(days=1))
         checkout = acme.checkout(buyer=XENIA)
-        assert index_orders(at_most=PATIENCE) == 0
+        assert index_orders(at_most=TIME_LIMIT) == 0
 
         stale = CHECKOUTS.terms_of(CHECKOUTS.newest_first())
         assert acme.complete(checkout, new_key()).status == 200

@@ -32,23 +32,23 @@ def bought(shop, number=None):
 def test_any_spelling_of_a_postcode_finds_any_other_in_an_older_index(acme):
     order = bought(acme)
 
-    def store(code, *words):
-        terms = vector(merchant=acme.id, texts=["Lovelace", code, *words], ids=[], marks=[])
+    def store(code, *texts):
+        terms = vector(merchant=acme.id, texts=["Lovelace", code, *texts], ids=[], marks=[])
         address = {"postal_code": code}
         Order.objects.filter(id=order.id).update(search=terms, shipping_address=address)
 
     for spellings in POSTCODES:
-        for stored, typed in pairwise((*spellings, spellings[0])):
+        for stored, query in pairwise((*spellings, spellings[0])):
             store(stored)
-            assert found(typed, acme) == [order.checkout_id], (stored, typed)
+            assert found(query, acme) == [order.checkout_id], (stored, query)
     store("SW1A 1AA", "114 High Street", "55 mugs")
     assert found("lovelace sw1a1aa", acme) == [order.checkout_id]
     assert found("babbage sw1a1aa", acme) == found("11455", acme) == []
 
 
-@pytest.mark.parametrize("own", ["1002", "#1002"])
-def test_a_number_finds_the_stores_order_first_and_then_sarvexs(acme, own):
-    first, second = bought(acme, own), bought(acme)
+@pytest.mark.parametrize("store_number", ["1002", "#1002"])
+def test_a_number_finds_the_stores_order_first_and_then_sarvexs(acme, store_number):
+    first, second = bought(acme, store_number), bought(acme)
 
     for text in ("1002", "#1002", "order 1002"):
         assert found(text, acme) == [first.checkout_id, second.checkout_id]
@@ -69,9 +69,9 @@ def test_a_number_opens_its_order(acme):
 def test_bulk_shipping_takes_only_the_number_that_an_order_shows(acme):
     plain, clashing, renamed = bought(acme), bought(acme), bought(acme, "#1002")
 
-    named = orders_by_name(["1001", "#1001", "1002", "#1002", "1003"], merchants=[acme.id])
+    matches = orders_by_name(["1001", "#1001", "1002", "#1002", "1003"], merchants=[acme.id])
 
-    assert {name: set(orders) for name, orders in named.items()} == {
+    assert {name: set(orders) for name, orders in matches.items()} == {
         "1001": {plain},
         "#1001": {plain},
         "1002": {clashing, renamed},

@@ -91,7 +91,7 @@ class TestSentKey:
         assert found(key, acme) == [checkout]
         assert what_happened(key, merchant_id=acme.id).verdict == "once"
 
-    def test_finds_the_order_by_a_key_that_a_retry_invented(self, acme, ada):
+    def test_finds_the_order_by_the_new_key_of_a_retry(self, acme, ada):
         mcp, first, second = Mcp(acme), new_key(), new_key()
         checkout = mcp.create()
         order_id = mcp.complete(checkout, first)["order_id"]

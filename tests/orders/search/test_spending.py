@@ -60,14 +60,14 @@ def test_finds_a_paypal_payout_by_its_batch_and_its_beneficiary_by_email(stripe)
     assert found(shop, "Ada@Example.com") == [payee.beneficiary]
 
 
-def test_costs_other_searches_one_query(acme):
+def test_adds_one_query_to_other_searches(acme):
     with CaptureQueriesContext(connection) as queries:
         assert spending_matches("4242", Named(), merchants=[acme.id]) == []
 
     assert len(queries) == 1
 
 
-def test_the_request_status_never_calls_a_mandate_unknown(acme):
+def test_the_request_status_recognises_a_mandate(acme):
     mandate = new_mandate(acme)
 
     assert f"the mandate {mandate}" in what_happened(mandate, merchant_id=acme.id).headline

@@ -1,4 +1,4 @@
-"""Search for what a customer says: phone numbers, labels, titles, currency names and refunds."""
+"""Natural-language search: phone numbers, labels, titles, currency names and refunds."""
 
 from __future__ import annotations
 
@@ -19,10 +19,10 @@ from tests.shop import Shop, new_key
 pytestmark = pytest.mark.slow
 
 
-def finds_phone(typed: str, stored: str) -> bool:
+def finds_phone(query: str, stored: str) -> bool:
     terms = vector(merchant="m", texts=[], ids=[stored], marks=[])
     with connection.cursor() as cursor:
-        cursor.execute("SELECT %s::tsvector @@ %s::tsquery", [terms, split_phone(typed)[0]])
+        cursor.execute("SELECT %s::tsvector @@ %s::tsquery", [terms, split_phone(query)[0]])
         return bool(cursor.fetchone()[0])
 
 
@@ -58,7 +58,7 @@ def test_any_form_of_a_phone_number_finds_any_other(acme: Shop) -> None:
         ("Nora 1002", ""),
     ],
 )
-def test_a_label_is_taken_off_a_number(text: str, number: str) -> None:
+def test_a_label_is_stripped_from_a_number(text: str, number: str) -> None:
     assert without_id_label(text) == number
 
 
@@ -74,7 +74,7 @@ def test_a_label_is_taken_off_a_number(text: str, number: str) -> None:
         ("mr.smith@example.com", "mr.smith@example.com"),
     ],
 )
-def test_titles_are_taken_off_a_name(text: str, name: str) -> None:
+def test_titles_are_stripped_from_a_name(text: str, name: str) -> None:
     assert without_titles(text) == name
 
 
@@ -96,7 +96,7 @@ def test_a_currency_may_be_spelt_out(text: str, amounts: dict[int, list[str]]) -
     assert spoken_amounts(text) == amounts
 
 
-def test_finds_an_order_by_what_its_buyer_says(
+def test_finds_an_order_by_natural_language_queries(
     acme: Shop, rival: Shop, stripe: SandboxControl
 ) -> None:
     order_id = acme.bought(

@@ -32,9 +32,13 @@ def store(tmp_path):
     stop_calling(Store.objects.filter(url__startswith=store.url))
 
 
-def run(merchant_id, kind, given, *options):
+def run(merchant_id, kind, stdin_content, *options):
     """Run the command with JSON, bytes or a file on standard input, and return all its output."""
-    raw = json.dumps(given).encode() if isinstance(given, dict | list) else given
+    raw = (
+        json.dumps(stdin_content).encode()
+        if isinstance(stdin_content, dict | list)
+        else stdin_content
+    )
     output = StringIO()
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(sys, "stdin", TextIOWrapper(BytesIO(raw)) if isinstance(raw, bytes) else raw)
@@ -100,7 +104,7 @@ class TestFirstStore:
     def test_is_saved_once_by_simultaneous_calls(self, acme, store, monkeypatch):
         barrier, known_store = Barrier(2), connect._known_store
 
-        def look_and_wait(*arguments):
+        def find_and_wait(*arguments):
             found = known_store(*arguments)
             with suppress(BrokenBarrierError):  # the lock keeps the other call from arriving
                 barrier.wait(0.5)
@@ -112,7 +116,7 @@ class TestFirstStore:
             finally:
                 connection.close()
 
-        monkeypatch.setattr(connect, "_known_store", look_and_wait)
+        monkeypatch.setattr(connect, "_known_store", find_and_wait)
         with ThreadPoolExecutor(2) as pool:
             list(pool.map(set_store, range(2)))
 
@@ -146,7 +150,7 @@ class TestAnError:
         assert "hunter2" not in output
         assert [row.sealed for row in Store.objects.filter(merchant=acme.id)] == [before.sealed]
 
-    def test_comes_from_the_address_guard_even_without_a_check(self, acme, store, settings):
+    def test_comes_from_the_url_guard_even_without_a_check(self, acme, store, settings):
         settings.SARVEX_WEBHOOK_ALLOW_PRIVATE = False
 
         output = run(acme.id, "http", store.options, "--no-check")
@@ -224,11 +228,13 @@ class TestAnotherUrl:
 
 
 class TestTheCatalogue:
-    @pytest.mark.parametrize("given", [b"", b"{}", None])
-    def test_needs_no_settings(self, acme, store, given):
+    @pytest.mark.parametrize("stdin_content", [b"", b"{}", None])
+    def test_needs_no_settings(self, acme, store, stdin_content):
         store.connect(acme)
 
-        assert run(acme.id, "catalogue", given) == f"{acme.id} uses the built-in catalogue\n"
+        assert (
+            run(acme.id, "catalogue", stdin_content) == f"{acme.id} uses the built-in catalogue\n"
+        )
         assert current(acme) is None
 
     def test_does_not_wait_for_input(self, acme):

@@ -275,7 +275,7 @@ class TestOrder:
         stored = connector.read_order("ord_1", paid.id)
         assert (stored.status, stored.refunded) == (StoredStatus.REFUNDED, 6526)
 
-    def test_is_not_taken_for_another(self, connector, paid):
+    def test_is_not_confused_with_another_order(self, connector, paid):
         assert connector.find_orders("ord_2", within=DAY) == []
         assert connector.read_order("ord_2", paid.id) is None
         assert connector.read_order("ord_1", "987654") is None
@@ -320,7 +320,7 @@ class TestLostResponse:
 
 
 @pytest.mark.parametrize("status", [404, 503])
-def test_an_error_page_is_neither_a_price_nor_an_absence(connector, staff, status):
+def test_an_error_page_fails_every_read(connector, staff, status):
     staff.serve_error_page(status)
 
     for read in (

@@ -57,8 +57,8 @@ def sync(order_id, state="synced"):
     return rows.get()
 
 
-def do(shop, order_id, verb, **body):
-    response = shop.order_action(order_id, verb, body)
+def do(shop, order_id, action, **body):
+    response = shop.order_action(order_id, action, body)
     assert response.status == 200, response.content
 
 
@@ -90,7 +90,7 @@ class TestRefundsInWooCommerce:
         ]
         assert (woo.stock("MUG"), woo.stock("TEE")) == (8, 9)
 
-    def test_of_every_kind_leave_nothing_in_the_end(self, shop, woo, stripe):
+    def test_of_every_kind_add_up_to_the_order(self, shop, woo, stripe):
         order_id = buy(shop, capture="manual")
 
         do(shop, order_id, "capture", amount=5001)
@@ -196,7 +196,7 @@ class TestParcelsInWooCommerce:
         assert ("1Z2" in second, "1Z3" in third, "1Z2" in third) == (True, True, False)
         assert woo.order(stored_id)["status"] == "processing"
 
-    def test_the_shop_ships_the_rest_and_adds_its_tracking_later(self, shop, woo):
+    def test_the_shop_ships_the_remainder_and_adds_its_tracking_later(self, shop, woo):
         order_id = buy(shop)
         do(shop, order_id, "ship", line_items=ONE, tracking_number="1Z1")
         do(shop, order_id, "refund", line_items=ONE)

@@ -1,4 +1,4 @@
-"""Units that leave an order without a refund of their own, from the API to the store."""
+"""Syncing units that are removed from an order without an item refund."""
 
 import pytest
 
@@ -11,15 +11,15 @@ from tests.vat_shop import units
 
 pytestmark = pytest.mark.slow
 
-BY_AMOUNT = pytest.mark.parametrize("verb", ["refund", "capture"])
+BY_AMOUNT = pytest.mark.parametrize("action", ["refund", "capture"])
 
 
-def take_amount(merchant, verb, line_items=None):
+def take_amount(merchant, action, line_items=None):
     """Buy, then refund or leave uncaptured the price of the second line, by amount."""
-    order_id = buy(merchant, line_items, capture="manual" if verb == "capture" else "automatic")
+    order_id = buy(merchant, line_items, capture="manual" if action == "capture" else "automatic")
     total = merchant.order(order_id)["amount_total"]
     price = merchant.order(order_id)["line_items"][1]["amount_total"]
-    do(merchant, order_id, verb, amount=price if verb == "refund" else total - price)
+    do(merchant, order_id, action, amount=price if action == "refund" else total - price)
     return order_id
 
 
@@ -40,9 +40,9 @@ class TestWooCommerce:
 
     @BY_AMOUNT
     @pytest.mark.parametrize("is_recorded", [True, False])
-    def test_restocks_an_assignment_and_later_refunds(self, acme, woo, verb, is_recorded):
+    def test_restocks_an_assignment_and_later_refunds(self, acme, woo, action, is_recorded):
         woo.edit_product("TEE", name="Tee")
-        order_id = take_amount(acme, verb)
+        order_id = take_amount(acme, action)
         if is_recorded:
             sync(order_id)
 
@@ -90,8 +90,8 @@ class TestHttpStore:
         return http_store
 
     @BY_AMOUNT
-    def test_restocks_assigned_units_once_and_gets_the_refund_by_item(self, acme, store, verb):
-        order_id = take_amount(acme, verb, items(MUG=2, POSTER=1))
+    def test_restocks_assigned_units_once_and_gets_the_refund_by_item(self, acme, store, action):
+        order_id = take_amount(acme, action, items(MUG=2, POSTER=1))
         sync(order_id)
         store.drop("order.update_items", after=True)
 

@@ -108,9 +108,9 @@ def shop(request, acme):
 
 
 def by_rest(shop, **parameters):
-    reply = shop.get(f"{{m}}/products?{urlencode(parameters)}", role="agent")
-    assert reply.status == 200, reply.content
-    return reply.json()
+    response = shop.get(f"{{m}}/products?{urlencode(parameters)}", role="agent")
+    assert response.status == 200, response.content
+    return response.json()
 
 
 def by_mcp(shop, **arguments):
@@ -126,7 +126,7 @@ class TestFindProducts:
     def test_ranks_the_results_of_everyday_queries(self, shop, find, request):
         expected = dict(QUERIES)
         if "in_http_store" in request.node.name:
-            expected["vitamin a"] = ["VIT-1", "VIT-2"]  # The store's own order stands.
+            expected["vitamin a"] = ["VIT-1", "VIT-2"]  # The store's ranking is kept.
 
         assert {query: skus(find(shop, q=query)) for query in QUERIES} == expected
 

@@ -112,10 +112,10 @@ class TestHttpStore:
         assert [codes(update) for update in updates(store)] == [["refund_pending"]]
 
     @pytest.mark.parametrize(
-        "way", [pytest.param("declined", marks=pytest.mark.fast), "pending", "bounced"]
+        "failure", [pytest.param("declined", marks=pytest.mark.fast), "pending", "bounced"]
     )
-    def test_ships_without_the_units_of_a_failed_refund(self, acme, stripe, store, way):
-        order_id = fail_refund(acme, stripe, way)
+    def test_ships_without_the_units_of_a_failed_refund(self, acme, stripe, store, failure):
+        order_id = fail_refund(acme, stripe, failure)
         sync(order_id)
         assert [(codes(update), update["pack_at_most"]) for update in updates(store)] == [
             ([], NO_MUGS)
@@ -186,8 +186,8 @@ class TestWooCommerce:
         sync(order_id)
         sync(order_id)
 
-        begun, changed, ended, again = (note.split(" [Sarvex")[0] for note in notes(woo))
-        assert begun == again == f"On hold in Sarvex: do not ship. {CANCEL}"
+        begun, changed, ended, renewed = (note.split(" [Sarvex")[0] for note in notes(woo))
+        assert begun == renewed == f"On hold in Sarvex: do not ship. {CANCEL}"
         assert "names no items" in changed
         assert ended.startswith("No longer on hold")
 

@@ -93,7 +93,7 @@ class TestRemovedUnits:
         assert (woo.stock("TEE"), len(woo.refunds())) == (10, 2)
 
     @COUNTED_BY
-    def test_leave_the_rest_of_the_line_to_a_later_restock(self, acme, woo, owner):
+    def test_leave_the_remaining_units_to_a_later_restock(self, acme, woo, owner):
         add_variation(woo, owner)
         order_id = buy(acme, items(MUG=1, M=3))
         do(acme, order_id, "refund", amount=2000)
@@ -139,7 +139,7 @@ class TestRemovedUnits:
 
         assert (woo.stock("TEE"), is_noted(woo, "by hand")) == (9, True)
 
-    def test_stay_with_staff_after_a_rejection(self, acme, woo):
+    def test_are_left_to_staff_after_a_rejection(self, acme, woo):
         order_id = take_amount(acme, "refund")
         sync(order_id)
         code = "woocommerce_rest_cannot_create_order_refund"
@@ -201,7 +201,7 @@ class TestCoupon:
 
         assert (self.users(woo), woo.stock("MUG")) == ([], 10 if restock else 7)
 
-    def test_is_returned_only_with_the_last_of_the_money(self, acme, woo, order_id):
+    def test_is_returned_only_after_a_full_refund(self, acme, woo, order_id):
         do(acme, order_id, "refund", line_items=units(3, 1), restock=True)
         sync(order_id)
         assert is_noted(woo, "still counts its use of once")

@@ -114,7 +114,7 @@ class TestAnOrder:
 
         assert row_of(order_id).claims == claims
 
-    def test_priced_by_the_merchant_is_written_unless_it_names_its_own(self, acme, woo):
+    def test_priced_by_the_merchant_is_written_unless_it_has_a_merchant_order_id(self, acme, woo):
         acme.bought(metadata={"merchant_order_id": "1001"})
         sync(acme.bought())
 
@@ -141,19 +141,19 @@ class TestAnOrder:
         assert summary(woo) == [("processing", "30.00", ["-5.00"])]
 
     @pytest.mark.parametrize(
-        ("verb", "body", "expected"),
+        ("action", "body", "expected"),
         [
             ("capture", {}, ("processing", "30.00", [])),
             ("capture", {"amount": 2000}, ("processing", "30.00", ["-10.00"])),
             ("void", {}, ("cancelled", "30.00", [])),
         ],
     )
-    def test_stays_unpaid_until_its_authorisation_ends(self, acme, woo, verb, body, expected):
+    def test_stays_unpaid_until_its_authorisation_ends(self, acme, woo, action, body, expected):
         order_id = buy(acme, capture="manual")
         sync(order_id)
         assert summary(woo) == [("pending", "30.00", [])]
 
-        acme.order_action(order_id, verb, body)
+        acme.order_action(order_id, action, body)
 
         assert (sync(order_id).state, summary(woo)) == ("synced", [expected])
 
@@ -169,7 +169,7 @@ class TestAnOrder:
 
         assert summary(woo) == [("processing", "30.00", ["-5.00"])]
 
-    def test_stays_with_its_store_when_the_merchant_moves_on(self, acme, woo, stripe):
+    def test_stays_with_its_store_when_the_merchant_switches_stores(self, acme, woo, stripe):
         order_id, other = buy(acme), stripe.woocommerce(f"{acme.id}-new")
         connect(acme, other)
 
@@ -212,7 +212,7 @@ class TestAnUnconfirmedWrite:
         assert (sync(order_id, after=30).state, sent(woo, write)) == ("pending", before)
         assert (sync(order_id, after=31).state, summary(woo)) == ("synced", self.DONE)
 
-    def test_that_takes_effect_late_is_not_doubled(self, woo, stripe, gate, order_id, write):
+    def test_that_takes_effect_late_is_not_duplicated(self, woo, stripe, gate, order_id, write):
         woo.fault("drop_then_act", gate=gate, **WRITES[write])
         sync(order_id)
         sync(order_id)
@@ -223,7 +223,7 @@ class TestAnUnconfirmedWrite:
 
         assert (sync(order_id).state, summary(woo)) == ("synced", self.DONE)
 
-    def test_of_a_stalled_process_is_not_doubled_by_its_successor(
+    def test_of_a_stalled_process_is_not_duplicated_by_its_successor(
         self, woo, stripe, gate, order_id, write
     ):
         woo.gate(gate, when="before", **WRITES[write])
@@ -277,7 +277,9 @@ class TestAStoreThatIsDown:
         assert summary(woo) == [("processing", "30.00", [])] * 3
         assert Store.objects.get(id=store.id).failing_since is None
 
-    def test_takes_only_its_share_and_delays_no_other_merchant(self, acme, woo, stripe, gate):
+    def test_uses_only_its_concurrency_slots_and_delays_no_other_merchant(
+        self, acme, woo, stripe, gate
+    ):
         other, other_woo = open_shop("other"), stripe.woocommerce(f"{acme.id}-other")
         connect(other, other_woo)
         for _ in range(leases.SHARE + 1):
@@ -322,7 +324,7 @@ class TestAChangeInTheStore:
 
         assert (sync(order_id).state, acme.order(order_id)["status"]) == ("synced", "shipped")
 
-    def test_that_cancels_or_refunds_moves_no_money_and_is_a_difference(self, acme, woo, stripe):
+    def test_that_cancels_or_refunds_moves_no_money_and_is_a_discrepancy(self, acme, woo, stripe):
         cancelled, refunded = buy(acme), buy(acme)
         woo.cancel(sync(cancelled).stored_id)
         woo.refund(sync(refunded).stored_id, "5.00")

@@ -23,7 +23,7 @@ def ui():
 class UiUser:
     """A signed-in user and the URL patterns of their UI."""
 
-    person: Person
+    session: Person
     pattern: str
     order_pattern: str
 
@@ -53,14 +53,14 @@ def ui_user(acme: Shop, ui: str) -> UiUser:
 class Reader:
     """A signed-in user who opens purchase pages in one UI."""
 
-    person: Person
+    session: Person
     base: str
-    end: str
+    suffix: str
 
     def see(self, purchase_id: str, page: str = "", *, status: int = 200) -> str:
         """Open a purchase's page, or one of its subpages."""
         request_log.flush_and_wait()
-        return self.person.see(f"{self.base}{purchase_id}{page}{self.end}", status=status)
+        return self.session.see(f"{self.base}{purchase_id}{page}{self.suffix}", status=status)
 
 
 @pytest.fixture

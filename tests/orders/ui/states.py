@@ -44,7 +44,7 @@ def hand_off(shop, **checkout_fields):
 
 
 def concern_titles(shop):
-    """Return what the back office's front page lists for a merchant, outbox delays aside."""
+    """Return a merchant's alerts on the back office's home page, except outbox delays."""
     titles = [concern.words for concern in concerns(shop.id, now=timezone.now())]
     return [title for title in titles if not title.startswith("notifications")]
 

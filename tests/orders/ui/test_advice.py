@@ -1,4 +1,4 @@
-"""Advice names only actions that its reader can take."""
+"""Advice names only actions that the user can take."""
 
 from inspect import getsource
 
@@ -13,7 +13,7 @@ from tests.vat_shop import BUYER
 pytestmark = pytest.mark.slow
 
 
-def test_only_a_reader_with_the_button_is_told_to_choose_not_a_duplicate(acme):
+def test_only_a_user_with_the_button_is_advised_to_choose_not_a_duplicate(acme):
     acme.bought(buyer=BUYER)
     order_id = acme.bought(buyer=BUYER)
 
@@ -26,7 +26,7 @@ def test_only_a_reader_with_the_button_is_told_to_choose_not_a_duplicate(acme):
     assert [">Not a duplicate</a>" in page for page in (support, finance)] == [False, True]
 
 
-def test_a_shipper_is_told_to_capture_but_not_to_void(acme):
+def test_a_shipper_is_advised_to_capture_but_not_to_void(acme):
     order_id = acme.bought(capture="manual")
 
     page = member_of(acme, "shipper").see(f"/orders/{order_id}")
@@ -35,7 +35,7 @@ def test_a_shipper_is_told_to_capture_but_not_to_void(acme):
     assert "or ask a manager to void the order" in page
 
 
-def test_a_shipper_is_told_who_can_assign_an_amount(acme):
+def test_a_shipper_sees_who_can_assign_an_amount(acme):
     order_id, shipper = acme.bought(), member_of(acme, "shipper")
     acme.order_action(order_id, "refund", {"amount": 2000})
 

@@ -30,10 +30,10 @@ def exporter(role: str, shop: Shop) -> tuple[Person, str, dict[str, str]]:
 
 
 def download_export(role: str, shop: Shop, **fields: str) -> HttpResponseBase:
-    person, path, merchant_fields = exporter(role, shop)
+    user, path, merchant_fields = exporter(role, shop)
     month = f"{timezone.now():%Y-%m}"
     form = {"file": "orders", "period": month, "numbers": "point", **merchant_fields, **fields}
-    response: HttpResponseBase = person.client.post(path, form)
+    response: HttpResponseBase = user.client.post(path, form)
     return response
 
 
@@ -143,5 +143,5 @@ class TestMoneyMovements:
         response: Any = download_export("viewer", acme, file="money-movements")
 
         assert "Not complete" in b"".join(response).decode()
-        person, path, _ = exporter("viewer", acme)
-        assert "the balance could not be read" in person.see(path)
+        user, path, _ = exporter("viewer", acme)
+        assert "the balance could not be read" in user.see(path)

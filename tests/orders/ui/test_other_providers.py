@@ -102,9 +102,9 @@ def test_money_movements_name_a_provider_that_reports_none(monkeypatch):
     note = f"cannot read money movements from {label_of(shop.handler)}"
     shop.buy()
 
-    [line] = csv_rows(download_export("viewer", shop, file="money-movements"))
+    [note_row] = csv_rows(download_export("viewer", shop, file="money-movements"))
 
-    assert note in line["date"]
+    assert note in note_row["date"]
     page = member_of(shop, "viewer").see("/orders/exports")
     assert note in page
     assert "could not be read" not in page
@@ -173,7 +173,7 @@ def test_a_removed_provider_raises_no_alert():
     assert "Furthest behind" not in staff_of("support").see(f"/admin/?merchant={shop.id}")
 
 
-def test_reconcile_provider_goes_on_after_one_provider_fails():
+def test_reconcile_provider_continues_after_one_provider_fails():
     shop = open_shop("acme", handlers=("braintree", "stripe"))
     shop.provider("braintree").fault("error_before", times=None)
     output = StringIO()

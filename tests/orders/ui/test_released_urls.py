@@ -97,7 +97,7 @@ class TestEarlierForms:
         ("fields", "captured"),
         [({}, 3500), ({"amount": ""}, 0), ({"says": "Capture 10.00 USD"}, 0)],
     )
-    def test_capture_takes_everything_only_if_no_amount_was_meant(self, acme, fields, captured):
+    def test_capture_is_full_only_if_the_form_has_no_amount(self, acme, fields, captured):
         order_id = acme.bought(capture="manual")
 
         member_of(acme, "manager").send(f"/orders/{order_id}/capture", {"intent": INTENT, **fields})

@@ -31,17 +31,17 @@ OPTION = re.compile(r'<option value="(\w+)"')
 class MerchantView:
     """A signed-in user who views one merchant's purchases in one UI."""
 
-    person: Person
+    session: Person
     base: str
-    end: str
+    suffix: str
     merchant: dict[str, str]
     exporter: str
 
     def see(self, page: str = "", **query: str) -> str:
         """Open a page that both UIs have."""
         request_log.flush_and_wait()
-        path = f"{self.base}{page}{self.end if page else ''}"
-        return self.person.see(f"{path}?{urlencode(query)}" if query else path)
+        path = f"{self.base}{page}{self.suffix if page else ''}"
+        return self.session.see(f"{path}?{urlencode(query)}" if query else path)
 
     def listed(self, **query: str) -> str:
         """Open the merchant's list of purchases."""

@@ -18,10 +18,10 @@ from tests.shop import Shop
 SIGN_INS = ("/orders/sign-in", "/admin/login/")
 
 
-def failed_sign_ins(path: str, addresses: list[str]) -> list[int]:
+def failed_sign_ins(path: str, ips: list[str]) -> list[int]:
     """Submit a wrong password for one username from each IP address, and return the statuses."""
     form = {"username": f"nobody-{secrets.token_hex(4)}", "password": "wrong"}
-    return [Client().post(path, form, REMOTE_ADDR=ip).status_code for ip in addresses]
+    return [Client().post(path, form, REMOTE_ADDR=ip).status_code for ip in ips]
 
 
 @pytest.mark.parametrize("path", SIGN_INS)
@@ -54,30 +54,30 @@ class TestWrongPasswords:
 
 
 class TestRevokePerson:
-    def revoke(self, person: Person, *options: str) -> str:
-        """Run the command and return what it prints."""
+    def revoke(self, user: Person, *options: str) -> str:
+        """Run the command and return its output."""
         output = StringIO()
-        call_command("revoke_person", person.username, *options, stdout=output)
+        call_command("revoke_person", user.username, *options, stdout=output)
         return output.getvalue()
 
     @pytest.mark.parametrize("kind", ["member", "staff"])
     def test_ends_sessions_and_blocks_sign_in(self, acme: Shop, kind: str) -> None:
-        person = member_of(acme, "manager") if kind == "member" else staff_of("finance")
-        user = User.objects.get(username=person.username)
-        TOTPDevice.objects.create(user=user, confirmed=False)
-        assert person.client.get(person.home).status_code == 200
+        user = member_of(acme, "manager") if kind == "member" else staff_of("finance")
+        account = User.objects.get(username=user.username)
+        TOTPDevice.objects.create(user=account, confirmed=False)
+        assert user.client.get(user.home).status_code == 200
 
-        assert "cannot sign in any more" in self.revoke(person)
+        assert "cannot sign in any more" in self.revoke(user)
 
-        assert person.client.get(person.home).status_code == 302
-        form = {"username": person.username, "password": person.password}
+        assert user.client.get(user.home).status_code == 302
+        form = {"username": user.username, "password": user.password}
         for path in SIGN_INS:
             assert b"Incorrect email, username or password" in Client().post(path, form).content
-        assert not TOTPDevice.objects.filter(user=user).exists()
-        User.objects.filter(pk=user.pk).update(is_active=True)
-        assert person.client.get(person.home).status_code == 302, "the old session came back"
+        assert not TOTPDevice.objects.filter(user=account).exists()
+        User.objects.filter(pk=account.pk).update(is_active=True)
+        assert user.client.get(user.home).status_code == 302, "the old session is valid again"
 
-    def test_revokes_the_api_keys_that_the_person_created(self, acme: Shop) -> None:
+    def test_revokes_the_api_keys_that_the_user_created(self, acme: Shop) -> None:
         manager = member_of(acme, "manager")
         form = {"role": "merchant", "name": "own", "intent": secrets.token_hex(16)}
         assert manager.confirm("/orders/keys/new", form).status_code == 200

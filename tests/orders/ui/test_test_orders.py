@@ -132,7 +132,7 @@ class TestALiveMerchant:
         assert "same items and price" not in manager.see(f"/orders/{live}")
         assert "<dt>Captured</dt><dd>35.00 USD</dd>" in manager.see(f"/orders/{test}/customer")
 
-    def test_is_not_led_to_ship_a_test_order(self, acme):
+    def test_is_not_advised_to_ship_a_test_order(self, acme):
         test, manager = acme.bought(), member_of(acme, "manager")
         earlier_preview, _ = preview_batch(manager, f"{test}, TRACK-1")
 
@@ -203,14 +203,14 @@ class TestRollups:
 def test_the_upgrade_marks_only_provable_test_balance_transactions():
     merchant = a_merchant()
     test, unknown = (sold(merchant, june(1), livemode=mode) for mode in (False, None))
-    for reference, facts in {
+    for reference, fields in {
         "test charge": {"payment": test.payment_reference, "payout": "po_1", "read_at": june(2)},
         "test fee": {"kind": "fee", "read_at": june(2)},
         "test payout": {"kind": "payout", "payout": "po_1", "read_at": june(3)},
         "charge": {"payment": unknown.payment_reference, "read_at": june(4)},
         "fee": {"kind": "fee", "read_at": june(5)},
     }.items():
-        a_balance_transaction(merchant=merchant, reference=reference, **facts)
+        a_balance_transaction(merchant=merchant, reference=reference, **fields)
 
     import_module("orders.migrations.0137_mark_test_balances").backfill(
         apps, connection.schema_editor()

@@ -58,24 +58,24 @@ def wait_for(shop: Receiver, count: int) -> None:
     """Wait until the receiver has `count` webhooks."""
     deadline = time.monotonic() + PATIENCE
     while len(shop.received) < count:
-        assert time.monotonic() < deadline, "nothing is sent"
+        assert time.monotonic() < deadline, "timed out waiting for webhooks"
         time.sleep(0.01)
 
 
 def let_time_pass(endpoint: WebhookEndpoint, seconds: float) -> None:
     """Age an endpoint's failures and pending deliveries."""
-    by = f"{seconds} seconds"
+    interval = f"{seconds} seconds"
     sql(
         "UPDATE orders_webhookendpoint SET failing_since = failing_since - %s::interval,"
         " rests_until = rests_until - %s::interval WHERE id = %s",
-        by,
-        by,
+        interval,
+        interval,
         endpoint.id,
     )
     sql(
         "UPDATE orders_webhookdelivery SET due_at = due_at - %s::interval,"
         " lease_until = lease_until - %s::interval WHERE endpoint_id = %s",
-        by,
-        by,
+        interval,
+        interval,
         endpoint.id,
     )

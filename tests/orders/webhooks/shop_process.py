@@ -77,11 +77,11 @@ class ShopProcess:
         webhooks = [json.loads(line) for line in self._complete_lines().splitlines()]
         return [webhook for webhook in webhooks if webhook["status"] != 400]
 
-    def wait_for(self, more: int) -> None:
-        """Wait for `more` additional webhooks."""
-        goal, deadline = len(self.received()) + more, time.monotonic() + PATIENCE
+    def wait_for(self, count: int) -> None:
+        """Wait for `count` additional webhooks."""
+        goal, deadline = len(self.received()) + count, time.monotonic() + PATIENCE
         while len(self.received()) < goal:
-            assert time.monotonic() < deadline, "nothing is sent"
+            assert time.monotonic() < deadline, "timed out waiting for webhooks"
             time.sleep(0.02)
 
 

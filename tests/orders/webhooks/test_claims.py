@@ -45,8 +45,8 @@ class TestAMerchantWithManyEndpoints:
         publish_events()
 
         claimed: Counter[str] = Counter()
-        while more := claim_due(failing=False, at_most=AT_ONCE - claimed.total()):
-            claimed.update(delivery.merchant_id for delivery in more)
+        while batch := claim_due(failing=False, at_most=AT_ONCE - claimed.total()):
+            claimed.update(delivery.merchant_id for delivery in batch)
 
         assert claimed == {large.id: 16, small.id: 8}
 
@@ -73,8 +73,8 @@ class TestADelivery:
             for endpoint in (broken, healthy):
                 emit_events(endpoint.merchant)
             publish_events()
-            refused = only_delivery(broken).id
-            sql(f"{change} ADD CONSTRAINT broken CHECK (delivery_id <> '{refused}')")
+            broken_id = only_delivery(broken).id
+            sql(f"{change} ADD CONSTRAINT broken CHECK (delivery_id <> '{broken_id}')")
             assert send_due() == 2
             sql(f"{change} DROP CONSTRAINT broken")
 
@@ -155,5 +155,5 @@ class TestAnEndpoint:
 def versions(endpoint_id: str) -> list[tuple[str, ...]]:
     """Return the `ctid` of each of an endpoint's deliveries. It changes on every update."""
     ctid = RawSQL("ctid::text", (), TextField())
-    deliveries = WebhookDelivery.objects.filter(endpoint=endpoint_id).annotate(place=ctid)
-    return list(deliveries.order_by("id").values_list("place"))
+    deliveries = WebhookDelivery.objects.filter(endpoint=endpoint_id).annotate(row_version=ctid)
+    return list(deliveries.order_by("id").values_list("row_version"))

@@ -38,7 +38,7 @@ class Senders:
     def __init__(self) -> None:
         self._processes = deque([sender_process(), sender_process()])
 
-    def kill_the_older(self) -> None:
+    def restart_oldest(self) -> None:
         """Kill the older sender while it works, and start a replacement."""
         _kill(self._processes.popleft())
         self._processes.append(sender_process())
@@ -94,7 +94,7 @@ class TestAShop:
                         secret = merchant.call("POST", path, role="merchant").json()["secret"]
                         let_time_pass(endpoint, 400)
                         shop.wait_for(PURCHASES if behaviour == TAKES else 1)
-                        running.kill_the_older()
+                        running.restart_oldest()
                         stack.kill("worker")
                     buying.result()
             merchant.let_time_pass(100)

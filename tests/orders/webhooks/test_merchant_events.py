@@ -84,13 +84,13 @@ class TestOperationEvents:
 
 
 class TestOrderEvents:
-    @pytest.mark.parametrize(("ending", "refunded"), [("succeeded", 1000), ("failed", 0)])
-    def test_follow_a_pending_refund(self, acme, stripe, ending, refunded):
+    @pytest.mark.parametrize(("final_status", "refunded"), [("succeeded", 1000), ("failed", 0)])
+    def test_follow_a_pending_refund(self, acme, stripe, final_status, refunded):
         order_id = acme.bought("pm_card_pendingRefund")
         refund = acme.order_action(order_id, "refund", {"amount": 1000}).json()
         assert refund_states(acme) == [(0, 1000)]
 
-        stripe.end_refund(refund["reference"], ending)
+        stripe.end_refund(refund["reference"], final_status)
         acme.post_events(stripe)
 
         assert refund_states(acme) == [(0, 1000), (refunded, 0)]

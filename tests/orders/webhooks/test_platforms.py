@@ -161,7 +161,7 @@ class TestUcp:
         assert buy(ucp)
         assert not WebhookEndpoint.objects.filter(merchant=acme.id).exists()
 
-    def test_costs_a_known_platform_no_query(self, acme, platform, monkeypatch):
+    def test_needs_no_query_for_a_known_platform(self, acme, platform, monkeypatch):
         monkeypatch.setattr(caches, "monotonic", lambda: 1.0)
         ucp = Ucp.of(acme, profile(webhook_url=platform.url))
         buy(ucp)
@@ -245,12 +245,12 @@ class TestAcp:
         assert response.json()["redelivered"] == 2
         assert events(platform) == [("order_create", order_id, "shipped")]
         assert [
-            webhook_request(acme, f"{path}/{verb}").status for verb in ("test", "rotate-secret")
+            webhook_request(acme, f"{path}/{action}").status for action in ("test", "rotate-secret")
         ] == [400] * 2
 
     def test_logs_why_an_order_is_not_sent_and_sends_the_others(self, acme, platform, monkeypatch):
         endpoint, acp = register(acme, platform.url), Acp(acme)
-        poisoned, sound = buy(acp), buy(acp)
+        poisoned, healthy = buy(acp), buy(acp)
         load = CheckoutSession.from_db.__func__
         checkout_id = acme.order(poisoned)["checkout_session_id"]
 
@@ -268,7 +268,7 @@ class TestAcp:
             let_time_pass(endpoint, 10)
             send_due()
 
-        assert events(platform) == [("order_create", sound, "confirmed")]
+        assert events(platform) == [("order_create", healthy, "confirmed")]
         first, *_, last = WebhookDelivery.objects.get(order_id=poisoned).log.all()
         assert "needs SARVEX_URL" in first.error
         assert "could not build" in last.error

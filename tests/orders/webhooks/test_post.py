@@ -148,11 +148,11 @@ class TestAnEndpointWithTls:
         """Resolve `.example` hosts to loopback, and return the list of resolved names."""
         names, look_up = [], socket.getaddrinfo
 
-        def resolve_to_loopback(host: str, *rest: Any, **options: Any) -> Any:
+        def resolve_to_loopback(host: str, *args: Any, **options: Any) -> Any:
             if host.endswith(".example"):
                 names.append(host)
                 host = "127.0.0.1"
-            return look_up(host, *rest, **options)
+            return look_up(host, *args, **options)
 
         monkeypatch.setattr(socket, "getaddrinfo", resolve_to_loopback)
         guarded_http._tls.cache_clear()

@@ -48,23 +48,23 @@ def published(merchant: Merchant) -> list[dict[str, Any]]:
     return [{"event_id": event.event_id, **json.loads(event.body)["data"]} for event in events]
 
 
-def write_rounds(merchant: Merchant, turn: Barrier, *, is_overtaken: bool) -> None:
+def write_rounds(merchant: Merchant, barrier: Barrier, *, is_overtaken: bool) -> None:
     """Write two events per order, and commit them out of order with another writer."""
     for order_id in [a_name("order") for _ in range(ROUNDS)]:
         for sequence in (1, 2):
             if not is_overtaken:
-                turn.wait(PATIENCE)  # the other writer has not committed yet
+                barrier.wait(PATIENCE)  # the other writer has not committed yet
             event = an_order_event(merchant, order_id, sequence)
             with transaction.atomic():
                 write([event])
                 if is_overtaken:
-                    turn.wait(PATIENCE)
-                    turn.wait(PATIENCE)  # the other writer has committed
+                    barrier.wait(PATIENCE)
+                    barrier.wait(PATIENCE)  # the other writer has committed
             if not is_overtaken:
                 if sequence == 1:  # numbered before the other writer commits
                     while not MerchantEvent.objects.filter(event_id=event.event_id).exists():
                         publish_events()
-                turn.wait(PATIENCE)
+                barrier.wait(PATIENCE)
 
 
 class TestConcurrentSequencers:
@@ -77,11 +77,11 @@ class TestConcurrentSequencers:
         is_over = Event()
 
         def write_all() -> None:
-            turns = [Barrier(2) for _ in range(PAIRS)]
+            barriers = [Barrier(2) for _ in range(PAIRS)]
             at_once(
                 *(
-                    partial(write_rounds, merchant, turn, is_overtaken=is_overtaken)
-                    for turn in turns
+                    partial(write_rounds, merchant, barrier, is_overtaken=is_overtaken)
+                    for barrier in barriers
                     for is_overtaken in (True, False)
                 )
             )
@@ -162,7 +162,7 @@ class TestAnEvent:
         shown = {name: value for name, value in last.items() if name not in numbers}
         assert shown == acme.order(order_id)
 
-    def test_about_an_operation_counts_for_no_order(self, acme: Shop) -> None:
+    def test_about_an_operation_has_no_order_sequence(self, acme: Shop) -> None:
         assert acme.complete(acme.checkout(), "key", "pm_sandbox_drop_before").status == 202
 
         [event] = published(Merchant.objects.get(id=acme.id))

@@ -113,9 +113,9 @@ class TestInvalidArguments:
         ],
     )
     def test_get_a_one_line_error(self, arguments: tuple[str, ...]) -> None:
-        ways = "--topic TOPIC, --all, --list or --endpoint ID --since TIME"
+        options = "--topic TOPIC, --all, --list or --endpoint ID --since TIME"
 
-        assert run_command(*arguments) == f"refused: specify event ids, {ways}"
+        assert run_command(*arguments) == f"refused: specify event ids, {options}"
 
     def test_time_without_an_offset(self) -> None:
         assert "is not a time with a UTC offset" in run_command(

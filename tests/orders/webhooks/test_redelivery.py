@@ -58,8 +58,8 @@ class TestRedeliverySinceATime:
             send_due()
 
         assert response.status == 202
-        facts = {"object": "webhook_endpoint", "id": endpoint["id"], "since": since}
-        assert response.json() == {**facts, "redelivered": 5}
+        expected = {"object": "webhook_endpoint", "id": endpoint["id"], "since": since}
+        assert response.json() == {**expected, "redelivered": 5}
         assert sequences(shop) == [3, 4, 5, 6, 7]
         [entry] = acme.mutations(mutation_type="redeliver_webhooks")
         assert entry["handler_response"] == {"webhook_endpoint_id": endpoint["id"], "since": since}
@@ -90,9 +90,9 @@ class TestRedeliverySinceATime:
     def test_needs_a_time_with_its_offset(self, acme: Shop, since: str) -> None:
         path = f"webhook-endpoints/{register_endpoint(acme)['id']}/redeliver"
 
-        refused = problem(webhook_request(acme, path, {"since": since}), "invalid_request")
+        error = problem(webhook_request(acme, path, {"since": since}), "invalid_request")
 
-        assert list(refused["errors"]) == ["since"]
+        assert list(error["errors"]) == ["since"]
 
 
 class TestADisabledEndpoint:
@@ -100,7 +100,7 @@ class TestADisabledEndpoint:
         with receiver() as shop:
             path = f"webhook-endpoints/{register_endpoint(acme, url=shop.url)['id']}"
             disabled = webhook_request(acme, f"{path}/disable")
-            again = webhook_request(acme, f"{path}/disable")
+            retry = webhook_request(acme, f"{path}/disable")
             create_events(acme, 3)
             send_due()
             assert shop.received == []
@@ -111,7 +111,7 @@ class TestADisabledEndpoint:
             "disabled",
             "merchant",
         )
-        assert again.json() == disabled.json()
+        assert retry.json() == disabled.json()
         assert sequences(shop) == [1, 2, 3]
         assert len(acme.mutations(mutation_type="disable_webhook_endpoint")) == 1
 

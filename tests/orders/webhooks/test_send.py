@@ -80,7 +80,7 @@ class TestAnEndpoint:
         with receiver() as shop:
             endpoint = an_endpoint(url=shop.url)
             merchant, now = endpoint.merchant, timezone.now()
-            [former] = endpoint.secrets_at(now)
+            [previous] = endpoint.secrets_at(now)
             rotated, new = rotate_secret(
                 merchant_id=merchant.id, endpoint_id=endpoint.id, actor="merchant:tests", now=now
             )
@@ -88,7 +88,7 @@ class TestAnEndpoint:
             send_due()
 
         [received] = shop.received
-        for secret in (former, new):
+        for secret in (previous, new):
             Webhook(secret).verify(received.body, received.headers)
         assert rotated.previous_secret_until is not None
         assert rotated.secrets_at(rotated.previous_secret_until) == [new]
@@ -142,17 +142,17 @@ class TestAnEndpointThatFails:
     def test_is_first_retried_after_five_seconds(self) -> None:
         first = [retry_schedule.next_pause(tries=1, random=Random(seed)) for seed in range(100)]
 
-        assert all(4.75 <= pause.total_seconds() <= 5.25 for pause in first)
+        assert all(4.75 <= backoff.total_seconds() <= 5.25 for backoff in first)
 
     def test_is_tried_ten_times_in_three_days_and_then_disabled(self, schedule) -> None:
         with receiver(status=500, body=b"sorry") as shop:
             endpoint = an_endpoint(url=shop.url)
             emit_events(endpoint.merchant)
             assert send_due() == 1
-            for pause in schedule:
-                let_time_pass(endpoint, pause.total_seconds() * 0.9)
+            for backoff in schedule:
+                let_time_pass(endpoint, backoff.total_seconds() * 0.9)
                 assert send_due() == 0
-                let_time_pass(endpoint, pause.total_seconds() * 0.2)
+                let_time_pass(endpoint, backoff.total_seconds() * 0.2)
                 assert send_due() == 1
 
             endpoint.refresh_from_db()
@@ -206,12 +206,12 @@ class TestAnEndpointThatFails:
             emit_events(endpoint.merchant)
             send_due()
             shop.status, shop.rejects = 200, {shop.received[0].headers["webhook-id"]}
-            for pause in [*schedule, schedule[-1]]:
+            for backoff in [*schedule, schedule[-1]]:
                 send_due()
-                let_time_pass(endpoint, pause.total_seconds() * 0.5)
+                let_time_pass(endpoint, backoff.total_seconds() * 0.5)
                 emit_events(endpoint.merchant)
                 send_due()
-                let_time_pass(endpoint, pause.total_seconds() * 1.1)
+                let_time_pass(endpoint, backoff.total_seconds() * 1.1)
 
         endpoint.refresh_from_db()
         assert endpoint.disabled_at is None
@@ -286,22 +286,22 @@ class TestDeadEndpoints:
             others = [an_endpoint(url=live.url) for _ in range(50)]
             for endpoint in others:
                 emit_events(endpoint.merchant, 4)
-            began = time.monotonic()
+            started = time.monotonic()
             with sending():
                 wait_for(live, 200)
-                took = time.monotonic() - began
+                elapsed = time.monotonic() - started
                 held = len(dead.received)
                 dead.released.set()
 
-        structlog.get_logger().info("delivered", beside_a_dead_one=200, seconds=round(took, 2))
+        structlog.get_logger().info("delivered", count=200, seconds=round(elapsed, 2))
         assert len(live.received) == 200
         assert held <= 8
-        assert took < 15, "somebody has waited for the dead one"
+        assert elapsed < 15, "the hanging endpoint delayed the others"
 
 
 class TestSlowEndpoints:
     def test_leave_threads_to_the_others(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        """Ten hold eight webhooks each, more than a process sends at once."""
+        """Ten endpoints hold eight webhooks each, more than a process sends at once."""
         monkeypatch.setattr("orders.webhooks.post.TIMEOUT", PATIENCE)
         with receiver(hangs=True) as slow, receiver() as live, sending():
             for _ in range(10):

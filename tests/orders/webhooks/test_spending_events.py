@@ -31,7 +31,7 @@ def subscribe(shop, server, *events):
 
 
 def delivered(server, endpoint):
-    """Send what is due, and return the verified events in their order."""
+    """Send the due webhooks, and return the verified events in sequence order."""
     while send_due():
         pass
     webhook = Webhook(endpoint["secret"])

@@ -29,8 +29,8 @@ def subscriber(event):
 @pytest.fixture(autouse=True)
 def subscribed(settings):
     received.clear()
-    own = {ORDER_CREATED: [f"{__name__}.subscriber"]}
-    settings.OUTBOX_SUBSCRIBERS = settings.OUTBOX_SUBSCRIBERS | own
+    subscribers = {ORDER_CREATED: [f"{__name__}.subscriber"]}
+    settings.OUTBOX_SUBSCRIBERS = settings.OUTBOX_SUBSCRIBERS | subscribers
 
 
 def deliver():

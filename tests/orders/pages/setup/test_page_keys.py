@@ -14,7 +14,7 @@ from tests.shop import new_key
 
 pytestmark = pytest.mark.usefixtures("stripe")
 
-NOBODY_CAN_PAY = "Only agents with a payment token can pay"
+TOKEN_ONLY_WARNING = "Only agents with a payment token can pay"
 OFFLINE = ("--skip-key-check", "--yes")
 
 
@@ -39,7 +39,7 @@ def test_the_form_saves_the_key_only_in_the_mode_of_the_credentials(handler):
 
     page = manager.do(path, **values, publishable_key="")
     assert "key is missing" in page
-    assert NOBODY_CAN_PAY in page
+    assert TOKEN_ONLY_WARNING in page
 
 
 def test_a_secret_in_the_keys_field_is_neither_saved_nor_shown(acme):
@@ -50,7 +50,7 @@ def test_a_secret_in_the_keys_field_is_neither_saved_nor_shown(acme):
     assert stored_key(acme.id) is None
 
 
-def test_a_test_key_left_behind_is_reported_until_it_is_replaced(acme):
+def test_a_leftover_test_key_is_reported_until_it_is_replaced(acme):
     manager, live = member_of(acme, "manager"), acme.account.replace("_test_", "_live_")
     run(acme, acme.provider("paypal").credentials(), handler="paypal")
     assert "Buyers cannot pay" not in run(acme, {"publishable_key": "pk_test_1"}, "--update")
@@ -60,13 +60,13 @@ def test_a_test_key_left_behind_is_reported_until_it_is_replaced(acme):
     page = manager.see(SETUP)
     assert "publishable key is a test key" in output
     assert "publishable key is a test key" in page
-    assert NOBODY_CAN_PAY in page  # PayPal is still in test mode
+    assert TOKEN_ONLY_WARNING in page  # PayPal is still in test mode
     output = run(acme, {"publishable_key": "pk_test_2"}, "--update", *OFFLINE)
     assert "error: publishable_key: This is a test key" in output
 
     run(acme, {"publishable_key": "pk_live_1"}, "--update", *OFFLINE)
     assert "Buyers cannot pay" not in manager.see(SETUP)
-    assert NOBODY_CAN_PAY not in manager.see(SETUP)
+    assert TOKEN_ONLY_WARNING not in manager.see(SETUP)
 
 
 def test_switching_accounts_warns_of_the_old_accounts_key(acme, rival):

@@ -27,9 +27,9 @@ def host(settings):
     return host
 
 
-def at(host, person):
-    person.client.defaults["HTTP_HOST"] = host
-    return person
+def at(host, user):
+    user.client.defaults["HTTP_HOST"] = host
+    return user
 
 
 def hosts_form(shop):
@@ -62,7 +62,7 @@ def test_staff_publish_it_and_a_second_merchant_changes_nothing(acme, host):
     assert keys_at(host) is None
 
 
-def test_the_shared_host_is_never_given_away_by_accident(acme, rival, host, settings):
+def test_the_shared_host_is_never_assigned_by_accident(acme, rival, host, settings):
     form = {"intent": "a" * 32, "add": f"{host.upper()}.", "gives_public_host": "on"}
     staff = staff_of("finance")
 
@@ -78,15 +78,15 @@ def test_the_shared_host_is_never_given_away_by_accident(acme, rival, host, sett
 
 
 def test_an_assigned_host_is_not_yet_a_published_profile(acme, host, settings):
-    manager, own = at(host, member_of(acme, "manager")), f"{acme.id}.test"
-    assert "without https://" in staff_of("finance").do(hosts_form(acme), add=f"https://{own}")
-    staff_of("finance").do(hosts_form(acme), add=own)
-    assert f"add {own} to ALLOWED_HOSTS" in manager.see(SETUP)
+    manager, own_host = at(host, member_of(acme, "manager")), f"{acme.id}.test"
+    assert "without https://" in staff_of("finance").do(hosts_form(acme), add=f"https://{own_host}")
+    staff_of("finance").do(hosts_form(acme), add=own_host)
+    assert f"add {own_host} to ALLOWED_HOSTS" in manager.see(SETUP)
 
-    settings.ALLOWED_HOSTS = [*settings.ALLOWED_HOSTS, own]
+    settings.ALLOWED_HOSTS = [*settings.ALLOWED_HOSTS, own_host]
 
     page = manager.see(SETUP)
-    assert f"https://{own}{PROFILE}" in page
+    assert f"https://{own_host}{PROFILE}" in page
     assert PUBLISHED not in page
 
 

@@ -120,7 +120,7 @@ class TestProvider:
 
         assert "replace the “Webhook signing secret”" in form.send().text
 
-    def test_keeps_a_host_out_of_a_managers_reach(self, acme, settings):
+    def test_host_cannot_be_set_by_a_manager(self, acme, settings):
         settings.PAYMENT_HANDLERS = settings.PAYMENT_HANDLERS | {"stripe": f"{__name__}.SelfHosted"}
         manager, url = member_of(acme, "manager"), settings.STRIPE_API_BASE
         form = {"intent": "a" * 32, "api_url": f"{url}/other", "webhook_secret": "whsec_next"}

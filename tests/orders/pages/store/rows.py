@@ -80,6 +80,6 @@ def form_of(page):
     return {name: unescape(value) for name, value in fields.items()}
 
 
-def submit(person, url, /, **typed):
+def submit(user, url, /, **changes):
     """Open a form, change some of its fields, and return the next page."""
-    return person.send(url, form_of(person.see(url)) | typed)
+    return user.send(url, form_of(user.see(url)) | changes)

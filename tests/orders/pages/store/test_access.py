@@ -16,7 +16,9 @@ FORM = {"intent": "b" * 32, "name": "Changed", "amount": "1", "unit_amount": "1"
 
 
 def entry_urls(rows):
-    return [f"{BASE}/{tab}/{row.pk}{end}" for tab, row in rows.items() for end in ("", "/delete")]
+    return [
+        f"{BASE}/{tab}/{row.pk}{suffix}" for tab, row in rows.items() for suffix in ("", "/delete")
+    ]
 
 
 def audit_entries(shop):
@@ -40,15 +42,15 @@ def test_a_viewer_reads_every_list_and_changes_nothing(acme):
 
 
 def test_another_merchant_sees_and_changes_nothing(acme, rival, stripe):
-    rows, stranger, order_id = entries(acme, "Teapot"), member_of(rival, "manager"), acme.bought()
+    rows, outsider, order_id = entries(acme, "Teapot"), member_of(rival, "manager"), acme.bought()
     store_order(order_id, connect_store(acme), state="rejected", detail="No teapots.")
     before = audit_entries(acme)
 
     for url in (BASE, *(f"{BASE}/{tab}" for tab in rows), f"{BASE}/products?search=tea"):
-        assert not re.search("teapot|>DE<|127.0.0.1", stranger.see(url), re.IGNORECASE), url
+        assert not re.search("teapot|>DE<|127.0.0.1", outsider.see(url), re.IGNORECASE), url
     for url in [*entry_urls(rows), f"/orders/{order_id}/retry-sync"]:
-        stranger.see(url, status=404)
-        assert stranger.send(url, FORM).status_code == 404
+        outsider.see(url, status=404)
+        assert outsider.send(url, FORM).status_code == 404
     assert audit_entries(acme) == before
 
 
@@ -56,15 +58,15 @@ def test_staff_have_no_catalogue_pages(acme):
     staff_of("finance").see(f"{BASE}/products", status=403)
 
 
-def test_text_stays_text_and_no_secret_is_shown(acme, manager, stripe):
+def test_text_is_escaped_and_no_secret_is_shown(acme, manager, stripe):
     rows, order_id = entries(acme, MARKUP), acme.bought()
     store = connect_store(acme, last_error=MARKUP, failing_since="2026-01-01T00:00Z")
     store_order(order_id, store, state="rejected", detail=MARKUP)
     del rows["tax-rates"]
     urls = [BASE, f"/orders/{order_id}", f"/orders/{order_id}/retry-sync", *entry_urls(rows)]
     pages = [manager.see(url) for url in (*urls, *(f"{BASE}/{tab}" for tab in rows))]
-    office = (f"orders/store/{store.id}", "orders/storeorder", f"purchases/{order_id}")
-    pages += [staff_of("auditor").see(f"/admin/{url}/") for url in office]
+    admin_paths = (f"orders/store/{store.id}", "orders/storeorder", f"purchases/{order_id}")
+    pages += [staff_of("auditor").see(f"/admin/{url}/") for url in admin_paths]
 
     for page in pages:
         assert "&lt;img src=x&gt;" in page.lower()
@@ -75,13 +77,13 @@ def test_text_stays_text_and_no_secret_is_shown(acme, manager, stripe):
 @pytest.mark.parametrize("url", [BASE, f"{BASE}/products", "/admin/orders/storeorder/"])
 def test_lists_cost_the_same_queries_with_more_rows(acme, manager, stripe, url):
     order_ids, store = [acme.bought() for _ in range(3)], connect_store(acme)
-    person = staff_of("auditor") if "admin" in url else manager
+    user = staff_of("auditor") if "admin" in url else manager
     counts = []
     for order_id in order_ids:
         store_order(order_id, store)
         Product.objects.create(merchant_id=acme.id, sku=order_id, name="Mug", unit_amount=1)
         with CaptureQueriesContext(connection) as queries:
-            person.see(url)
+            user.see(url)
         counts.append(len(queries))
 
     assert counts[1] == counts[2]

@@ -28,9 +28,9 @@ def stored(model, shop):
 
 class TestProduct:
     def test_saves_and_lists_its_details(self, acme, manager):
-        typed = {"options": "Size: M\r\n\r\nRatio:16:9", "requires_shipping": "", "taxable": ""}
+        fields = {"options": "Size: M\r\n\r\nRatio:16:9", "requires_shipping": "", "taxable": ""}
 
-        page = submit(manager, f"{PRODUCTS}/new", **TEE, **DETAILS, **typed)
+        page = submit(manager, f"{PRODUCTS}/new", **TEE, **DETAILS, **fields)
 
         product = stored(Product, acme)
         assert {name: getattr(product, name) for name in DETAILS} == DETAILS
@@ -40,7 +40,7 @@ class TestProduct:
             assert detail in text(page.text)
 
     @pytest.mark.parametrize(
-        ("typed", "error"),
+        ("fields", "error"),
         [
             ({"options": "Large"}, "needs a name and a value"),
             ({"options": "Size: M\nsize: L"}, "more than once"),
@@ -48,11 +48,11 @@ class TestProduct:
             ({"url": "javascript:alert(1)"}, "Must be an https://"),
         ],
     )
-    def test_marks_an_error_and_keeps_what_was_typed(self, manager, typed, error):
-        page = submit(manager, f"{PRODUCTS}/new", **TEE, **typed)
+    def test_marks_an_error_and_keeps_the_input(self, manager, fields, error):
+        page = submit(manager, f"{PRODUCTS}/new", **TEE, **fields)
 
         assert (page.status_code, error in page.text) == (422, True)
-        assert typed.items() <= form_of(page.text).items()
+        assert fields.items() <= form_of(page.text).items()
 
     def test_an_edit_keeps_details_that_changed_meanwhile(self, acme, manager):
         product = Product.objects.filter(pk=add_product(acme).pk)
@@ -69,9 +69,9 @@ class TestProduct:
 
 
 def test_a_form_of_the_previous_release_keeps_the_defaults(acme, manager):
-    for tab, typed in (("products", TEE), ("discount-codes", {"code": "X", "percent_off": "5"})):
+    for tab, fields in (("products", TEE), ("discount-codes", {"code": "X", "percent_off": "5"})):
         url = f"{BASE}/{tab}/new"
-        manager.send(url, {"intent": form_of(manager.see(url))["intent"], **typed})
+        manager.send(url, {"intent": form_of(manager.see(url))["intent"], **fields})
 
     product = stored(Product, acme)
     assert (product.requires_shipping, product.taxable, product.is_active) == (True, True, False)
@@ -101,9 +101,9 @@ class TestShippingOption:
     URL = f"{BASE}/shipping-options/new"
 
     def test_for_pickup_in_some_states(self, acme, manager):
-        typed = {"countries": "us", "states": "hi, ak", "pickup": "on"}
+        fields = {"countries": "us", "states": "hi, ak", "pickup": "on"}
 
-        page = submit(manager, self.URL, name="Depot", amount="0", **typed)
+        page = submit(manager, self.URL, name="Depot", amount="0", **fields)
 
         option = stored(ShippingOption, acme)
         assert (option.states, option.pickup) == (["AK", "HI"], True)
@@ -119,9 +119,9 @@ class TestShippingOption:
 class TestDiscountCode:
     def test_shows_its_uses_until_it_is_used_up(self, acme, manager, stripe):
         add_product(acme)
-        typed = {"code": "once", "percent_off": "10", "max_uses": "1", "combinable": ""}
+        fields = {"code": "once", "percent_off": "10", "max_uses": "1", "combinable": ""}
 
-        page = text(submit(manager, f"{BASE}/discount-codes/new", **typed).text)
+        page = text(submit(manager, f"{BASE}/discount-codes/new", **fields).text)
         assert re.search("ONCE Not combinable .* Used: 0 of 1 Active", page)
         assert acme.complete(open_cart(acme, discount_codes=["once"]), new_key()).status == 200
 
@@ -131,8 +131,8 @@ class TestDiscountCode:
 
     @pytest.mark.parametrize("max_uses", ["-1", "99999999999"])
     def test_marks_an_impossible_limit(self, manager, max_uses):
-        typed = {"code": "X", "percent_off": "10", "max_uses": max_uses}
+        fields = {"code": "X", "percent_off": "10", "max_uses": max_uses}
 
-        page = submit(manager, f"{BASE}/discount-codes/new", **typed)
+        page = submit(manager, f"{BASE}/discount-codes/new", **fields)
 
         assert 'id="id_max_uses_error"' in page.text

@@ -24,7 +24,7 @@ def stored(model, shop):
 
 
 class TestProductList:
-    def test_shows_stock_and_what_payments_hold(self, acme, manager, stripe):
+    def test_shows_stock_and_held_stock(self, acme, manager, stripe):
         add_product(acme, "MUG", stock=2)
         add_product(acme, "PDF", stock=None)
         add_product(acme, "TEE", stock=-1)
@@ -56,7 +56,7 @@ class TestProductList:
 
 
 def test_every_list_and_form_says_when_the_catalogue_is_not_in_use(acme, manager):
-    urls = [f"{BASE}/{tab}{end}" for tab in entries(acme) for end in ("", "/new")]
+    urls = [f"{BASE}/{tab}{suffix}" for tab in entries(acme) for suffix in ("", "/new")]
     assert not [url for url in urls if "not in use" in manager.see(url)]
 
     connect_store(acme)
@@ -73,7 +73,7 @@ class TestCreate:
             (" 0 ", "0", (0, 0)),
         ],
     )
-    def test_reads_numbers_as_people_type_them(self, acme, manager, price, stock, expected):
+    def test_parses_common_number_formats(self, acme, manager, price, stock, expected):
         page = submit(manager, f"{PRODUCTS}/new", **MUG | {"unit_amount": price, "stock": stock})
 
         product = stored(Product, acme)
@@ -82,7 +82,7 @@ class TestCreate:
         entry = MutationAttempt.objects.get(merchant_id=acme.id, mutation_type="create_product")
         assert entry.actor == manager.actor
 
-    def test_asks_again_about_an_ambiguous_price(self, acme, manager):
+    def test_requires_confirmation_of_an_ambiguous_price(self, acme, manager):
         page = submit(manager, f"{PRODUCTS}/new", **MUG | {"unit_amount": "12.500"})
         assert "Save with 12,500.00 USD" in page.text
         assert not Product.objects.filter(merchant_id=acme.id).exists()
@@ -92,7 +92,7 @@ class TestCreate:
         assert stored(Product, acme).unit_amount == 1_250_000
 
     @pytest.mark.parametrize(
-        ("tab", "typed", "error"),
+        ("tab", "fields", "error"),
         [
             ("products", MUG | {"unit_amount": "1.2345"}, "at most 2 decimals"),
             ("products", MUG | {"stock": "1.5"}, "Enter a whole number."),
@@ -104,19 +104,19 @@ class TestCreate:
             ("discount-codes", {"code": "X"}, "either a percentage or an amount"),
         ],
     )
-    def test_marks_an_error_and_keeps_what_was_typed(self, acme, manager, tab, typed, error):
+    def test_marks_an_error_and_keeps_the_input(self, acme, manager, tab, fields, error):
         model = type(entries(acme)[tab])
 
-        page = submit(manager, f"{BASE}/{tab}/new", **typed)
+        page = submit(manager, f"{BASE}/{tab}/new", **fields)
 
         assert (page.status_code, error in page.text) == (422, True)
-        assert typed.items() <= form_of(page.text).items()
+        assert fields.items() <= form_of(page.text).items()
         assert model.objects.filter(merchant_id=acme.id).count() == 1
 
     def test_a_shipping_option_once_however_often_the_form_is_sent(self, acme, manager):
         url = f"{BASE}/shipping-options/new"
-        typed = {"name": "Post", "amount": "4,90", "countries": "se, de;no", "free_from": "50"}
-        form = form_of(manager.see(url)) | typed
+        fields = {"name": "Post", "amount": "4,90", "countries": "se, de;no", "free_from": "50"}
+        form = form_of(manager.see(url)) | fields
 
         manager.send(url, form)
         page = manager.send(url, form)
@@ -125,18 +125,18 @@ class TestCreate:
         assert "Post DE, NO, SE Free from 50.00 USD 4.90 USD" in text(page.text)
 
     def test_a_tax_rate(self, acme, manager):
-        typed = {"country": "us", "state": "ny", "applies_to_shipping": "on"}
+        fields = {"country": "us", "state": "ny", "applies_to_shipping": "on"}
 
-        page = submit(manager, f"{BASE}/tax-rates/new", percentage="8,875 %", **typed)
+        page = submit(manager, f"{BASE}/tax-rates/new", percentage="8,875 %", **fields)
 
         assert stored(TaxRate, acme).percentage == Decimal("8.875")
         assert "US-NY Tax is added Items and shipping 8.875%" in text(page.text)
 
     def test_a_discount_code_that_expires_in_the_merchants_time_zone(self):
         shop = open_shop("nordljus", time_zone="Europe/Stockholm")
-        typed = {"code": "summer", "percent_off": "10", "expires_at": "2037-06-30T18:00"}
+        fields = {"code": "summer", "percent_off": "10", "expires_at": "2037-06-30T18:00"}
 
-        page = submit(member_of(shop, "manager"), f"{BASE}/discount-codes/new", **typed)
+        page = submit(member_of(shop, "manager"), f"{BASE}/discount-codes/new", **fields)
 
         assert stored(DiscountCode, shop).expires_at == datetime(2037, 6, 30, 16, tzinfo=UTC)
         assert "SUMMER 10% – Expires: 30 Jun 2037, 18:00 Used: 0 Active" in text(page.text)

@@ -27,9 +27,9 @@ def many_rows(count):
     return "sku,name,price,stock\n" + "".join(rows)
 
 
-def preview(person, content):
+def preview(user, content):
     """Upload a file, and return the URL of its preview."""
-    return person.client.post(UPLOAD, csv_file(content)).headers["Location"]
+    return user.client.post(UPLOAD, csv_file(content)).headers["Location"]
 
 
 def products(shop):
@@ -73,8 +73,8 @@ def test_skips_invalid_rows_and_links_products_on_request(acme, manager):
     export = "Title,URL handle,SKU,Price\nAnt,ant,A,0.00\nBee,bee,B,<b>1\n"
     choices = {"skip_invalid": "on", "shop_url": "https://bugs.test"}
     assert 'name="skip_invalid"' in manager.send(UPLOAD, csv_file(export)).text
-    refused = manager.send(UPLOAD, csv_file(export) | choices | {"shop_url": "my shop"})
-    assert (refused.status_code, "address of the shop" in refused.text) == (422, True)
+    rejected = manager.send(UPLOAD, csv_file(export) | choices | {"shop_url": "my shop"})
+    assert (rejected.status_code, "address of the shop" in rejected.text) == (422, True)
 
     url = manager.client.post(UPLOAD, csv_file(export) | choices).headers["Location"]
 
@@ -124,7 +124,7 @@ def test_refuses_a_preview_that_is_a_day_old(acme, manager):
 
 
 @pytest.mark.parametrize("missing", [len(BOUNDARY) + 8, 200])
-def test_does_not_preview_a_file_whose_end_did_not_arrive(manager, missing):
+def test_does_not_preview_a_truncated_file(manager, missing):
     body = encode_multipart(BOUNDARY, csv_file(many_rows(5)))
 
     response = manager.client.generic("POST", UPLOAD, body[:-missing], MULTIPART_CONTENT)
@@ -144,14 +144,14 @@ def test_limits_the_size_of_uploads(manager, monkeypatch):
 
 def test_is_for_the_merchants_own_managers(acme, rival, manager):
     url, viewer = preview(manager, many_rows(1)), member_of(acme, "viewer")
-    stranger, strict = member_of(rival, "manager"), Client(enforce_csrf_checks=True)
+    outsider, strict = member_of(rival, "manager"), Client(enforce_csrf_checks=True)
     strict.cookies = manager.client.cookies
 
     for path in (UPLOAD, url):
         viewer.see(path, status=403)
         assert viewer.send(path, csv_file(many_rows(1))).status_code == 403
         assert strict.post(path, csv_file(many_rows(1))).status_code == 403
-    stranger.see(url, status=404)
-    assert stranger.send(url, {}).status_code == 404
+    outsider.see(url, status=404)
+    assert outsider.send(url, {}).status_code == 404
     assert UPLOAD not in viewer.see(f"{BASE}/products")
     assert not products(acme).exists()

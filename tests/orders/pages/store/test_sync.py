@@ -45,14 +45,14 @@ DOWN = {"failing_since": NOW, "last_error": "HTTP 503", "paused_until": SOON}
 def test_sync_status(row, store, expected):
     status = sync_status(StoreOrder(store=Store(**store), **{"due_at": NOW, **row}), now=NOW)
 
-    word, phrase, cause, next_attempt_at = expected
-    assert (status.state.word, status.cause) == (word, cause)
+    label, phrase, cause, next_attempt_at = expected
+    assert (status.state.word, status.cause) == (label, cause)
     assert phrase in status.summary
     assert status.next_attempt_at == next_attempt_at
 
 
 def sign_in(shop, role):
-    """Return a person, and the pattern of their purchase URLs."""
+    """Return a user, and the pattern of their purchase URLs."""
     if role in ("manager", "viewer"):
         return member_of(shop, role), "/orders/{}"
     return staff_of(role), "/admin/purchases/{}/"
@@ -90,22 +90,22 @@ class TestPurchasePage:
     def test_shows_a_rejection_and_lets_some_roles_retry(self, acme, order_id, role):
         rejection = {"state": "rejected", "detail": "Invalid email.", "due_at": SOON}
         row = store_order(order_id, connect_store(acme), **rejection)
-        person, pattern = sign_in(acme, role)
-        url, page = pattern.format(f"{order_id}/retry-sync"), person.see(pattern.format(order_id))
+        user, pattern = sign_in(acme, role)
+        url, page = pattern.format(f"{order_id}/retry-sync"), user.see(pattern.format(order_id))
 
         assert "Cause Invalid email." in section(page, "store")
         assert "Last synced Not yet Next attempt 1 Jan 2030" in section(page, "store")
         if role in ("viewer", "auditor"):
             assert url not in page
             assert "can retry this" in page
-            assert person.send(url, {"intent": "b" * 32}).status_code == 403
+            assert user.send(url, {"intent": "b" * 32}).status_code == 403
             assert retries(order_id) == []
         else:
             assert url in page
-            page = submit(person, url).text
+            page = submit(user, url).text
             row.refresh_from_db()
             assert row.due_at <= timezone.now()
-            assert retries(order_id) == [person.actor]
+            assert retries(order_id) == [user.actor]
             assert "Next attempt Due now" in section(page, "store")
             assert "Store sync retried" in section(page, "history")
 
@@ -143,7 +143,7 @@ class TestPurchasePage:
         assert "Write the order to the store again" in page
         assert retries(order_id) == []
 
-    def test_does_not_call_a_doubled_order_in_sync(self, acme, manager, order_id):
+    def test_does_not_show_a_duplicated_order_as_in_sync(self, acme, manager, order_id):
         store_order(order_id, connect_store(acme), number="1047", state="synced")
         evidence = {"order_ids": [order_id], "operation_ids": []}
         a_finding(
@@ -172,8 +172,8 @@ class TestLists:
         store_order(ids["pending"], store)
         return ids
 
-    def listed(self, person, url, orders):
-        page = person.see(url)
+    def listed(self, user, url, orders):
+        page = user.see(url)
         return {state for state, order_id in orders.items() if order_id in page}
 
     def test_the_store_page_names_the_catalogue(self, acme, manager):

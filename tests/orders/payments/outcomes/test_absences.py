@@ -21,8 +21,8 @@ from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
 from tests.threads import Threads
 
-NOTHING = json.dumps({"object": "list", "data": [], "has_more": False})
-CUT = json.dumps({"object": "list", "data": [], "has_more": True})
+EMPTY_LIST = json.dumps({"object": "list", "data": [], "has_more": False})
+TRUNCATED_LIST = json.dumps({"object": "list", "data": [], "has_more": True})
 
 
 def other_account_key(shop: Shop) -> str:
@@ -30,10 +30,10 @@ def other_account_key(shop: Shop) -> str:
     return f"{shop.account}another"
 
 
-def lost(shop: Shop, stripe: SandboxControl, *, made: bool = True) -> tuple[str, str]:
+def lost(shop: Shop, stripe: SandboxControl, *, charged: bool = True) -> tuple[str, str]:
     """Return a checkout and the key of its charge, whose response was lost a minute ago."""
     checkout, key = shop.checkout(), new_key()
-    stripe.fault("drop_after" if made else "drop_before", account=shop.account, method="POST")
+    stripe.fault("drop_after" if charged else "drop_before", account=shop.account, method="POST")
     assert shop.complete(checkout, key).status == 202
     shop.let_time_pass(63)
     return checkout, key
@@ -44,11 +44,11 @@ class TestAtAnotherAccount:
         checkout, key = lost(acme, stripe)
 
         acme.set_stripe_key(other_account_key(acme))
-        elsewhere = acme.complete(checkout, key)
+        wrong_account = acme.complete(checkout, key)
         acme.set_stripe_key(acme.account)
         resolved = acme.complete(checkout, key)
 
-        assert unknown_reason(elsewhere) == "account_unknown"
+        assert unknown_reason(wrong_account) == "account_unknown"
         assert resolved.status == 200
         assert stripe.summary(acme.account).charges == 1
         assert stripe.summary(other_account_key(acme)).charges == 0
@@ -71,27 +71,27 @@ class TestAtAnotherAccount:
         acme.let_time_pass(63)
 
         acme.set_stripe_key(other_account_key(acme))
-        elsewhere = acme.order_action(order, "refund", {"amount": 1000}, key=key)
+        wrong_account = acme.order_action(order, "refund", {"amount": 1000}, key=key)
         acme.set_stripe_key(acme.account)
         resolved = acme.order_action(order, "refund", {"amount": 1000}, key=key)
 
-        assert (elsewhere.status, resolved.status) == (202, 200)
+        assert (wrong_account.status, resolved.status) == (202, 200)
         assert stripe.summary(acme.account).refunds == 1
 
     @pytest.mark.slow
-    @pytest.mark.parametrize("verb", ["capture", "void", "refund"])
+    @pytest.mark.parametrize("action", ["capture", "void", "refund"])
     def test_operations_on_an_existing_payment_are_not_declined(
-        self, acme: Shop, stripe: SandboxControl, verb: str
+        self, acme: Shop, stripe: SandboxControl, action: str
     ) -> None:
         """The merchant's secret key is wrong, so the same request can be retried."""
-        order, key = acme.bought(capture="automatic" if verb == "refund" else "manual"), new_key()
+        order, key = acme.bought(capture="automatic" if action == "refund" else "manual"), new_key()
 
         acme.set_stripe_key(other_account_key(acme))
-        elsewhere = acme.order_action(order, verb, {}, key=key)
+        wrong_account = acme.order_action(order, action, {}, key=key)
         acme.set_stripe_key(acme.account)
 
-        assert elsewhere.json()["code"] == "payment_handler_misconfigured"
-        assert acme.order_action(order, verb, {}, key=key).status == 200
+        assert wrong_account.json()["code"] == "payment_handler_misconfigured"
+        assert acme.order_action(order, action, {}, key=key).status == 200
 
 
 class TestAtTheSameAccount:
@@ -99,7 +99,7 @@ class TestAtTheSameAccount:
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         account_of(handler_for("stripe", Merchant.objects.get(id=acme.id)))
-        checkout, key = lost(acme, stripe, made=False)
+        checkout, key = lost(acme, stripe, charged=False)
 
         acme.set_stripe_key(f"{acme.account}_rolled")
 
@@ -110,7 +110,7 @@ class TestAtTheSameAccount:
     def test_a_charge_waits_while_the_key_cannot_read_its_account(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        checkout, key = lost(acme, stripe, made=False)
+        checkout, key = lost(acme, stripe, charged=False)
         stripe.fault(
             "error_before",
             account=acme.account,
@@ -121,18 +121,18 @@ class TestAtTheSameAccount:
         )
 
         unknown = acme.complete(checkout, key)
-        sold = acme.complete(acme.checkout(), new_key())
+        other_purchase = acme.complete(acme.checkout(), new_key())
         stripe.clear_faults()
         resolved = acme.complete(checkout, key)
 
         assert unknown_reason(unknown) == "account_unknown"
-        assert (sold.status, resolved.status) == (200, 200)
+        assert (other_purchase.status, resolved.status) == (200, 200)
         assert stripe.summary(acme.account).charges == 2
 
     def test_a_charge_without_a_recorded_account_is_not_sent_again(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        checkout, key = lost(acme, stripe, made=False)
+        checkout, key = lost(acme, stripe, charged=False)
         Operation.objects.filter(idempotency_key=key).update(credentials="", provider_sent_at=None)
 
         assert unknown_reason(acme.complete(checkout, key)) == "time_unknown"
@@ -142,7 +142,9 @@ class TestWithAnIncompleteList:
     @pytest.mark.slow
     def test_a_charge_is_not_sent_again(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key = lost(acme, stripe)
-        stripe.fault("error_before", account=acme.account, method="GET", status=200, body=CUT)
+        stripe.fault(
+            "error_before", account=acme.account, method="GET", status=200, body=TRUNCATED_LIST
+        )
 
         unknown = acme.complete(checkout, key)
 
@@ -156,12 +158,16 @@ class TestWithAnIncompleteList:
         stripe.fault("error_before", account=acme.account, method="GET", status=500)
         acme.post_events(stripe, "payment_intent.succeeded")
         acme.let_time_pass(63)
-        stripe.fault("error_before", account=acme.account, method="GET", status=200, body=NOTHING)
+        stripe.fault(
+            "error_before", account=acme.account, method="GET", status=200, body=EMPTY_LIST
+        )
 
         unknown = acme.complete(checkout, key)
         # An event that is no longer retried still shows that the request arrived.
         ProviderEvent.objects.filter(merchant_id=acme.id).update(processed_at=database_now())
-        stripe.fault("error_before", account=acme.account, method="GET", status=200, body=NOTHING)
+        stripe.fault(
+            "error_before", account=acme.account, method="GET", status=200, body=EMPTY_LIST
+        )
         still_unknown = acme.complete(checkout, key)
 
         assert unknown_reason(unknown) == unknown_reason(still_unknown) == "event_seen"
@@ -207,7 +213,7 @@ class TestDatabaseClockChange:
     def test_set_back_looks_up_a_charge_whose_provider_key_has_expired(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        checkout, key = lost(acme, stripe, made=False)
+        checkout, key = lost(acme, stripe, charged=False)
         stripe.fault("rate_limited", account=acme.account, method="POST")
         assert acme.complete(checkout, key).status == 503
         first = Operation.objects.get(idempotency_key=key, retry_count=0)

@@ -54,11 +54,11 @@ class TestLateSuccess:
         let_days_pass(acme, stripe, 3)
 
         recovered = acme.complete(checkout, key)
-        again = acme.complete(checkout, key)
+        retry = acme.complete(checkout, key)
 
         assert recovered.status == 200
         assert recovered.json()["payment"]["reference"] == reference
-        assert again.content == recovered.content
+        assert retry.content == recovered.content
         assert [operation["retry_count"] for operation in acme.operations(idempotency_key=key)] == [
             1,
             0,
@@ -110,12 +110,12 @@ class TestLateSuccess:
 
     @pytest.mark.fast
     def test_is_recovered_by_a_queued_retry(self, acme: Shop, stripe: SandboxControl) -> None:
-        checkout, key, first, again = accepted_again(acme, stripe)
+        checkout, key, first, retry = accepted_again(acme, stripe)
         payment_id = make_intent(stripe, acme, first["id"])
 
         [delivery] = acme.post_events(stripe, "payment_intent.succeeded")
-        cancellation = post_cancel(acme, again)
-        submit.submit_accepted(again["id"])
+        cancellation = post_cancel(acme, retry)
+        submit.submit_accepted(retry["id"])
 
         assert (delivery.status, cancellation.status) == (200, 409)
         assert acme.complete(checkout, key).json()["payment"]["reference"] == payment_id
@@ -126,8 +126,8 @@ class TestLateSuccess:
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         """The first attempt's outcome arrives while the retry is in flight."""
-        checkout, key, first, again = accepted_again(acme, stripe)
-        submit._begin(Operation.objects.get(id=again["id"]))
+        checkout, key, first, retry = accepted_again(acme, stripe)
+        submit._begin(Operation.objects.get(id=retry["id"]))
         payment_id = make_intent(stripe, acme, first["id"])
         late_outcome = Outcome(
             result=Result.SUCCEEDED, reference=payment_id, amount=3500, captured_amount=3500,
@@ -136,7 +136,7 @@ class TestLateSuccess:
         settle(first["id"], late_outcome, actor="system:test", now=database_now())
 
         limited = Outcome(result=Result.NOT_SENT, code="rate_limited")
-        result = settle(again["id"], limited, actor="system:test", now=database_now())
+        result = settle(retry["id"], limited, actor="system:test", now=database_now())
 
         assert result.status == 202
         assert acme.complete(checkout, new_key()).json()["code"] == "checkout_in_progress"
@@ -146,8 +146,8 @@ class TestLateSuccess:
     def test_is_recovered_after_its_retry_was_cancelled(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        checkout, key, first, again = accepted_again(acme, stripe)
-        assert post_cancel(acme, again).status == 200
+        checkout, key, first, retry = accepted_again(acme, stripe)
+        assert post_cancel(acme, retry).status == 200
         payment_id = make_intent(stripe, acme, first["id"])
 
         acme.post_events(stripe, "payment_intent.succeeded")
@@ -226,12 +226,12 @@ class TestLateSuccess:
         let_days_pass(acme, stripe, 3)
         stripe.fault("error_before", status=500, account=acme.account, times=4)
 
-        silent = acme.complete(checkout, key)
+        unknown = acme.complete(checkout, key)
         other = acme.complete(checkout, new_key())
         stripe.clear_faults()
         acme.let_time_pass(63)
 
-        assert (silent.status, other.json()["code"]) == (202, "checkout_in_progress")
+        assert (unknown.status, other.json()["code"]) == (202, "checkout_in_progress")
         assert acme.complete(checkout, key).status == 200
         assert stripe.summary(acme.account).charges == 1
 
@@ -281,12 +281,12 @@ class TestLateSuccess:
         self.refund_too_late(acme, stripe, order_id, key)
         acme.post_events(stripe, "refund.created", "charge.refunded")
         let_days_pass(acme, stripe, 3)
-        elsewhere = acme.order(order_id)
+        order_before = acme.order(order_id)
         assert acme.order_action(order_id, "refund", {"amount": 500}).status == 200
 
         recovered = acme.order_action(order_id, "refund", REFUND, key=key)
 
-        assert elsewhere["amount_refunded_externally"] == 2000
+        assert order_before["amount_refunded_externally"] == 2000
         assert recovered.status == 200
         order = recovered.json()["order"]
         assert (order["amount_refunded"], order["amount_refund_pending"]) == (2500, 0)
@@ -294,7 +294,7 @@ class TestLateSuccess:
         assert stripe.summary(acme.account).refunds == 2
         assert acme.get("{m}/anomalies").json()["data"] == []
 
-    def test_of_a_refund_is_recovered_although_the_rest_is_now_disputed(
+    def test_of_a_refund_is_recovered_although_the_remainder_is_now_disputed(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         order_id, key = acme.bought(), new_key()
@@ -389,11 +389,11 @@ class TestLateSuccess:
         stripe.dashboard_refund(payment_id, account=acme.account)
 
         [delivery] = acme.post_events(stripe, "refund.created")
-        held_by = acme.complete(checkout, new_key()).json()
+        conflict = acme.complete(checkout, new_key()).json()
         deliver(acme, key)
 
         assert delivery.status == 200
-        assert held_by["code"] == "checkout_in_progress"
+        assert conflict["code"] == "checkout_in_progress"
         [order] = acme.orders(checkout_session_id=checkout)
         assert (order["status"], order["amount_refunded_externally"]) == ("refunded", 3500)
         assert stripe.summary(acme.account).charges == 1

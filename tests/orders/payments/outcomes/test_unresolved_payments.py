@@ -184,10 +184,10 @@ class TestKeyWithAStoredProviderError:
         if was_charged:
             make_intent(stripe, acme, first.json()["id"])
 
-        again = acme.complete(checkout, key)
+        retry = acme.complete(checkout, key)
         other = acme.complete(checkout, new_key())
 
-        assert (first.status, again.status) == (202, 200 if was_charged else 402)
+        assert (first.status, retry.status) == (202, 200 if was_charged else 402)
         assert other.status == (409 if was_charged else 200)
         assert stripe.summary(acme.account).charges == 1
 
@@ -223,7 +223,7 @@ class TestKeyWithAStoredProviderError:
 
 class TestRequestPastItsSubmissionDeadline:
     def test_is_not_sent(self, acme: Shop, stripe: SandboxControl) -> None:
-        order = ChargeRequest(
+        request = ChargeRequest(
             handler_key=new_key(),
             amount=3500,
             currency="usd",
@@ -233,7 +233,7 @@ class TestRequestPastItsSubmissionDeadline:
             begin_within=timedelta(seconds=-1),
         )
 
-        outcome = StripeHandler(Merchant.objects.get(id=acme.id)).charge(order)
+        outcome = StripeHandler(Merchant.objects.get(id=acme.id)).charge(request)
 
         assert (outcome.result, outcome.code) == (Result.NOT_SENT, "unreachable")
         assert stripe.requests(account=acme.account) == []

@@ -52,8 +52,8 @@ def wait(acme, stripe):
 
 def store_key(shop, key, *, seconds_from_now):
     with time_machine.travel(timezone.now() + timedelta(seconds=seconds_from_now)):
-        sealed = encrypt(key)
-    Merchant.objects.filter(id=shop.id).update(stripe_secret_key_sealed=sealed)
+        encrypted = encrypt(key)
+    Merchant.objects.filter(id=shop.id).update(stripe_secret_key_sealed=encrypted)
 
 
 def migrate_line(operation):
@@ -77,7 +77,7 @@ def test_a_lost_request_is_released_a_minute_after_the_first_look_up(lose, wait,
 
 
 @pytest.mark.slow
-def test_an_old_one_is_released_at_once(lose, acme):
+def test_an_old_request_is_released_at_once(lose, acme):
     send, operation = lose()
     acme.let_time_pass(2 * DAY)
 
@@ -144,7 +144,7 @@ def test_the_wider_search_is_open_ended_only_after_a_server_error(lose, fault):
     assert span.end == (None if fault == "error_before" else latest)
 
 
-def test_a_half_created_payment_is_declined_in_the_end(lose, acme, stripe, wait):
+def test_a_half_created_payment_is_eventually_declined(lose, acme, stripe, wait):
     send, operation = lose()
     make_intent(stripe, acme, operation.id, confirm=False)
     wait(HOUR)

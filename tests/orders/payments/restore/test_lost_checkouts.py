@@ -137,10 +137,10 @@ class TestALostCheckout:
         shop_order = {"metadata": {"merchant_order_id": "A-2"}}
         checkout, _, order = bought(acme, **shop_order)
         lose_checkout(checkout)
-        again, _, _ = bought(acme, **shop_order)
+        second_checkout, _, _ = bought(acme, **shop_order)
         reconciled(acme)
 
-        verdict = checkout_verdict(CheckoutSession.objects.get(id=again))
+        verdict = checkout_verdict(CheckoutSession.objects.get(id=second_checkout))
 
         assert verdict.verdict == "more_than_once"
         assert order["payment"]["reference"] in verdict.sentence

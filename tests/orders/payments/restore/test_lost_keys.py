@@ -80,9 +80,9 @@ class TestKeyWhoseOrderStaffCreated:
         acme.post_events(stripe, "payment_intent.canceled")
         let_days_pass(acme, stripe, 3)
 
-        again = acme.complete(checkout, key)
+        retry = acme.complete(checkout, key)
 
-        assert (again.status, again.json().get("code")) == (409, "idempotency_key_reused")
+        assert (retry.status, retry.json().get("code")) == (409, "idempotency_key_reused")
         assert "has been processed" not in messages_for_key(acme, key)
         assert acme.complete(checkout, new_key()).status == 200
 
@@ -95,9 +95,9 @@ class TestKeyWhoseOrderStaffCreated:
         staff_of("finance").do(f"{page}order/")
         let_days_pass(acme, stripe, 3)
 
-        again = acme.complete(checkout, key)
+        retry = acme.complete(checkout, key)
 
-        assert (again.status, again.json().get("code")) == (409, "idempotency_key_reused")
+        assert (retry.status, retry.json().get("code")) == (409, "idempotency_key_reused")
         assert acme.complete(checkout, new_key()).status == 200
 
     def test_is_skipped_for_a_request_without_a_key(self, stripe: SandboxControl) -> None:
@@ -107,10 +107,10 @@ class TestKeyWhoseOrderStaffCreated:
         stripe.expire(payment)
         keyless_shop.post_events(stripe, "payment_intent.canceled")
 
-        again = keyless_shop.complete(checkout, None)
+        retry = keyless_shop.complete(checkout, None)
 
-        assert again.status == 200
-        assert again.json()["idempotency_key"] == f"sarvex:checkout:{checkout}:2"
+        assert retry.status == 200
+        assert retry.json()["idempotency_key"] == f"sarvex:checkout:{checkout}:2"
 
 
 class TestAKeyOfALostRefund:
@@ -193,9 +193,9 @@ class TestGeneratedKeyOfAReleasedCharge:
         page = f"/admin/orders/orphancharge/{orphan.id}/release/"
         staff_of("finance").do(page, reason="Sent back at the provider.")
 
-        again = keyless_shop.complete(checkout, None)
+        retry = keyless_shop.complete(checkout, None)
 
-        assert (again.status, again.json().get("idempotency_key")) == (
+        assert (retry.status, retry.json().get("idempotency_key")) == (
             200,
             f"sarvex:checkout:{checkout}:2",
         )
@@ -203,7 +203,7 @@ class TestGeneratedKeyOfAReleasedCharge:
 
 class TestALostKeyOfAProtocol:
     @pytest.mark.parametrize("action", ["order", "release"])
-    def test_is_not_called_unprocessed_after_staff_have_acted(self, acme, stripe, action):
+    def test_is_not_reported_as_unprocessed_after_staff_have_acted(self, acme, stripe, action):
         platform, checkout, key = Ucp.of(acme), acme.checkout(), new_key()
         assert "has been processed" in messages_for_key(acme, key)
         assert platform.complete(checkout, key=key).json()["status"] == "completed"
@@ -227,7 +227,7 @@ class TestALostKeyOfAProtocol:
         retried = acme.get(f"{{m}}/idempotency-keys/{key}").json()
         assert f"A payment for checkout {checkout} was lost" in retried["detail"]
 
-    def test_leaves_no_doubt_once_its_retry_has_restored_it(self, acme, stripe):
+    def test_is_not_reported_as_lost_after_its_retry(self, acme, stripe):
         platform, checkout, key = Ucp.of(acme), acme.checkout(), new_key()
         platform.complete(checkout, key=key)
         lose_purchase(checkout)

@@ -46,10 +46,10 @@ class TestALostPurchase:
         checkout, key, order = bought(acme)
         lose_purchase(checkout)
 
-        again = acme.complete(checkout, key)
+        retry = acme.complete(checkout, key)
 
-        assert purchase_of(again) == (order["order_id"], order["payment"]["reference"])
-        assert acme.complete(checkout, key).content == again.content
+        assert purchase_of(retry) == (order["order_id"], order["payment"]["reference"])
+        assert acme.complete(checkout, key).content == retry.content
         assert stripe.summary(acme.account).charges == 1
         assert reconciled(acme)[1] is False
 
@@ -71,13 +71,13 @@ class TestALostPurchase:
 
         other = acme.complete(checkout, new_key())
         [anomaly] = acme.get("{m}/anomalies").json()["data"]
-        own = acme.complete(checkout, key)
+        retry = acme.complete(checkout, key)
 
         assert needs_review
         assert f"LOOK orphan_charge {order['payment']['reference']}" in report
         assert (other.status, other.json()["code"]) == (409, "checkout_in_progress")
         assert (anomaly["kind"], anomaly["checkout_session_ids"]) == ("orphan_charge", [checkout])
-        assert purchase_of(own) == (order["order_id"], order["payment"]["reference"])
+        assert purchase_of(retry) == (order["order_id"], order["payment"]["reference"])
         assert stripe.summary(acme.account).charges == 1
         assert acme.get("{m}/anomalies").json()["data"] == []
 
@@ -166,9 +166,9 @@ class TestLostPurchaseWithoutARetry:
         assert "The provider still holds funds for" in early
         stripe.dashboard_refund(order["payment"]["reference"], account=acme.account)
 
-        shown = finance.do(f"{page}release/", reason="Sent back at the provider.")
+        result_page = finance.do(f"{page}release/", reason="Sent back at the provider.")
 
-        assert "The checkout is released." in shown
+        assert "The checkout is released." in result_page
         [entry] = [entry for entry in acme.mutations() if entry["local_status"] == "released"]
         assert (entry["actor"], entry["error_message"]) == (
             finance.actor,

@@ -22,22 +22,25 @@ class TestLostRefundOfTheRemainder:
     def test_can_be_resolved_if_retried_before_the_other_refunds(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        order_id, rest = acme.bought(), new_key()
+        order_id, remainder_key = acme.bought(), new_key()
         assert acme.order_action(order_id, "refund", {"amount": 1000}).status == 200
-        assert acme.order_action(order_id, "refund", {}, key=rest).json()["amount"] == 2500
+        assert acme.order_action(order_id, "refund", {}, key=remainder_key).json()["amount"] == 2500
         lose_refunds(acme, order_id)
 
-        again = acme.order_action(order_id, "refund", {}, key=rest)
-        assert (again.status, again.json()["error"]["code"]) == (202, "amount_mismatch")
-        shown = staff_of("finance").do(
-            f"/admin/orders/operation/{again.json()['id']}/settle/",
+        response = acme.order_action(order_id, "refund", {}, key=remainder_key)
+        assert (response.status, response.json()["error"]["code"]) == (202, "amount_mismatch")
+        page = staff_of("finance").do(
+            f"/admin/orders/operation/{response.json()['id']}/settle/",
             verdict="failed",
             reference="",
             reason="Stripe has refunded 25.00 under this key, as was asked for before the restore.",
         )
 
-        order, retry = acme.order(order_id), acme.order_action(order_id, "refund", {}, key=rest)
-        assert "Refund it in full" not in shown
+        order, retry = (
+            acme.order(order_id),
+            acme.order_action(order_id, "refund", {}, key=remainder_key),
+        )
+        assert "Refund it in full" not in page
         assert (order["amount_refunded"], order["amount_refund_pending"]) == (3500, 0)
         assert (retry.status, "refunded 25.00 USD instead" in retry.json()["detail"]) == (402, True)
         assert stripe.summary(acme.account).refunds == 2
@@ -57,9 +60,11 @@ class TestALostRefundOfALostPurchase:
         let_days_pass(acme, stripe, 3)
         assert acme.complete(checkout, key).json()["order_id"] == order_id
 
-        again = acme.order_action(order_id, "refund", {"amount": 1000}, key=refund, headers=headers)
+        response = acme.order_action(
+            order_id, "refund", {"amount": 1000}, key=refund, headers=headers
+        )
         if headers:
-            submit.submit_accepted(again.json()["id"])
+            submit.submit_accepted(response.json()["id"])
 
         assert acme.order_action(order_id, "refund", {"amount": 1000}, key=refund).status == 200
         assert acme.order(order_id)["amount_refunded"] == 1000
@@ -76,11 +81,11 @@ class TestLostRefundInRecovery:
         reconciled(acme)
         assert acme.order(order_id)["amount_refunded"] == 1000
         fail_look_ups(acme, stripe)
-        again = acme.order_action(order_id, "refund", {"amount": 1000}, key=key).json()
+        response = acme.order_action(order_id, "refund", {"amount": 1000}, key=key).json()
         acme.let_time_pass(63)
 
         staff_of("finance").do(
-            resolve_path(again), verdict="failed", reference="", reason="No refund at the desk."
+            resolve_path(response), verdict="failed", reference="", reason="No refund at the desk."
         )
         stripe.clear_faults()
         deliver(acme, key)
@@ -97,9 +102,9 @@ class TestALostRefund:
         first = acme.order_action(order_id, "refund", {"amount": 1000}, key=key).json()
         lose_refunds(acme, order_id)
 
-        again = acme.order_action(order_id, "refund", {"amount": 1000}, key=key)
+        response = acme.order_action(order_id, "refund", {"amount": 1000}, key=key)
 
-        assert (again.status, again.json()["reference"]) == (200, first["reference"])
+        assert (response.status, response.json()["reference"]) == (200, first["reference"])
         assert acme.order(order_id)["amount_refunded"] == 1000
         assert stripe.summary(acme.account).refunds == 1
 
@@ -112,9 +117,9 @@ class TestALostRefund:
         reconciled(acme)
         let_days_pass(acme, stripe, 3)
 
-        again = acme.order_action(order_id, "refund", {"amount": 1000}, key=key)
+        response = acme.order_action(order_id, "refund", {"amount": 1000}, key=key)
 
-        assert again.status == 200
+        assert response.status == 200
         order = acme.order(order_id)
         assert (order["amount_refunded"], order["amount_refunded_externally"]) == (1000, 0)
         assert stripe.summary(acme.account).refunds == 1

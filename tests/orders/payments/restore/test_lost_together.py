@@ -30,10 +30,10 @@ class TestCheckoutWithLostAttempts:
         bought = purchase_of(acme.complete(checkout, paid))
         lose_purchase(checkout)
 
-        again = acme.complete(checkout, declined, DECLINED)
+        retry = acme.complete(checkout, declined, DECLINED)
         other = acme.complete(checkout, new_key())
 
-        assert (again.status, other.status) == (402, 409)
+        assert (retry.status, other.status) == (402, 409)
         assert other.json()["code"] == "checkout_in_progress"
         assert purchase_of(acme.complete(checkout, paid)) == bought
         assert stripe.summary(acme.account).charges == 1
@@ -91,8 +91,8 @@ class TestAPaymentWhoseOrderIsMadeOnAnotherDay:
         lost, key, _ = bought(acme)
         lose_purchase(lost)
         assert acme.complete(lost, key).status == 200
-        waiting, later = acme.checkout(), {"Prefer": "respond-async"}
-        accepted = acme.complete(waiting, new_key(), headers=later).json()
+        waiting, async_headers = acme.checkout(), {"Prefer": "respond-async"}
+        accepted = acme.complete(waiting, new_key(), headers=async_headers).json()
         charge_at(stripe, acme, sarvex_operation=accepted["id"], sarvex_merchant=acme.id)
         reconciled(acme)
         submit.submit_accepted(accepted["id"])

@@ -25,9 +25,9 @@ def expire_keys(shop: Shop) -> None:
     redis_client().flushdb()  # cached responses expire after the same time
 
 
-def reused(reply: Reply) -> bool:
+def reused(response: Reply) -> bool:
     """Whether the response says that the key was used for a different request."""
-    return (reply.status, reply.json()["code"]) == (409, "idempotency_key_reused")
+    return (response.status, response.json()["code"]) == (409, "idempotency_key_reused")
 
 
 class TestALateDuplicate:
@@ -42,7 +42,7 @@ class TestALateDuplicate:
 
         late = acme.order_action(order_id, "refund", {"amount": 1000}, key=key)
         other = acme.order_action(order_id, "refund", {"amount": 700}, key=key)
-        another_verb = acme.order_action(order_id, "ship", key=key)
+        other_action = acme.order_action(order_id, "ship", key=key)
         new_key_again = acme.order_action(order_id, "refund", {"amount": 1000})
 
         assert (late.status, late.replayed) == (200, True)
@@ -55,7 +55,7 @@ class TestALateDuplicate:
             1500,
         )
         assert reused(other)
-        assert reused(another_verb)
+        assert reused(other_action)
         assert new_key_again.status == 200
         assert stripe.summary(acme.account).amount_refunded == 2500
 
@@ -149,9 +149,9 @@ class TestALateDuplicate:
         late = partial(acme.order_action, order_id, "refund", {"amount": 1000}, key=key)
         new = partial(acme.order_action, other_id, "refund", {"amount": 300}, key=key)
 
-        replies = at_once(late, new, late, new, late)
+        responses = at_once(late, new, late, new, late)
 
-        assert [reply.status for reply in replies] == [200] * 5
+        assert [response.status for response in responses] == [200] * 5
         assert stripe.summary(acme.account).amount_refunded == 1300
 
     def test_is_replayed_only_to_its_caller_even_after_api_key_rotation(
@@ -163,9 +163,9 @@ class TestALateDuplicate:
         expire_keys(acme)
 
         assert acme.complete(checkout, key, token=replaced).json() == first.json()
-        refused = acme.complete(checkout, key, token=other)
-        assert reused(refused)
-        assert first.json()["order_id"] not in refused.content.decode()
+        rejected = acme.complete(checkout, key, token=other)
+        assert reused(rejected)
+        assert first.json()["order_id"] not in rejected.content.decode()
 
     def test_is_matched_by_a_fingerprint_that_is_stable_across_versions(
         self, acme: Shop, stripe: SandboxControl
@@ -194,12 +194,12 @@ class TestALateDuplicate:
         acme.call("POST", f"/checkout/{first.json()['id']}/cancel", role="merchant")
 
         late = acme.call("POST", "/checkout", BASKET, role="merchant", key=key)
-        by_another = acme.call("POST", "/checkout", BASKET, token=other, key=key)
+        other_caller = acme.call("POST", "/checkout", BASKET, token=other, key=key)
         new = acme.call("POST", "/checkout", {**BASKET, "tax_amount": 1}, role="merchant", key=key)
 
         assert (late.status, late.replayed, late.json()["status"]) == (201, True, "canceled")
         assert late.json()["id"] == first.json()["id"]
-        assert reused(by_another)
+        assert reused(other_caller)
         assert new.status == 201
         assert not new.replayed
 

@@ -44,10 +44,10 @@ class TestCompletingWithoutAKey:
         retried = keyless_shop.complete(checkout, None, DECLINED)
         backdate_responses(timedelta(seconds=61), merchant=keyless_shop.id)
 
-        again = keyless_shop.complete(checkout, None, DECLINED)
+        response = keyless_shop.complete(checkout, None, DECLINED)
 
         assert (retried.replayed, retried.content) == (True, first.content)
-        assert (again.status, again.replayed) == (402, False)
+        assert (response.status, response.replayed) == (402, False)
         assert len(stripe.requests(account=keyless_shop.account)) == 2
 
     def test_after_a_lapsed_authorisation_the_same_card_buys_again(
@@ -96,11 +96,13 @@ class TestCompletingWithoutAKey:
         checkout, cards = keyless_shop.checkout(), ["pm_card_visa"] * 4 + ["pm_card_mastercard"] * 4
         stripe.fault("delay", account=keyless_shop.account, path="/v1/payment_intents", ms=300)
 
-        replies = at_once(*(partial(keyless_shop.complete, checkout, None, card) for card in cards))
+        responses = at_once(
+            *(partial(keyless_shop.complete, checkout, None, card) for card in cards)
+        )
 
         assert stripe.summary(keyless_shop.account).charges == 1
-        assert {reply.status for reply in replies} <= {200, 202}
-        bought = {reply.content for reply in replies if reply.status == 200}
+        assert {response.status for response in responses} <= {200, 202}
+        bought = {response.content for response in responses if response.status == 200}
         assert len(bought) == 1
 
     def test_any_request_reports_an_earlier_unknown_outcome(
@@ -127,10 +129,10 @@ class TestCompletingWithoutAKey:
         assert keyless_shop.complete(checkout, None).status == 503
         unknown = keyless_shop.complete(checkout, None, "pm_sandbox_drop_before")
 
-        again = keyless_shop.complete(checkout, None)
+        response = keyless_shop.complete(checkout, None)
 
-        assert (unknown.status, again.status) == (202, 202)
-        assert again.json()["id"] == unknown.json()["id"]
+        assert (unknown.status, response.status) == (202, 202)
+        assert response.json()["id"] == unknown.json()["id"]
 
     def test_a_retry_after_a_lost_response_gets_the_order(
         self, keyless_shop: Shop, stripe: SandboxControl
@@ -166,8 +168,8 @@ class TestCompletingWithoutAKey:
             "order_id"
         ]
 
-        for verb in ("capture", "void", "refund"):
+        for action in ("capture", "void", "refund"):
             assert (
-                keyless_shop.order_action(order_id, verb, key=None).json()["code"]
+                keyless_shop.order_action(order_id, action, key=None).json()["code"]
                 == "idempotency_key_missing"
             )

@@ -13,7 +13,7 @@ from tests.orders.models.catalogue import VALID
 
 pytestmark = pytest.mark.slow
 
-BY = {"actor": "merchant:ann", "now": timezone.now()}
+AUDIT_ARGS = {"actor": "merchant:ann", "now": timezone.now()}
 TEE = VALID[Product]
 
 
@@ -57,20 +57,20 @@ class TestCreate:
         assert list(error.value.members["errors"]) == [field]
         assert not kind.objects.filter(merchant=merchant).exists()
 
-    def test_requires_whole_steps(self, add, merchant):
+    def test_requires_a_multiple_of_the_currencys_smallest_amount(self, add, merchant):
         merchant.currency = "isk"
 
         with pytest.raises(Invalid, match="multiple of 1 ISK"):
             add(Product, **TEE | {"unit_amount": 150})
 
     @pytest.mark.parametrize(
-        ("kind", "again"), [(Product, {}), (TaxRate, {}), (DiscountCode, {"code": "ten"})]
+        ("kind", "changes"), [(Product, {}), (TaxRate, {}), (DiscountCode, {"code": "ten"})]
     )
-    def test_rejects_a_duplicate(self, add, kind, again):
+    def test_rejects_a_duplicate(self, add, kind, changes):
         add(kind, **VALID[kind])
 
         with pytest.raises(Invalid, match="already"):
-            add(kind, **VALID[kind] | again)
+            add(kind, **VALID[kind] | changes)
 
 
 class TestUpdate:
@@ -78,32 +78,32 @@ class TestUpdate:
         product = add(Product, **TEE, stock=5)
         Product.objects.filter(id=product.id).update(stock=4)
 
-        assert update_entry(product, changes={"unit_amount": 1600}, **BY).stock == 4
+        assert update_entry(product, changes={"unit_amount": 1600}, **AUDIT_ARGS).stock == 4
         product.refresh_from_db()
         assert (product.unit_amount, product.stock) == (1600, 4)
 
     def test_makes_the_new_name_searchable(self, add, merchant):
-        product = update_entry(add(Product, **TEE), changes={"name": "Hoodie"}, **BY)
+        product = update_entry(add(Product, **TEE), changes={"name": "Hoodie"}, **AUDIT_ARGS)
 
         assert list(search_products(merchant, "hood")) == [product]
 
     def test_cannot_change_a_sku(self, add):
         with pytest.raises(Invalid, match="SKU cannot be changed"):
-            update_entry(add(Product, **TEE), changes={"sku": "TEE-L"}, **BY)
+            update_entry(add(Product, **TEE), changes={"sku": "TEE-L"}, **AUDIT_ARGS)
 
     def test_reports_a_deleted_entry(self, add):
         product = add(Product, **TEE)
-        delete_entry(product, **BY)
+        delete_entry(product, **AUDIT_ARGS)
 
         with pytest.raises(NotFound):
-            update_entry(product, changes={"stock": 1}, **BY)
+            update_entry(product, changes={"stock": 1}, **AUDIT_ARGS)
 
 
 def test_every_change_is_audited(acme, add):
     rate = add(TaxRate, country="DE", percentage="16")
     for _ in range(2):
-        update_entry(rate, changes={"country": "DE", "percentage": "19"}, **BY)
-    delete_entry(rate, **BY)
+        update_entry(rate, changes={"country": "DE", "percentage": "19"}, **AUDIT_ARGS)
+    delete_entry(rate, **AUDIT_ARGS)
 
     entries = [entry for entry in acme.mutations() if entry["actor"] == "merchant:ann"]
     assert [entry["mutation_type"] for entry in entries] == [

@@ -24,7 +24,7 @@ from tests.threads import Threads, at_once
 
 pytestmark = pytest.mark.slow
 
-BY = {"actor": "merchant:ann", "now": timezone.now()}
+AUDIT_ARGS = {"actor": "merchant:ann", "now": timezone.now()}
 FILE = "sku,name,price,stock\nTEE,Tee,15.00,10\nMUG,Mug,9.50,\nCAP,Cap,5,2\n"
 STORED = [("CAP", "Cap", 500, 2), ("MUG", "Mug", 950, None), ("TEE", "Tee", 1500, 10)]
 
@@ -49,11 +49,11 @@ def stored(merchant):
 
 def saved(merchant, text):
     report = preview_import(merchant=merchant, content=text.encode())
-    return save_import(report, merchant=merchant, file_name="products.csv", **BY)
+    return save_import(report, merchant=merchant, file_name="products.csv", **AUDIT_ARGS)
 
 
 @pytest.mark.fast
-def test_an_agent_buys_from_an_export_on_the_shops_terms(run, acme, add):
+def test_an_agent_buys_from_an_export_with_its_shipping_tax_and_stock(run, acme, add):
     add(ShippingOption, name="Post", amount=500)
     add(TaxRate, country="DE", percentage="10")
     address = {"name": "Ada", "line1": "Weg 1", "city": "Bonn", "postal_code": "53111"}
@@ -205,9 +205,9 @@ class TestApply:
         monkeypatch.setattr(importer, "BATCH_SIZE", 2)
         upload = saved(merchant, FILE)
 
-        assert apply_import(upload, at_most=timedelta(0), **BY).done == 2
+        assert apply_import(upload, at_most=timedelta(0), **AUDIT_ARGS).done == 2
         merchant.products.filter(sku="CAP").update(stock=1)
-        results = at_once(*[partial(apply_import, upload, **BY)] * 3)
+        results = at_once(*[partial(apply_import, upload, **AUDIT_ARGS)] * 3)
 
         assert {(result.done, bool(result.finished_at)) for result in results} == {(3, True)}
         assert stored(merchant) == [("CAP", "Cap", 500, 1), *STORED[1:]]
@@ -216,8 +216,8 @@ class TestApply:
         monkeypatch.setattr("orders.stores.catalogue.stored_batches.MAX_BATCH_BYTES", 1)
         upload = saved(merchant, FILE)
 
-        assert apply_import(upload, at_most=timedelta(0), **BY).done == 1
-        assert apply_import(upload, **BY).finished_at
+        assert apply_import(upload, at_most=timedelta(0), **AUDIT_ARGS).done == 1
+        assert apply_import(upload, **AUDIT_ARGS).finished_at
         assert stored(merchant) == STORED
 
     def test_continues_an_import_that_0_3_stored(self, merchant):
@@ -228,10 +228,10 @@ class TestApply:
             rows=json.dumps(rows).encode(),
             total=2,
             done=1,
-            created_at=BY["now"],
+            created_at=AUDIT_ARGS["now"],
         )
 
-        assert apply_import(upload, **BY).finished_at
+        assert apply_import(upload, **AUDIT_ARGS).finished_at
         assert stored(merchant) == [("B", "Old", 100, None)]
 
     @pytest.mark.fast
@@ -240,7 +240,7 @@ class TestApply:
         upload = saved(merchant, "sku,price\nTEE,16\n")
         merchant.products.filter(sku="TEE").delete()
 
-        assert apply_import(upload, **BY).finished_at
+        assert apply_import(upload, **AUDIT_ARGS).finished_at
         assert stored(merchant) == STORED[:2]
 
     def test_waits_for_a_purchase_in_sku_order_and_keeps_its_deduction(self, run, merchant):
@@ -250,7 +250,7 @@ class TestApply:
 
         with Threads(1) as threads, transaction.atomic():
             merchant.products.filter(sku="CAP").update(stock=F("stock") - 1)
-            importing = threads.submit(apply_import, upload, **BY)
+            importing = threads.submit(apply_import, upload, **AUDIT_ARGS)
             wait_until_blocking()
             merchant.products.select_for_update(nowait=True).get(sku="TEE")
             merchant.products.filter(sku="TEE").update(stock=F("stock") - 1)
@@ -263,7 +263,7 @@ class TestApply:
 
         with Threads(1) as threads, transaction.atomic():
             Product.objects.create(merchant=merchant, sku="TEE", name="T", unit_amount=1, stock=5)
-            importing = threads.submit(apply_import, upload, **BY)
+            importing = threads.submit(apply_import, upload, **AUDIT_ARGS)
             wait_until_blocking()
 
         assert importing.result().done == 1

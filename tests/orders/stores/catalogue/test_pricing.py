@@ -211,13 +211,13 @@ def test_a_states_options_replace_the_countrys_and_pickup_is_no_default(to, offe
 
 
 @pytest.mark.parametrize(
-    ("typed", "applied"),
+    ("entered", "applied"),
     [(("SOLO", "A"), ["SOLO"]), (("A", "SOLO", "B"), ["A", "B"]), (("NOPE", "SOLO"), ["SOLO"])],
 )
-def test_a_code_that_is_not_combinable_applies_alone_or_not_at_all(typed, applied):
+def test_a_code_that_is_not_combinable_applies_alone_or_not_at_all(entered, applied):
     codes = [off(100, "SOLO", combinable=False), off(100, "A"), off(100, "B")]
 
-    result = quote([(1000, 1)], codes=codes, discount_codes=typed)
+    result = quote([(1000, 1)], codes=codes, discount_codes=entered)
 
     assert [discount.code for discount in result.discounts] == applied
     assert problems(result) == ["discount_code_invalid"]

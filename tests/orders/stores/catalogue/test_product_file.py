@@ -128,7 +128,7 @@ ERRORS = [
 
 @pytest.mark.parametrize(("content", "error"), ERRORS, ids=[error[:60] for _, error in ERRORS])
 def test_names_the_row_column_and_cause(content, error):
-    assert [found[: len(error)] for found in read(content)[1]] == [error]
+    assert [message[: len(error)] for message in read(content)[1]] == [error]
 
 
 @pytest.mark.parametrize(
@@ -169,10 +169,10 @@ TOO_LARGE = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("form", TOO_LARGE)
-def test_refuses_48_mb_of(form):
+def test_rejects_a_48_mb_file(form):
     piece, error = TOO_LARGE[form]
 
-    assert [found[: len(error)] for found in read(HEADER.encode() + piece * 8_000_000)[1]] == [
+    assert [message[: len(error)] for message in read(HEADER.encode() + piece * 8_000_000)[1]] == [
         error
     ]
 

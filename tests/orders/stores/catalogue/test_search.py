@@ -1,4 +1,4 @@
-"""The search vector, and what release 0.3.0 relies on in it."""
+"""The search vector, and its compatibility with release 0.3.0."""
 
 from importlib import import_module
 from types import SimpleNamespace

@@ -1,4 +1,4 @@
-"""Read the shapes that Shopify's and WooCommerce's product exports have, without a database."""
+"""Parse Shopify and WooCommerce product exports, without a database."""
 
 import csv
 import io
@@ -369,7 +369,7 @@ class TestWooCommerce:
         ("row", "error"),
         [("simple,POT,Pot,maybe,40", "Must be yes or no"), ("simple,POT,Pot,0,1,40", "no heading")],
     )
-    def test_takes_no_damaged_row_for_a_draft(self, row, error):
+    def test_does_not_treat_a_malformed_row_as_a_draft(self, row, error):
         content = f"Type,SKU,Name,Published,Regular price\n{row}".encode()
 
         file = read_products(content, currency="usd", progress=lambda *_: None)

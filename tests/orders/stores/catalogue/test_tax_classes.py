@@ -61,9 +61,9 @@ def test_a_purchase_uses_the_classes_set_through_the_api(acme):
     order = buy(open_roastery(acme), discount_codes=["TEN"])
 
     assert (order.amount_total, order.checkout.tax_amount) == (4800, 485)
-    again = {"country": "DE", "percentage": "5", "tax_class": " Reduced rate"}
-    refused = acme.call("POST", f"/merchants/{acme.id}/tax-rates", again, role="merchant")
-    assert "already" in refused.json()["detail"]
+    duplicate = {"country": "DE", "percentage": "5", "tax_class": " Reduced rate"}
+    response = acme.call("POST", f"/merchants/{acme.id}/tax-rates", duplicate, role="merchant")
+    assert "already" in response.json()["detail"]
 
 
 WOO = "ID,Type,SKU,Name,Regular price,Tax status,Tax class,Parent\n"

@@ -156,7 +156,7 @@ class TestEachPlatform:
             Merchant.objects.filter(id=acme.id).update(currency=currency)
             assert rows(acme, platform)["MUG"]["price"] == price
 
-    def test_text_stays_text(self, acme, platform):
+    def test_special_characters_are_preserved(self, acme, platform):
         hostile = '=1+1 "é😀" </item>]]> &amp;\n\u2028{"a":\t1}'
         add(acme, "<&>", name="x" * 200, description=f"{hostile}\uffff", brand=hostile)
 

@@ -155,7 +155,9 @@ class TestLookup:
         ],
         ids=lambda value: str(value)[:40],
     )
-    def test_takes_no_other_response_for_absence(self, http_store, connector, status, body):
+    def test_treats_no_other_response_as_proof_of_absence(
+        self, http_store, connector, status, body
+    ):
         http_store.reply("order.get", status, body, times=2)
 
         with pytest.raises(StoreUnavailable):
@@ -188,7 +190,7 @@ class TestChanges:
 
         assert [copy.order_id for copy in connector.list_orders(within=DAY)] == ["ord_3", "ord_4"]
 
-    def test_do_not_end_quietly_after_a_failed_page(self, http_store, connector):
+    def test_raise_an_error_after_a_failed_page(self, http_store, connector):
         copies = connector.list_orders(within=DAY)
         next(copies)
         http_store.reply("orders.changes", 200, {})
@@ -196,7 +198,7 @@ class TestChanges:
         with pytest.raises(StoreUnavailable, match="orders must be an array"):
             list(copies)
 
-    def test_do_not_follow_cursors_in_a_circle(self, http_store, connector):
+    def test_reject_a_cursor_loop(self, http_store, connector):
         for cursor in "aba":
             page = {"orders": [], "cursor": cursor, "has_more": True}
             http_store.reply("orders.changes", 200, page)
@@ -212,7 +214,7 @@ class TestPrices:
         parts = (quote.subtotal, quote.discount_amount, quote.shipping_amount, quote.tax_amount)
         assert (parts, quote.total, quote.messages) == ((6200, 620, 1500, 446), 7526, ())
 
-    def test_go_back_to_the_store_with_the_order(self, http_store, connector):
+    def test_are_sent_to_the_store_with_the_order(self, http_store, connector):
         http_store.edit("cart.quote", lambda body: body.update(reference="cart_7"))
         quote = connector.quote(a_cart(discount_codes=("WELCOME10",)))
 
@@ -225,7 +227,7 @@ class TestPrices:
         }
 
     @pytest.mark.parametrize("skus", [["OTHER"], [], "TEE-M", None])
-    def test_blame_only_a_sku_that_was_requested(self, http_store, connector, skus):
+    def test_report_only_requested_skus_as_unknown(self, http_store, connector, skus):
         http_store.reply("cart.quote", 422, {"error": {"code": "unknown_products", "skus": skus}})
 
         with pytest.raises(StoreUnavailable, match="unknown_products"):

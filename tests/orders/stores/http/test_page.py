@@ -1,4 +1,4 @@
-"""The JSON on the HTTP store pages is what Sarvex sends and what the example store returns."""
+"""The JSON in the HTTP store docs matches real requests and the example store's responses."""
 
 from __future__ import annotations
 

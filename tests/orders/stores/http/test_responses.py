@@ -1,4 +1,4 @@
-"""A response that breaks the contract is never a price or an order."""
+"""A response that breaks the contract is never accepted as a price or an order."""
 
 from __future__ import annotations
 
@@ -45,10 +45,12 @@ def edited(document, changes):
     """Return a copy with values replaced at dotted paths."""
     document = deepcopy(document)
     for path, value in changes.items():
-        *parents, last = (int(step) if step.isdigit() else step for step in path.split("."))
+        *parents, last = (
+            int(segment) if segment.isdigit() else segment for segment in path.split(".")
+        )
         target = document
-        for step in parents:
-            target = target[step]
+        for segment in parents:
+            target = target[segment]
         if value is OMITTED:
             del target[last]
         else:
@@ -252,9 +254,14 @@ class TestOptionalDetails:
         assert {name: getattr(self.product(details), name) for name in details} == details
 
     def test_a_field_that_a_store_already_used_for_something_else_is_ignored(self):
-        own = {"options": ["S"], "category": {"id": 1}, "url": "javascript:x", "taxable": "yes"}
+        custom_fields = {
+            "options": ["S"],
+            "category": {"id": 1},
+            "url": "javascript:x",
+            "taxable": "yes",
+        }
 
-        assert self.product(own | {"gtin": "n/a", "brand": 1.5}) == self.product({})
+        assert self.product(custom_fields | {"gtin": "n/a", "brand": 1.5}) == self.product({})
 
     def product(self, fields):
         return parse_products(Fields({"products": [PRODUCT | fields]}), sku="", limit=1).products[0]

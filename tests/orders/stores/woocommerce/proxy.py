@@ -1,4 +1,4 @@
-"""A reverse proxy for the simulated shop, which plays the part of its host and its plugins."""
+"""A reverse proxy for the simulated shop, which imitates its web host and plugins."""
 
 import json
 import ssl

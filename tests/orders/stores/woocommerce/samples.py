@@ -68,7 +68,7 @@ def write_paid(store, order):
 
 
 def net_tax(woo):
-    """Return what the shop's tax report shows for each rate."""
+    """Return the net tax for each rate, as in the shop's tax report."""
     taxes = Counter()
     for record in woo.orders() + woo.refunds():
         for line in record["tax_lines"]:

@@ -1,4 +1,4 @@
-"""Sarvex refuses what the shop's own checkout refuses, and sells what it sells."""
+"""Sarvex applies the same rules as the shop's own checkout."""
 
 import pytest
 
@@ -25,10 +25,10 @@ class TestCountries:
         woo.add_shipping("Standard", "5.00")
         woo.edit_product("MUG", virtual=virtual)
 
-        refused = store.quote(cart(address=BERLIN))
+        quote = store.quote(cart(address=BERLIN))
 
-        assert (codes(refused), refused.shipping_options) == (["address_undeliverable"], ())
-        assert "does not sell to" in refused.messages[0].message
+        assert (codes(quote), quote.shipping_options) == (["address_undeliverable"], ())
+        assert "does not sell to" in quote.messages[0].message
         assert codes(store.quote(cart(address=ADDRESS))) == []
         assert codes(store.quote(cart())) == ["address_required"]
 
@@ -62,7 +62,7 @@ class TestCountries:
         assert any("cannot price checkouts" in warning for warning in proxied.check())
 
     @pytest.mark.parametrize("body", [[], [{"id": "woocommerce_calc_taxes", "value": "no"}]])
-    def test_are_not_allowed_by_settings_that_do_not_say(self, proxy, proxied, body):
+    def test_are_not_allowed_by_incomplete_settings(self, proxy, proxied, body):
         proxy.before(lambda exchange: exchange.respond(body), "settings/general")
 
         with pytest.raises(StoreUnavailable):
@@ -211,7 +211,7 @@ class TestProducts:
         assert message.code == "item_unavailable"
         assert "RED:small:slim-tall, RED:extra-large:slim-tall" in message.message
 
-    def test_have_one_name_so_that_their_stock_is_held_once(self, woo, store, tee):
+    def test_have_one_sku_so_that_their_stock_is_held_once(self, woo, store, tee):
         pen = woo.add_product("PEN", "1.00")
         woo.add_product("BLUE", "9.00", parent=woo.add_product("CAP", ""), attributes={"C": "Blue"})
         skus = [f"wc-{pen}", f"wc-{tee}", "wc-999", "PEN:small", "BLUE:small", "TEE:small"]
@@ -225,7 +225,9 @@ class TestProducts:
         ("backorders", "stock", "backordered"),
         [("notify", 1, "2"), ("notify", -4, "3"), ("notify", 3, None), ("yes", 1, None)],
     )
-    def test_on_backorder_say_so_if_the_shop_does(self, woo, store, backorders, stock, backordered):
+    def test_on_backorder_are_flagged_if_the_shop_notifies_buyers(
+        self, woo, store, backorders, stock, backordered
+    ):
         woo.edit_product("MUG", stock=stock, backorders=backorders)
 
         quote = store.quote(cart({"MUG": 3}, address=ADDRESS))

@@ -20,7 +20,7 @@ NOTICE = b"<br />\n<b>Warning</b>:  Undefined array key [0] in <b>/var/www/a.php
 
 class TestCheck:
     @pytest.mark.parametrize("suffix", ["", "/", "/wp-json", "/wp-json/wc/v3/", "/wp-admin/?a=b"])
-    def test_accepts_the_urls_that_people_paste(self, woo, suffix):
+    def test_accepts_common_url_variants(self, woo, suffix):
         [warning] = connect(woo, url=woo.url + suffix).check()
 
         assert "unencrypted" in warning
@@ -37,7 +37,7 @@ class TestCheck:
             ({}, {"consumer_secret": "cs_other"}, "Invalid signature"),
         ],
     )
-    def test_names_what_is_wrong(self, woo, options, changes, message):
+    def test_reports_the_misconfiguration(self, woo, options, changes, message):
         woo.configure(**options)
 
         with pytest.raises(StoreUnavailable, match=message):
@@ -78,7 +78,7 @@ class TestOAuth:
 
         assert [page.products[0].sku for page in pages] == ["MUG"] * 8
 
-    def test_signs_for_the_shops_own_address_behind_a_proxy(self, woo, proxy, proxied):
+    def test_signs_for_the_shops_own_url_behind_a_proxy(self, woo, proxy, proxied):
         write_paid(proxied, merchant_order())
         connect(woo, url=proxy.url).check()
 
@@ -147,7 +147,9 @@ def test_finds_only_a_whole_json_document(content, expected):
 
 
 class TestNoticesAndCaches:
-    def test_reads_results_and_errors_after_a_notice_took_the_headers(self, proxy, proxied):
+    def test_reads_results_and_errors_after_a_php_notice_suppressed_the_headers(
+        self, proxy, proxied
+    ):
         def print_notice(exchange):
             exchange.respond(NOTICE + exchange.body)
             exchange.headers.clear()
@@ -169,7 +171,7 @@ class TestNoticesAndCaches:
         assert len(set(targets)) == len(targets)
 
     @pytest.mark.parametrize("header", [{"Age": "90"}, {"CF-Cache-Status": "HIT"}])
-    def test_takes_no_cached_list_as_proof(self, proxy, proxied, header):
+    def test_rejects_a_cached_list(self, proxy, proxied, header):
         proxy.after(lambda exchange: exchange.headers.update(header), "orders")
 
         with pytest.raises(StoreUnavailable, match="cache"):
@@ -223,9 +225,7 @@ def error(code, **details):
         (200, {"ok": True}, WriteUnconfirmed),
     ],
 )
-def test_a_failed_write_reports_only_what_the_response_proves(
-    proxy, proxied, status, body, expected
-):
+def test_a_failed_write_is_classified_by_its_response(proxy, proxied, status, body, expected):
     order = merchant_order()
     stored = proxied.create_order(order)
     proxy.before(lambda exchange: exchange.respond(body, status), method="POST")

@@ -51,7 +51,7 @@ def buy(shop, **fields):
 
 
 def sync(row):
-    """Poll the shop and do the work that is planned, without waiting for backoffs."""
+    """Poll the shop and run the scheduled syncs, without waiting for backoffs."""
     Store.objects.filter(id=row.store_id).update(poll_due_at=Now(), paused_until=None)
     StoreOrder.objects.filter(pk=row.pk, due_at__isnull=False).update(due_at=Now())
     sync_due()

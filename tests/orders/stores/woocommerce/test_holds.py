@@ -28,7 +28,7 @@ def open_checkout(shop, line_items=None, *, email=BUYER["email"], **fields):
 
 
 def pay_both(shop, *checkouts):
-    """Return what was charged. No order has reached the shop when the second is paid."""
+    """Pay both before either order reaches the shop, and return the charged totals."""
     for checkout in checkouts:
         shop.complete(checkout["id"], new_key())
     return sorted(order["amount_total"] for order in shop.orders())
@@ -63,12 +63,12 @@ def test_erasure_removes_the_hold_that_is_named_after_the_buyer(acme, woo):
     woo.add_coupon("half", "50", usage_limit=5, usage_limit_per_user=1)
     acme.complete(open_checkout(acme, discount_codes=["half"])["id"], new_key())
     holds = StockHold.objects.filter(merchant_id=acme.id)
-    own, count = holds.filter(sku__startswith=BUYER_PREFIX), holds.count()
-    assert own.count() == 1
+    buyer_holds, count = holds.filter(sku__startswith=BUYER_PREFIX), holds.count()
+    assert buyer_holds.count() == 1
 
     erase(acme.id, "--email", BUYER["email"], "--force", "--yes")
 
-    assert (own.count(), holds.count()) == (0, count - 1)
+    assert (buyer_holds.count(), holds.count()) == (0, count - 1)
 
 
 @pytest.mark.parametrize("skus", [("RED:s", "RED:m"), ("BLUE", "GREEN:m")])

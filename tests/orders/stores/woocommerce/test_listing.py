@@ -71,7 +71,7 @@ class TestFindOrders:
         assert proxy.exchanges[-1].query["status"] == "pending,packed,trash"
 
     @pytest.mark.parametrize("date", [None, "Sat, 01 Jan 2050 00:00:00 GMT"])
-    def test_needs_no_clock_to_agree(self, woo, proxy, proxied, date):
+    def test_tolerates_clock_skew(self, woo, proxy, proxied, date):
         woo.configure(clock_offset=-800)
         if date:
             proxy.after(lambda exchange: exchange.headers.update({"Date": date}))
@@ -93,30 +93,30 @@ class TestFindOrders:
 class TestListOrders:
     @pytest.mark.parametrize("count", [0, 4, 9])
     def test_yields_each_of_sarvexs_orders_once(self, woo, store, count):
-        ours = add_orders(woo, count)
+        order_ids = add_orders(woo, count)
         woo.create_order()
 
-        assert ids(store.list_orders(within=HOUR)) == ours
+        assert ids(store.list_orders(within=HOUR)) == order_ids
 
     def test_misses_none_while_orders_are_added(self, woo, proxy, proxied):
-        ours = add_orders(woo, 9)
+        order_ids = add_orders(woo, 9)
         once_after_first_page(proxy, lambda: add_orders(woo, 5))
 
-        assert ids(proxied.list_orders(within=HOUR)) == ours
+        assert ids(proxied.list_orders(within=HOUR)) == order_ids
 
     def test_misses_none_while_orders_are_deleted(self, woo, proxy, proxied):
-        ours = add_orders(woo, 9)
-        once_after_first_page(proxy, lambda: [woo.delete(order) for order in ours[-4:]])
+        order_ids = add_orders(woo, 9)
+        once_after_first_page(proxy, lambda: [woo.delete(order) for order in order_ids[-4:]])
 
-        assert ids(proxied.list_orders(within=HOUR)) == ours
+        assert ids(proxied.list_orders(within=HOUR)) == order_ids
 
-    def test_goes_on_after_a_page_with_an_unreadable_order(self, woo, proxy, proxied):
-        ours = add_orders(woo, 9)
+    def test_continues_after_a_page_with_an_unreadable_order(self, woo, proxy, proxied):
+        order_ids = add_orders(woo, 9)
         proxy.after(
-            lambda e: e.respond([o for o in e.json() if str(o["id"]) != ours[-1]]), "orders"
+            lambda e: e.respond([o for o in e.json() if str(o["id"]) != order_ids[-1]]), "orders"
         )
 
-        assert ids(proxied.list_orders(within=HOUR)) == ours[:-1]
+        assert ids(proxied.list_orders(within=HOUR)) == order_ids[:-1]
 
     @pytest.mark.parametrize("damage", ["hide", "reverse", "repeat"])
     def test_fails_rather_than_end_an_incomplete_list(self, woo, proxy, proxied, damage):
@@ -150,26 +150,26 @@ class TestListChanges:
 
         assert ids(changes.orders) == [completed, trashed, refunded]
 
-    def test_resumes_a_long_pass_and_then_catches_what_it_passed(self, woo, store):
+    def test_resumes_a_long_pass_and_finds_newer_orders_in_the_next(self, woo, store):
         woo.configure(clock_offset=-600)
-        ours = add_orders(woo, 12)
+        order_ids = add_orders(woo, 12)
         first = store.list_changes("", within=HOUR)
         newer = add_orders(woo, 1)
         woo.configure(clock_offset=0)
 
-        rest, cursor = all_changes(store, first.cursor)
+        remaining, cursor = all_changes(store, first.cursor)
 
         assert first.has_more
-        assert sorted([*ids(first.orders), *rest]) == ours
+        assert sorted([*ids(first.orders), *remaining]) == order_ids
         assert newer[0] in all_changes(store, cursor)[0]
 
     def test_misses_nothing_after_the_stores_clock_was_set_back(self, woo, store):
         woo.configure(clock_offset=800)
         cursor = store.list_changes("", within=MINUTE).cursor
         woo.configure(clock_offset=0)
-        ours = add_orders(woo)
+        order_ids = add_orders(woo)
 
-        assert ids(store.list_changes(cursor, within=MINUTE).orders) == ours
+        assert ids(store.list_changes(cursor, within=MINUTE).orders) == order_ids
 
 
 @pytest.mark.parametrize(

@@ -134,9 +134,9 @@ class TestPayment:
         order = quoted_order(store)
         created = store.create_order(order)
 
-        first, again = (store.record_payment(order, created) for _ in range(2))
+        first, retry = (store.record_payment(order, created) for _ in range(2))
 
-        assert first == again == replace(created, is_paid=True)
+        assert first == retry == replace(created, is_paid=True)
         [record] = woo.orders()
         assert (record["status"], record["transaction_id"]) == ("processing", "pi_123")
         assert (woo.stock("MUG"), len(woo.emails())) == (8, 1)
@@ -200,13 +200,13 @@ class TestRefund:
         woo.configure(gateways=["sarvex"])
         order = merchant_order()
         stored = write_paid(store, order)
-        ours = Refund(reference="op_1", amount=500, reason="Chipped [twice]")
+        sarvex_refund = Refund(reference="op_1", amount=500, reason="Chipped [twice]")
 
-        store.record_refund(order, stored, ours)
+        store.record_refund(order, stored, sarvex_refund)
         woo.refund(stored.id, "23.00", reason="By hand")
 
         copy = store.read_order(order.order_id, stored.id)
-        assert copy.refunds == (ours, Refund(reference="", amount=2300, reason="By hand"))
+        assert copy.refunds == (sarvex_refund, Refund(reference="", amount=2300, reason="By hand"))
         assert (copy.status, copy.total) == (StoredStatus.REFUNDED, 2800)
         assert (woo.gateway_refunds(), woo.stock("MUG")) == (0, 8)
 
@@ -233,7 +233,7 @@ class TestRead:
 
         assert (copy.status, copy.carrier, copy.tracking_number) == ("shipped", "Bike", "B2")
 
-    def test_follows_an_order_to_the_trash_and_beyond(self, woo, store):
+    def test_reports_a_trashed_order_as_deleted_and_an_erased_order_as_missing(self, woo, store):
         order = merchant_order()
         stored = store.create_order(order)
 

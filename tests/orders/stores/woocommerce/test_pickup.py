@@ -9,7 +9,7 @@ STATES = {"WA": "Washington", "ON": "Ontario", "DE-BE": "Berlin", "TF": "Santa C
 
 
 @pytest.mark.parametrize(
-    ("country", "text", "place"),
+    ("country", "text", "location"),
     [
         ("US", "10200 Pine St, Unit 4, Walla Walla, WA 99362", ("Walla Walla", "WA", "99362")),
         ("CA", "5 King St, Thunder Bay ON P7B 1A1", ("Thunder Bay", "ON", "P7B 1A1")),
@@ -21,10 +21,10 @@ STATES = {"WA": "Washington", "ON": "Ontario", "DE-BE": "Berlin", "TF": "Santa C
         ("US", "", None),
     ],
 )
-def test_parse_address(country, text, place):
+def test_parse_address(country, text, location):
     address = parse_address(text.split(", "), country, STATES)
 
-    assert (address and (address["city"], address["state"], address["postcode"])) == place
+    assert (address and (address["city"], address["state"], address["postcode"])) == location
 
 
 def test_is_taxed_at_the_location(woo, store):
@@ -32,9 +32,9 @@ def test_is_taxed_at_the_location(woo, store):
     woo.add_tax_rate("4", state="NY")
     woo.add_tax_rate("2", city="Albany", priority=2)
     woo.add_shipping("Standard", "5.00")
-    place = {"address_1": "7 Elm St", "city": "Albany", "state": "NY", "postcode": "12207"}
-    place["country"] = "US"
-    option = woo.add_pickup_location("Depot", address=place, details="Ring twice")
+    location = {"address_1": "7 Elm St", "city": "Albany", "state": "NY", "postcode": "12207"}
+    location["country"] = "US"
+    option = woo.add_pickup_location("Depot", address=location, details="Ring twice")
 
     write_paid(store, quoted_order(store, shipping_option=option))
 
@@ -42,4 +42,4 @@ def test_is_taxed_at_the_location(woo, store):
     meta = meta_of(record["shipping_lines"][0])
     assert (record["total"], record["total_tax"]) == ("31.80", "1.80")
     assert (meta["pickup_location"], meta["pickup_details"]) == ("Depot", "Ring twice")
-    assert meta["_pickup_location_address"] == place
+    assert meta["_pickup_location_address"] == location

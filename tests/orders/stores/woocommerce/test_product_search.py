@@ -61,7 +61,7 @@ class TestSearch:
 
 class TestDerivedSkus:
     @pytest.mark.parametrize("limit", [1, 20])
-    def test_lists_what_a_quote_sells_under_the_same_names(self, woo, store, limit):
+    def test_listings_and_quotes_use_the_same_skus(self, woo, store, limit):
         bare = woo.add_product("", "5.00", name="Sticker", virtual=True, tax_status="none")
         tee = woo.add_product("TEE", "", name="Tee", stock=4, options={"Size": ["S", "M"]})
         woo.add_product("RED", "9.00", parent=tee, attributes={"Colour": "Red"}, stock=2)

@@ -66,7 +66,7 @@ class TestBySku:
             sku="TEA", name="Tea & cake \u2013 2", currency="jpy", unit_amount=900, stock=3
         )
 
-    def test_does_not_sell_what_a_visitor_cannot_buy(self, woo, store):
+    def test_does_not_sell_products_that_a_visitor_cannot_buy(self, woo, store):
         woo.add_product("DRAFT", "1.00", status="draft")
         woo.add_product("PRIVATE", "1.00", status="private")
         woo.add_product("UNPRICED", "")
@@ -126,7 +126,7 @@ class TestListing:
         assert len(store.find_products().products) == 4
         assert len(skus(store)) == 7
 
-    def test_returns_what_it_has_when_the_store_stops_responding(self, woo, store):
+    def test_returns_a_partial_page_when_the_store_stops_responding(self, woo, store):
         add_shirt(woo)
         woo.fault("drop_before", route=f"products/{add_shirt(woo, 'TOP')}/variations")
 

@@ -41,7 +41,7 @@ def buy(shop, **fields):
 
 
 def sync(order_id):
-    """Sync until the order is in step, without waiting for backoffs and unconfirmed writes."""
+    """Retry until the order is synced, without waiting for backoffs and unconfirmed writes."""
     rows = StoreOrder.objects.filter(order_id=order_id)
     for _ in range(8):
         sync_due()

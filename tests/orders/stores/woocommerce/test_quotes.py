@@ -165,7 +165,7 @@ class TestShipping:
             ({"address": ADDRESS, "shipping_option": "drone:1"}, "shipping_option_unavailable"),
         ],
     )
-    def test_reports_what_is_missing(self, woo, store, choices, code):
+    def test_reports_an_invalid_address_or_option(self, woo, store, choices, code):
         woo.add_shipping("Standard", "5.00", regions=["US"])
 
         assert codes(store.quote(cart(**choices))) == [("error", code)]
@@ -232,7 +232,7 @@ class TestFailures:
         with pytest.raises(StoreUnavailable, match="fatal"):
             proxied.quote(cart())
 
-    def test_include_a_cart_that_is_someone_elses(self, proxy, proxied):
+    def test_include_another_visitors_cart(self, proxy, proxied):
         proxy.after(lambda e: e.respond(e.json() | {"items": [{"id": 1}]}), "v1/cart")
 
         with pytest.raises(StoreUnavailable, match="new cart"):

@@ -31,24 +31,24 @@ def mugs(reference, count, *, restocked=0):
 
 
 def write(store, order, stored, *refunds):
-    """Write what the copy lacks of these refunds, as a sync does."""
+    """Write the refunds that the store has not recorded, as a sync does."""
     order = replace(order, refunds=refunds, refunded=sum(refund.amount for refund in refunds))
     for refund in unrecorded_refunds(order, store.read_order(order.order_id, stored.id)):
         store.record_refund(order, stored, refund)
     return order
 
 
-def left_over(woo, stored):
+def unrefunded(woo, stored):
     """Return the amounts and taxes of the order's lines that are not exactly refunded."""
-    route, left = f"wc/v3/orders/{stored.id}", Counter()
+    route, remaining = f"wc/v3/orders/{stored.id}", Counter()
     refunds = woo.request("GET", f"{route}/refunds", params={"dp": 6}).json()
     for record in (woo.request("GET", route, params={"dp": 6}).json(), *refunds):
         for line in (line for kind in LINES for line in record[kind]):
             key = int(meta_of(line).get("_refunded_item_id", line["id"]))
-            left[key] += Decimal(line["total"])
+            remaining[key] += Decimal(line["total"])
             for tax in line["taxes"]:
-                left[key, tax["id"]] += Decimal(tax["total"])
-    return {key: amount for key, amount in left.items() if amount}
+                remaining[key, tax["id"]] += Decimal(tax["total"])
+    return {key: amount for key, amount in remaining.items() if amount}
 
 
 @pytest.fixture
@@ -67,7 +67,7 @@ def refund_a_mug_by_hand(woo, stored, amount):
 def test_the_last_refund_takes_the_tax_that_an_earlier_release_left(woo, store, sold):
     write(store, *sold, Refund(reference="a", amount=1650), mugs("b", 2))
 
-    assert (left_over(woo, sold[1]), net_tax(woo), woo.stock("MUG")) == ({}, {"Tax": 0}, 7)
+    assert (unrefunded(woo, sold[1]), net_tax(woo), woo.stock("MUG")) == ({}, {"Tax": 0}, 7)
 
 
 @pytest.mark.parametrize(("count", "stock"), [(1, 8), (3, 10)])
@@ -115,7 +115,7 @@ def test_an_order_that_staff_edited_is_refunded_up_to_its_own_total(woo, store, 
     write(store, *sold, mugs("a", 1, restocked=1), mugs("b", 2))
 
     assert [refund["amount"] for refund in woo.refunds()] == ["16.50", "18.70"]
-    assert (left_over(woo, sold[1]), woo.stock("MUG")) == ({}, 8)
+    assert (unrefunded(woo, sold[1]), woo.stock("MUG")) == ({}, 8)
 
 
 def test_a_line_is_found_after_staff_removed_another(woo, store):
@@ -131,10 +131,10 @@ def test_a_line_is_found_after_staff_removed_another(woo, store):
     assert woo.stock("MUG") == 8
 
 
-def test_only_the_named_units_are_restocked_when_the_money_covers_all(woo, store, sold):
+def test_only_the_named_units_are_restocked_by_a_full_refund(woo, store, sold):
     write(store, *sold, mugs("a", 3, restocked=1))
 
-    assert (left_over(woo, sold[1]), woo.stock("MUG")) == ({}, 8)
+    assert (unrefunded(woo, sold[1]), woo.stock("MUG")) == ({}, 8)
 
 
 def test_a_merchants_tax_comes_out_of_its_fee(woo, store):

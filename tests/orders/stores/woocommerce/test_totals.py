@@ -41,7 +41,7 @@ class TestStorePriced:
     @pytest.mark.parametrize("round_at_subtotal", [False, True])
     @pytest.mark.parametrize("rates", [["20"], ["5", "9.975"]])
     def test_random_carts(self, woo, store, prices_include_tax, round_at_subtotal, rates):
-        dice = random.Random(f"{prices_include_tax}{round_at_subtotal}{rates}")
+        rng = random.Random(f"{prices_include_tax}{round_at_subtotal}{rates}")
         woo.configure(prices_include_tax=prices_include_tax, round_at_subtotal=round_at_subtotal)
         for priority, rate in enumerate(rates, 1):
             woo.add_tax_rate(rate, priority=priority)
@@ -51,14 +51,14 @@ class TestStorePriced:
         woo.add_coupon("fixed", "3.33", discount_type="fixed_cart")
         for sku in "ABCDE":
             tax_class = "reduced-rate" if sku == "E" else ""
-            woo.add_product(sku, str(Decimal(dice.randint(199, 4999)) / 100), tax_class=tax_class)
+            woo.add_product(sku, str(Decimal(rng.randint(199, 4999)) / 100), tax_class=tax_class)
 
         for _ in range(6):
             order = quoted_order(
                 store,
-                {sku: dice.randint(1, 5) for sku in dice.sample("ABCDE", dice.randint(1, 4))},
-                shipping_option=dice.choice(options),
-                discount_codes=tuple(dice.sample(["percent", "fixed"], dice.randint(0, 2))),
+                {sku: rng.randint(1, 5) for sku in rng.sample("ABCDE", rng.randint(1, 4))},
+                shipping_option=rng.choice(options),
+                discount_codes=tuple(rng.sample(["percent", "fixed"], rng.randint(0, 2))),
             )
             stored = write_paid(store, order)
 
@@ -251,7 +251,7 @@ class TestStorePriced:
         assert write_paid(store, order).total == order.total == 2000
         assert fees(woo.orders()[0]) == [("Tax", "3.19")]
 
-    def test_lines_that_staff_added_are_left_as_a_difference(self, woo, store, inclusive):
+    def test_lines_that_staff_added_are_left_as_a_discrepancy(self, woo, store, inclusive):
         order = quoted_order(store)
         created = store.create_order(order)
         edited = woo.edit_order(created.id, fee_lines=[{"name": "Rush", "total": "5.00"}])
@@ -300,7 +300,7 @@ class TestMerchantPriced:
 
         assert write_paid(store, order).total == 290_000
 
-    def test_too_few_decimals_are_left_as_a_difference(self, woo, store):
+    def test_too_few_decimals_are_left_as_a_discrepancy(self, woo, store):
         order = merchant_order({"quantity": 1, "unit_amount": 1234}, currency="kwd")
 
         stored = write_paid(store, order)

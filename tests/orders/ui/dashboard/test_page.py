@@ -1,4 +1,4 @@
-"""The dashboard's figures, and the orders behind its bars."""
+"""The dashboard's figures, and the orders that its bars link to."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def totals(page):
 
 
 def bars(page, metric):
-    [chart] = [rest for key, _, rest in CARD.findall(page) if key == metric]
+    [chart] = [body for key, _, body in CARD.findall(page) if key == metric]
     return {label: unescape(url) for url, label in BAR.findall(chart)}
 
 
@@ -72,12 +72,12 @@ class TestDashboard:
             "declines": "20.0%",
             "retries": "3",
         }
-        behind = {
+        linked_buyers = {
             metric: set().union(*(buyers(manager.see(url)) for url in bars(page, metric).values()))
             for metric in ("gross", "net", "refunds", "declines", "retries")
         }
         paid = {"ann", "bob", "cy"}
-        assert behind == {
+        assert linked_buyers == {
             "gross": paid,
             "net": paid,
             "refunds": {"ann"},

@@ -10,9 +10,9 @@ from tests.vat_shop import buy_items
 @in_both_uis
 def test_shows_the_amount_first_and_refunds_once(acme, ui_user):
     order_id = buy_items(acme)
-    chosen = {"unshipped_0": "3", "shipping": "4.95", "restock": "on", "reason": "Broken"}
-    form = ui_user.person.opens(
-        ui_user.path(order_id, "refund-items"), says="Calculate refund", **chosen
+    fields = {"unshipped_0": "3", "shipping": "4.95", "restock": "on", "reason": "Broken"}
+    form = ui_user.session.opens(
+        ui_user.path(order_id, "refund-items"), says="Calculate refund", **fields
     )
 
     assert "3 × The mug and shipping comes to 34.92 USD" in form.send().text
@@ -93,10 +93,10 @@ def test_a_unit_that_shipped_before_the_approval_is_not_refunded_as_unshipped(ac
 def test_points_out_the_shipping_of_an_order_that_will_never_ship(acme):
     path, manager = f"/orders/{buy_items(acme, MUG=2)}/refund-items", member_of(acme, "manager")
 
-    some, all_units = (manager.do(path, says="Calculate refund", unshipped_0=n) for n in "12")
+    one_unit, all_units = (manager.do(path, says="Calculate refund", unshipped_0=n) for n in "12")
 
     assert "4.95 USD of shipping is not refunded" in all_units
-    assert "is not refunded" not in some
+    assert "is not refunded" not in one_unit
 
 
 def test_a_download_has_a_plain_quantity(acme):
@@ -118,10 +118,10 @@ def test_only_a_refund_by_amount_says_that_it_does_not_restock(acme):
 def test_the_two_refund_forms_link_to_each_other_until_one_is_sent(acme, ui_user):
     order_id = acme.bought()
     by_amount, by_item = (ui_user.path(order_id, action) for action in ("refund", "refund-items"))
-    assert f'href="{by_item}"' in ui_user.person.see(by_amount)
-    assert f'href="{by_amount}"' in ui_user.person.see(by_item)
+    assert f'href="{by_item}"' in ui_user.session.see(by_amount)
+    assert f'href="{by_amount}"' in ui_user.session.see(by_item)
 
-    form = ui_user.person.opens(by_amount, amount="5", reason="Late")
+    form = ui_user.session.opens(by_amount, amount="5", reason="Late")
     form.send()
 
-    assert by_item not in ui_user.person.see(f"{by_amount}?intent={form.fields['intent']}")
+    assert by_item not in ui_user.session.see(f"{by_amount}?intent={form.fields['intent']}")

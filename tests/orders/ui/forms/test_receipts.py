@@ -19,9 +19,9 @@ from tests.shop import Shop
 BUYER = "b@example.com"
 
 
-def pages(person: Person, order_id: str) -> tuple[str, str]:
+def pages(user: Person, order_id: str) -> tuple[str, str]:
     """Return the paths of an order's page and its receipt form."""
-    if person.actor.startswith("staff:"):
+    if user.actor.startswith("staff:"):
         return f"/admin/orders/order/{order_id}/", f"/admin/purchases/{order_id}/receipt/"
     return f"/orders/{order_id}", f"/orders/{order_id}/receipt"
 
@@ -29,23 +29,23 @@ def pages(person: Person, order_id: str) -> tuple[str, str]:
 @pytest.mark.parametrize("site", SITES, ids=lambda site: site.name)
 class TestAReceipt:
     def test_is_sent_to_the_buyer_once(self, acme: Shop, mails: MailServer, site: Site) -> None:
-        person, order_id = site.actor_at(acme), acme.bought(buyer={"email": BUYER})
-        order, receipt = pages(person, order_id)
-        assert "Send receipt" in person.see(order)
+        user, order_id = site.actor_at(acme), acme.bought(buyer={"email": BUYER})
+        order, receipt = pages(user, order_id)
+        assert "Send receipt" in user.see(order)
 
-        form = person.opens(receipt, recipient=BUYER)
+        form = user.opens(receipt, recipient=BUYER)
         form.send(), form.send()
         deliver()
 
         assert [mail["To"] for mail in mails.received] == [BUYER]
-        assert f"Receipt sent to {BUYER}" in person.see(order)
+        assert f"Receipt sent to {BUYER}" in user.see(order)
 
     def test_is_unavailable_without_a_mail_server(self, acme: Shop, site: Site) -> None:
-        person, order_id = site.actor_at(acme), acme.bought(buyer={"email": BUYER})
-        order, receipt = pages(person, order_id)
+        user, order_id = site.actor_at(acme), acme.bought(buyer={"email": BUYER})
+        order, receipt = pages(user, order_id)
 
-        assert not re.search("send (a )?receipt", person.see(order), re.IGNORECASE)
-        assert "Email is not configured." in person.see(receipt)
+        assert not re.search("send (a )?receipt", user.see(order), re.IGNORECASE)
+        assert "Email is not configured." in user.see(receipt)
         assert not Mail.objects.filter(merchant=acme.id).exists()
 
     def test_cannot_be_sent_by_a_read_only_user(
@@ -60,12 +60,12 @@ class TestAReceipt:
 
 @pytest.mark.parametrize("site", SITES, ids=lambda site: site.name)
 def test_users_set_their_own_email(acme: Shop, site: Site) -> None:
-    person = site.actor_at(acme)
+    user = site.actor_at(acme)
     path = "/admin/account/email/" if site.is_staff else "/orders/settings/email"
 
-    assert "Enter a valid email address." in person.send(path, {"email": "ann"}).text
-    email = f"{person.username}@example.com"
-    page = person.do(path, email=email, password=person.password)
+    assert "Enter a valid email address." in user.send(path, {"email": "ann"}).text
+    email = f"{user.username}@example.com"
+    page = user.do(path, email=email, password=user.password)
 
     assert f"Your email is now {email}." in page
-    assert User.objects.get(username=person.username).email == email
+    assert User.objects.get(username=user.username).email == email

@@ -20,15 +20,15 @@ class TestEditShipping:
     def test_corrects_once_and_keeps_the_history(self, acme: Shop, is_staff: bool) -> None:
         order_id = acme.bought(shipping_address=ADDRESS)
         acme.order_action(order_id, "ship", {"carrier": "DHL", "tracking_number": "JD111"})
-        person = staff_of("support") if is_staff else member_of(acme, "manager")
+        user = staff_of("support") if is_staff else member_of(acme, "manager")
         path = (
             f"/admin/purchases/{order_id}/shipping/" if is_staff else f"/orders/{order_id}/shipping"
         )
-        form = person.form(path, tracking_number="JD222", line1="9 Quayside", country="ie")
+        form = user.form(path, tracking_number="JD222", line1="9 Quayside", country="ie")
 
         for _ in range(2):
-            assert "Shipping details saved." in person.send(path, form).text
-        person.do(path, carrier="")
+            assert "Shipping details saved." in user.send(path, form).text
+        user.do(path, carrier="")
 
         order = Order.objects.get(id=order_id)
         assert order.shipping_address == {"line1": "9 Quayside", "city": "Leeds", "country": "IE"}
@@ -102,7 +102,7 @@ class TestShip:
 
         assert acme.order(order_id)["shipping"]["tracking_number"] == "794613000000"
 
-    def test_asks_before_it_ships_a_likely_duplicate(self, acme: Shop) -> None:
+    def test_needs_confirmation_for_a_likely_duplicate(self, acme: Shop) -> None:
         _, order_id = (acme.bought(buyer={"email": "ada@example.com"}) for _ in range(2))
         manager, path = member_of(acme, "manager"), f"/orders/{order_id}/ship"
 

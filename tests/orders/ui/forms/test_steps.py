@@ -24,7 +24,7 @@ class TestARefund:
         self, acme: Shop, stripe: SandboxControl, ui_user: UiUser, web: str
     ) -> None:
         path = ui_user.path(acme.bought(), "refund")
-        form = ui_user.person.at(web).opens(path, amount="10.00", reason="Late")
+        form = ui_user.session.at(web).opens(path, amount="10.00", reason="Late")
         stripe.fault("delay", account=acme.account, path=REFUNDS, ms=300, times=None)
 
         pages = at_once(*[form.send] * 10)
@@ -36,7 +36,7 @@ class TestARefund:
         self, acme: Shop, stripe: SandboxControl, ui_user: UiUser
     ) -> None:
         order_id = acme.bought()
-        form = ui_user.person.opens(ui_user.path(order_id, "refund"), amount="5.00", reason="Late")
+        form = ui_user.session.opens(ui_user.path(order_id, "refund"), amount="5.00", reason="Late")
         acme.order_action(order_id, "refund", {"amount": 100})
 
         page = form.send()
@@ -51,9 +51,9 @@ class TestARefund:
         self, acme: Shop, stripe: SandboxControl, ui_user: UiUser
     ) -> None:
         path = ui_user.path(acme.bought(), "refund")
-        form = ui_user.person.opens(path, amount="5.00", reason="Late")
+        form = ui_user.session.opens(path, amount="5.00", reason="Late")
         form.send()
-        other = sign_in_to("pages" if path.startswith("/orders") else "admin", acme).person
+        other = sign_in_to("pages" if path.startswith("/orders") else "admin", acme).session
 
         page = other.send(path, form.fields)
 
@@ -65,7 +65,7 @@ class TestARefund:
     ) -> None:
         """Without JavaScript, the button's label does not follow the amount field."""
         path = ui_user.path(acme.bought(), "refund")
-        form = ui_user.person.opens(path, amount="10.00", reason="Late", says="Refund 35.00 USD")
+        form = ui_user.session.opens(path, amount="10.00", reason="Late", says="Refund 35.00 USD")
 
         page = form.send()
 
@@ -77,14 +77,14 @@ class TestARefund:
         assert REPLAY_NOTICE in form.send().text
 
     @pytest.mark.parametrize(
-        ("typed", "formatted"), [("12.345", "12,345.00"), ("2,500", "2,500.00")]
+        ("entered", "formatted"), [("12.345", "12,345.00"), ("2,500", "2,500.00")]
     )
     def test_ambiguous_amount_needs_confirmation(
-        self, acme: Shop, stripe: SandboxControl, ui_user: UiUser, typed: str, formatted: str
+        self, acme: Shop, stripe: SandboxControl, ui_user: UiUser, entered: str, formatted: str
     ) -> None:
         path = ui_user.path(acme.bought(), "refund")
 
-        page = ui_user.person.do(path, amount=typed, reason="Late", says=f"Refund {typed} USD")
+        page = ui_user.session.do(path, amount=entered, reason="Late", says=f"Refund {entered} USD")
 
         assert f">Refund {formatted} USD</button>" in page
         assert stripe.summary(acme.account).refunds == 0
@@ -94,7 +94,7 @@ class TestARefund:
     ) -> None:
         path = ui_user.path(acme.bought(), "refund")
 
-        page = ui_user.person.do(path, amount="10,50", reason="Late", says="Refund 10,50 USD")
+        page = ui_user.session.do(path, amount="10,50", reason="Late", says="Refund 10,50 USD")
 
         assert "10.50 USD refunded." in page
 
@@ -103,7 +103,7 @@ class TestARefund:
     ) -> None:
         path = ui_user.path(acme.bought("pm_card_pendingRefund"), "refund")
 
-        page = ui_user.person.do(path, reason="Late")
+        page = ui_user.session.do(path, reason="Late")
 
         assert "The refund of 35.00 USD is on its way; banks take 5 to 10 days." in page
         assert "gave no answer" not in page
@@ -114,15 +114,15 @@ class TestARefund:
     ) -> None:
         path = ui_user.path(acme.bought(), "refund")
         stripe.fault(fault, account=acme.account, method="POST", path=REFUNDS)
-        form = ui_user.person.opens(path, reason="Late")
+        form = ui_user.session.opens(path, reason="Late")
 
         page = form.send().text
 
         assert "35.00 USD may have been refunded; it is being checked." in page
-        reopened = ui_user.person.see(f"{path}?intent={form.fields['intent']}")
+        reopened = ui_user.session.see(f"{path}?intent={form.fields['intent']}")
         assert "its outcome is being checked" in reopened
         assert "<button" not in reopened.partition("<main")[2].partition("</main>")[0]
-        assert "Nothing is left to refund" in ui_user.person.see(path)
+        assert "Nothing is left to refund" in ui_user.session.see(path)
 
     def test_reports_a_provider_decline(
         self, acme: Shop, stripe: SandboxControl, ui_user: UiUser
@@ -133,7 +133,7 @@ class TestARefund:
             type="invalid_request_error", code="charge_disputed", message="Charge is disputed.",
         )  # fmt: skip
 
-        page = ui_user.person.do(ui_user.path(order_id, "refund"), reason="Late")
+        page = ui_user.session.do(ui_user.path(order_id, "refund"), reason="Late")
 
         assert "The payment provider declined it:" in page
         assert acme.order(order_id)["amount_refund_pending"] == 0
@@ -143,12 +143,12 @@ class TestARefund:
         self, acme: Shop, stripe: SandboxControl, ui_user: UiUser
     ) -> None:
         order_id = acme.bought()
-        form = ui_user.person.opens(ui_user.path(order_id, "refund"), reason="Sleeve torn")
+        form = ui_user.session.opens(ui_user.path(order_id, "refund"), reason="Sleeve torn")
 
         form.send()
 
         refund = Operation.objects.get(order_id=order_id, type="refund")
-        assert refund.actor == ui_user.person.actor
+        assert refund.actor == ui_user.session.actor
         assert refund.idempotency_key.endswith(f":{form.fields['intent']}")
         assert refund.handler_request["reason"] == "Sleeve torn"
         record = IdempotencyRecord.objects.get(id=refund.record_id)
@@ -161,7 +161,7 @@ class TestConfirming:
             shop = open_shop("careful", confirm="manual")
             ui_user, order_id = sign_in_to(ui_name, shop), shop.bought()
             assert shop.order_action(order_id, "confirm", {"stock_available": False}).status == 409
-            form = ui_user.person.opens(ui_user.path(order_id, "confirm"))
+            form = ui_user.session.opens(ui_user.path(order_id, "confirm"))
 
             assert "Confirm the order only when its items are in stock." in form.send().text
             form.fields["in_stock"] = "on"
@@ -174,13 +174,13 @@ class TestShipping:
         self, acme: Shop, stripe: SandboxControl, ui_user: UiUser
     ) -> None:
         order_id = acme.bought()
-        stale_form = ui_user.person.opens(ui_user.path(order_id, "ship"), carrier="DHL")
+        stale_form = ui_user.session.opens(ui_user.path(order_id, "ship"), carrier="DHL")
         stripe.dispute(acme.order(order_id)["payment"]["reference"], account=acme.account)
         acme.post_events(stripe, "charge.dispute.created")
 
         assert "Do not ship: the buyer&#x27;s bank disputes" in stale_form.send().text
         assert acme.order(order_id)["status"] == "confirmed"
-        form = ui_user.person.opens(ui_user.path(order_id, "ship"), despite_dispute="on")
+        form = ui_user.session.opens(ui_user.path(order_id, "ship"), despite_dispute="on")
         assert "The order is shipped." in form.send().text
         assert REPLAY_NOTICE in form.send().text
 
@@ -190,18 +190,18 @@ class TestShipping:
         with lagging(acme, payment):
             acme.provider().dispute(payment)
 
-        page = ui_user.person.opens(path).send().text
+        page = ui_user.session.opens(path).send().text
         assert "has reported a dispute" in page
         assert "Ship despite the dispute" in page
         assert (
-            "The order is shipped." in ui_user.person.opens(path, despite_dispute="on").send().text
+            "The order is shipped." in ui_user.session.opens(path, despite_dispute="on").send().text
         )
 
     def test_second_form_gets_a_conflict(
         self, acme: Shop, stripe: SandboxControl, ui_user: UiUser
     ) -> None:
         path = ui_user.path(acme.bought(), "ship")
-        forms = [ui_user.person.opens(path, carrier=carrier) for carrier in ("PostNord", "DHL")]
+        forms = [ui_user.session.opens(path, carrier=carrier) for carrier in ("PostNord", "DHL")]
 
         first, second = (form.send() for form in forms)
 
@@ -253,6 +253,6 @@ class TestAvailableActions:
             (acme.bought(capture="manual"), authorised),
             (acme.bought(), paid),
         ):
-            page = ui_user.person.see(ui_user.order(order_id))
+            page = ui_user.session.see(ui_user.order(order_id))
             actions = page.partition('<div class="actions no-print">')[2].partition("</div>")[0]
             assert ACTION_LABEL.findall(actions) == expected

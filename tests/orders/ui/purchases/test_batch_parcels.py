@@ -28,9 +28,9 @@ def manager(acme):
     return member_of(acme, "manager")
 
 
-def upload(person, text, **form):
-    address, preview = preview_batch(person, text)
-    person.send(address, form)
+def upload(user, text, **form):
+    url, preview = preview_batch(user, text)
+    user.send(url, form)
     return preview
 
 
@@ -69,7 +69,7 @@ def test_a_file_ships_its_parcels_once(order_id, manager, text, expected):
     assert parcels(order_id) == expected
 
 
-def test_doubtful_rows_ship_nothing(order_id, manager):
+def test_invalid_rows_ship_nothing(order_id, manager):
     for rows, message in [
         (f"{A},CUP,1", "no item with the SKU CUP"),
         (f"{A},MUG,2\n1001,{B},MUG,2", "1 of MUG can be shipped, not 2"),

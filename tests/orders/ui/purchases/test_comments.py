@@ -13,8 +13,8 @@ from tests.people import Person, member_of, staff_of
 from tests.shop import Shop
 
 
-def comments_path(person: Person, checkout_id: str) -> str:
-    if person.actor.startswith("staff:"):
+def comments_path(user: Person, checkout_id: str) -> str:
+    if user.actor.startswith("staff:"):
         return f"/admin/purchases/{checkout_id}/comments/"
     return f"/orders/{checkout_id}/comments"
 
@@ -22,27 +22,27 @@ def comments_path(person: Person, checkout_id: str) -> str:
 @pytest.mark.parametrize("site", SITES, ids=lambda site: site.name)
 class TestAComment:
     def test_is_shown_with_its_author(self, acme: Shop, site: Site) -> None:
-        person, checkout_id = site.actor_at(acme), acme.checkout()
+        user, checkout_id = site.actor_at(acme), acme.checkout()
 
-        page = person.do(comments_path(person, checkout_id), text="Calls <again>\non Monday")
+        page = user.do(comments_path(user, checkout_id), text="Calls <again>\non Monday")
 
         assert "Calls &lt;again&gt;<br>on Monday" in page
-        assert f"{person.username} · " in page
+        assert f"{user.username} · " in page
 
     def test_is_saved_once_when_the_form_is_resubmitted(self, acme: Shop, site: Site) -> None:
-        person, checkout_id = site.actor_at(acme), acme.checkout()
-        form = person.opens(comments_path(person, checkout_id), text="Calls again")
+        user, checkout_id = site.actor_at(acme), acme.checkout()
+        form = user.opens(comments_path(user, checkout_id), text="Calls again")
 
         form.send()
-        page = person.send(form.path, {**form.fields, "text": "Calls again"}).text
+        page = user.send(form.path, {**form.fields, "text": "Calls again"}).text
 
         assert page.count("Calls again") == 1
 
     def test_follow_up_is_due_from_its_date_until_done(self, acme: Shop, site: Site) -> None:
-        person, checkout_id, now = site.actor_at(acme), acme.checkout(), timezone.now()
+        user, checkout_id, now = site.actor_at(acme), acme.checkout(), timezone.now()
         tomorrow = now.date() + timedelta(days=1)
-        page = person.do(
-            comments_path(person, checkout_id), text="Ask the bank", follow_up=f"{tomorrow}"
+        page = user.do(
+            comments_path(user, checkout_id), text="Ask the bank", follow_up=f"{tomorrow}"
         )
         due = [
             [
@@ -54,25 +54,25 @@ class TestAComment:
         assert due == [[], [checkout_id]]
 
         [done] = [part.split('"')[0] for part in page.split('action="') if "/done" in part[:150]]
-        page = person.send(done, {}).text
+        page = user.send(done, {}).text
 
-        assert f"done by {person.username}" in page
+        assert f"done by {user.username}" in page
         assert not due_follow_ups([acme.id], now + timedelta(days=1), is_by_staff=site.is_staff)
 
     def test_rejects_a_past_follow_up_date(self, acme: Shop, site: Site) -> None:
-        person, checkout_id = site.actor_at(acme), acme.checkout()
-        path = comments_path(person, checkout_id)
+        user, checkout_id = site.actor_at(acme), acme.checkout()
+        path = comments_path(user, checkout_id)
 
-        form = person.form(path, text="Ask the bank", follow_up="2020-01-01")
-        response = person.send(path, form)
+        form = user.form(path, text="Ask the bank", follow_up="2020-01-01")
+        response = user.send(path, form)
 
         assert response.status_code == 422
         assert "Choose today or a later date." in response.text
         assert "Ask the bank</textarea>" in response.text
 
     def test_is_hidden_in_the_other_ui(self, acme: Shop, site: Site) -> None:
-        person, checkout_id = site.actor_at(acme), acme.checkout()
-        person.do(comments_path(person, checkout_id), text="He is a difficult one")
+        user, checkout_id = site.actor_at(acme), acme.checkout()
+        user.do(comments_path(user, checkout_id), text="He is a difficult one")
 
         other_user = site.other.actor_at(acme)
 
@@ -95,17 +95,17 @@ class TestAComment:
 
 
 def test_merchants_comment_on_their_own_purchases_only(acme: Shop, rival: Shop) -> None:
-    person = member_of(rival, "manager")
+    user = member_of(rival, "manager")
 
-    person.see(comments_path(person, acme.checkout()), status=404)
+    user.see(comments_path(user, acme.checkout()), status=404)
 
 
 def test_the_audit_log_has_the_author_but_not_the_text(acme: Shop) -> None:
     """Merchants can read the audit log, and must not see staff comments."""
-    person, checkout_id = staff_of("support"), acme.checkout()
+    user, checkout_id = staff_of("support"), acme.checkout()
 
-    person.do(comments_path(person, checkout_id), text="He is a difficult one")
+    user.do(comments_path(user, checkout_id), text="He is a difficult one")
 
     [entry] = [entry for entry in acme.mutations() if entry["mutation_type"] == "comment"]
-    assert entry["actor"] == person.actor
+    assert entry["actor"] == user.actor
     assert "difficult" not in str(entry)

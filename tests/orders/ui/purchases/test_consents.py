@@ -1,4 +1,4 @@
-"""Merchants and support see who consented to what, and disputes have it as evidence."""
+"""Merchants and support can see a buyer's consents, and dispute evidence includes them."""
 
 import re
 from io import BytesIO
@@ -32,7 +32,7 @@ def assistant(acme):
     return Assistant.of(stocked(acme), name=NAME)
 
 
-def facts(page):
+def details(page):
     pairs = re.findall(r"<dt>(.*?)</dt><dd>(.*?)</dd>", page)
     return {name: re.sub("<.*?>", "", value) for name, value in reversed(pairs)}
 
@@ -54,7 +54,7 @@ def test_a_purchase_shows_the_consent_in_force_for_it(acme, assistant, tmp_path)
     archive = download_evidence(acme, order_id)
 
     for page in pages:
-        shown = facts(page)
+        shown = details(page)
         assert escape(consent.wording) in page
         assert f"Assistant {LABEL}" in page
         assert (shown["Buyer"], shown["Assistant"]) == (f"{EMAIL} (verified)", LABEL)
@@ -72,7 +72,7 @@ def test_a_purchase_shows_the_consent_in_force_for_it(acme, assistant, tmp_path)
     assert "no record of an email to the buyer" in str(evidence_in(archive)["missing"])
     printed = ZipFile(BytesIO(archive)).read("evidence.html").decode()
     assert escape(consent.wording) in printed
-    assert facts(printed)["Limit at this payment"] == "80.00 USD a month"
+    assert details(printed)["Limit at this payment"] == "80.00 USD a month"
     (tmp_path / "evidence.zip").write_bytes(archive)
     assert run_verify(tmp_path / "evidence.zip")
     assert evidence_in(download_evidence(acme, acme.bought()))["consent"] is None
@@ -94,7 +94,7 @@ def test_evidence_says_whether_the_buyer_was_emailed_until_the_erasure(acme, ass
         ("budget_granted", EMAIL, "sent"),
         ("budget_purchase", EMAIL, "sent"),
     }
-    assert (evidence["missing"], facts(page)["Email about this purchase"]) == ([], "Sent")
+    assert (evidence["missing"], details(page)["Email about this purchase"]) == ([], "Sent")
     assert EMAIL not in str(erased)
     assert erased["missing"] == [
         "The consent's email address, IP address and user agent were erased."
@@ -110,7 +110,7 @@ def test_a_budget_shows_its_consents_and_offers_only_restrictions(acme, assistan
 
     page = manager.see(path)
 
-    assert facts(page)["Owner"] == EMAIL
+    assert details(page)["Owner"] == EMAIL
     assert page.index(escape(second.wording)) < page.index(escape(first.wording))
     assert set(re.findall(rf'class="button" href="{path}/(\w+)"', page)) == {
         "change",
@@ -129,13 +129,13 @@ def test_support_disconnects_an_assistant_from_the_customers_page(acme, rival, a
     consent, support = assistant.grant(), staff_of("support")
     customer = support.see(f"/admin/purchases/{consent.checkout_id}/customer/")
     path = re.search(r'href="(\S*disconnect/)"', customer)[1]
-    own = path.replace("/admin/", "/orders/").rstrip("/")
+    merchant_path = path.replace("/admin/", "/orders/").rstrip("/")
     viewer = member_of(acme, "viewer")
     assert LABEL in customer
     assert consent.mandate_id in customer
     assert "/disconnect" not in viewer.see(f"/orders/{consent.checkout_id}/customer")
-    for person, status in ((viewer, 403), (member_of(rival, "manager"), 404)):
-        assert person.send(own, {"intent": "0" * 32}).status_code == status
+    for user, status in ((viewer, 403), (member_of(rival, "manager"), 404)):
+        assert user.send(merchant_path, {"intent": "0" * 32}).status_code == status
 
     page = support.do(path)
 
@@ -161,9 +161,9 @@ def test_nothing_shows_the_ids_that_could_charge_the_saved_method(handler):
     shop.deliver_events()
 
     lists = ("orders", "operations", "mutations", "mandates", "events")
-    replies = [shop.get(f"{{m}}/{name}") for name in lists]
-    assert {reply.status for reply in replies} == {200}
-    texts = [reply.content.decode() for reply in replies]
+    responses = [shop.get(f"{{m}}/{name}") for name in lists]
+    assert {response.status for response in responses} == {200}
+    texts = [response.content.decode() for response in responses]
     texts.append(staff.see(f"/admin/spending/mandates/{consent.mandate_id}/"))
     texts.append(staff.see(f"/admin/orders/providerevent/?merchant={shop.id}"))
     for event in ProviderEvent.objects.filter(merchant=shop.id):

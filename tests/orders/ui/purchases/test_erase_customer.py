@@ -32,40 +32,40 @@ def buyer_of(order_id):
 def test_previews_then_erases_once_with_the_password(acme, ui_user):
     add_email(member_of(acme, "manager"))
     consent = Assistant.of(stocked(acme)).grant()
-    order_id, person = Order.objects.get(checkout=consent.checkout_id).id, ui_user.person
-    path = re.search(r'href="(\S*erase\S*)"', person.see(ui_user.path(order_id, "customer")))[1]
+    order_id, user = Order.objects.get(checkout=consent.checkout_id).id, ui_user.session
+    path = re.search(r'href="(\S*erase\S*)"', user.see(ui_user.path(order_id, "customer")))[1]
     notices = Mail.objects.filter(merchant=acme.id, kind="security", subject__contains="erased")
 
-    preview = person.see(path)
+    preview = user.see(path)
     assert "<dt>Budgets revoked</dt><dd>1</dd>" in preview
     assert f"Order {order_id} has not been shipped." in preview
-    assert "Nothing was erased." in person.do(path)
-    form = person.form(path, waived=waiver(preview))
-    assert "Incorrect password" in person.send(path, form | {PASSWORD_FIELD: "wrong"}).text
+    assert "Nothing was erased." in user.do(path)
+    form = user.form(path, waived=waiver(preview))
+    assert "Incorrect password" in user.send(path, form | {PASSWORD_FIELD: "wrong"}).text
     assert (buyer_of(order_id)["email"], notices.count()) == (EMAIL, 0)
 
-    result, again = person.send(path, form).text, person.send(path, form).text
+    result, replay = user.send(path, form).text, user.send(path, form).text
 
     assert "personal data is erased. Stripe still has a saved payment method" in result
-    assert "personal data is erased. This form was already submitted." in again
+    assert "personal data is erased. This form was already submitted." in replay
     assert EMAIL not in path + result + notices.get().text
     entry = MutationAttempt.objects.get(order_id=order_id, mutation_type="erase_buyer")
-    assert (entry.actor, buyer_of(order_id)) == (person.actor, {})
-    assert "has no email address" in person.see(path)
+    assert (entry.actor, buyer_of(order_id)) == (user.actor, {})
+    assert "has no email address" in user.see(path)
 
 
 def test_is_only_for_the_merchants_managers_and_finance(acme, rival):
     order_id = acme.bought(buyer=BUYER)
-    customer, office = f"/orders/{order_id}/customer", f"/admin/purchases/{order_id}/customer/"
+    customer, admin_path = f"/orders/{order_id}/customer", f"/admin/purchases/{order_id}/customer/"
 
-    for person, page, status in (
+    for user, page, status in (
         (member_of(acme, "shipper"), customer, 403),
-        (staff_of("support"), office, 403),
+        (staff_of("support"), admin_path, 403),
         (member_of(rival, "manager"), customer, 404),
     ):
         path = page.replace("customer", "erase-customer")
-        assert "Erase personal data" not in person.client.get(page).text
-        assert person.confirm(path, {"intent": "0" * 32, **BUYER}).status_code == status
+        assert "Erase personal data" not in user.client.get(page).text
+        assert user.confirm(path, {"intent": "0" * 32, **BUYER}).status_code == status
     assert buyer_of(order_id) == BUYER
 
 
@@ -89,7 +89,7 @@ def test_does_not_erase_a_buyer_who_took_over_the_cart(acme):
     assert CheckoutSession.objects.get(id=cart_id).buyer == other
 
 
-def test_shows_what_blocks_it(acme):
+def test_shows_the_blocking_payment(acme):
     checkout_id = acme.checkout(buyer=BUYER)
     CheckoutSession.objects.filter(id=checkout_id).update(status="completing")
 
@@ -100,7 +100,7 @@ def test_shows_what_blocks_it(acme):
     assert PASSWORD_FIELD not in page
 
 
-def test_gives_up_before_the_requests_deadline(acme, monkeypatch):
+def test_times_out_before_the_requests_deadline(acme, monkeypatch):
     manager, order_id = member_of(acme, "manager"), acme.bought(buyer=BUYER)
     form = manager.opens(f"/orders/{order_id}/erase-customer")
     monkeypatch.setattr(erase_step, "TIMEOUT", timedelta(milliseconds=50))

@@ -40,17 +40,17 @@ class TestAFraudWarning:
     def test_is_on_the_capture_form_until_the_review_closes(self, acme, stripe, ui_user):
         order_id = acme.bought(capture="manual")
         review = warn(acme, stripe, order_id)
-        assert "Fraud warning" in ui_user.person.see(ui_user.path(order_id, "capture"))
+        assert "Fraud warning" in ui_user.session.see(ui_user.path(order_id, "capture"))
 
         stripe.close_review(review["id"])
         acme.post_events(stripe)
 
-        assert "Fraud warning cleared" in ui_user.person.see(ui_user.order(order_id))
-        assert "Fraud warning" not in ui_user.person.see(ui_user.path(order_id, "capture"))
+        assert "Fraud warning cleared" in ui_user.session.see(ui_user.order(order_id))
+        assert "Fraud warning" not in ui_user.session.see(ui_user.path(order_id, "capture"))
 
     def test_must_be_acknowledged_even_on_a_ship_form_opened_earlier(self, acme, stripe, ui_user):
         order_id = acme.bought()
-        form = ui_user.person.opens(ui_user.path(order_id, "ship"))
+        form = ui_user.session.opens(ui_user.path(order_id, "ship"))
         warn(acme, stripe, order_id)
 
         assert form.send().status_code == 422

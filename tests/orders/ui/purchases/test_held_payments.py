@@ -29,9 +29,9 @@ def hold(shop, fault="drop_before", **options):
     return checkout, f"/orders/payments/{operation['id']}/resolve"
 
 
-def post(person, path):
+def post(user, path):
     form = {"intent": "a" * 32, "accept_late_completion": "on", **FAILED}
-    return person.send(path, form)
+    return user.send(path, form)
 
 
 @pytest.fixture

@@ -1,4 +1,4 @@
-"""A purchase's history has one line for each action, and hides no problem."""
+"""A purchase's history has one entry for each action, and hides no problem."""
 
 import re
 
@@ -17,13 +17,13 @@ UNKNOWN = "Payment of 35.00 USD: outcome unknown"
 
 
 def history(shop, purchase_id):
-    """Return each line's title and notes, oldest first, after the checkout's creation."""
+    """Return each entry's title and notes, oldest first, after the checkout's creation."""
     page = member_of(shop, "viewer").see(f"/orders/{purchase_id}")
     items = page.partition('<ol class="history">')[2].partition("</ol>")[0].split("<li>")[1:-1]
     return [re.findall(r'<p class="(?:strong|small)">([^<]*)', item) for item in reversed(items)]
 
 
-def test_each_payment_attempt_shipment_and_refund_has_one_line(acme):
+def test_each_payment_attempt_shipment_and_refund_has_one_entry(acme):
     checkout = acme.checkout()
     acme.complete(checkout, new_key(), "pm_card_chargeDeclined")
     order_id = acme.complete(checkout, new_key()).json()["order_id"]
@@ -64,7 +64,7 @@ def test_a_late_charge_does_not_replace_the_manual_resolution(acme, stripe):
     assert late == ["Stripe reported an unexpected transaction"]
 
 
-def test_a_refund_that_fails_later_gets_another_line(acme, stripe):
+def test_a_refund_that_fails_later_gets_another_entry(acme, stripe):
     order_id = acme.bought("pm_card_pendingRefund")
     refund = acme.order_action(order_id, "refund", {"amount": 500}).json()
     for status in ("succeeded", "failed"):

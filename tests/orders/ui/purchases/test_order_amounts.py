@@ -22,7 +22,7 @@ class TestAPartialCapture:
     def test_is_made_on_the_form_and_reported_everywhere(self, acme, ui_user):
         order_id = acme.bought(capture="manual")
 
-        page = ui_user.person.do(ui_user.path(order_id, "capture"), amount="20")
+        page = ui_user.session.do(ui_user.path(order_id, "capture"), amount="20")
 
         assert "20.00 USD captured, 15.00 USD released." in page
         assert "Partially captured" in page
@@ -43,13 +43,13 @@ class TestAPartialCapture:
             assert acme.order(order_id)["amount_captured"] == 0
 
 
-def test_the_rest_of_a_partly_lost_dispute_is_refunded(acme, stripe, ui_user):
+def test_the_remainder_of_a_partly_lost_dispute_is_refunded(acme, stripe, ui_user):
     order_id = acme.bought(**priced(10_000))
     dispute = stripe.dispute(payment_of(acme, order_id), amount=3000, account=acme.account)
     stripe.move_dispute(dispute["id"], "lost", is_charge_refundable=True)
     acme.post_events(stripe)
 
-    page = ui_user.person.do(ui_user.path(order_id, "refund"), reason="Returned")
+    page = ui_user.session.do(ui_user.path(order_id, "refund"), reason="Returned")
     assert headline(page)[0].endswith("returned 30.00 USD to the buyer. Refunded: 70.00 USD.")
 
     stripe.end_refund(acme.operations()[0]["reference"], "failed")

@@ -40,7 +40,7 @@ def test_an_order_is_shown_by_its_number_with_its_items_first(acme):
     assert "data-open>#1001</a>" in viewer.see("/orders/")
 
 
-def test_a_discounted_line_shows_what_was_paid_for_it(acme):
+def test_a_discounted_line_shows_the_amount_paid(acme):
     page = member_of(acme, "viewer").see(f"/orders/{buy_items(acme, codes=['TEN'])}")
 
     assert "29.97 USD26.97 USD paid" in card(page, "bought")
@@ -63,7 +63,7 @@ def test_an_order_whose_items_are_all_refunded_leaves_the_queue(acme):
     assert is_listed(acme, order_id, "state=items_refunded")
 
 
-def test_a_pending_refund_is_not_called_refunded(acme):
+def test_a_pending_refund_is_not_shown_as_refunded(acme):
     order_id = buy_items(acme, "pm_card_pendingRefund")
     refund(acme, order_id, 1)
 
@@ -74,7 +74,7 @@ def test_a_pending_refund_is_not_called_refunded(acme):
     assert "was refunded" not in page
 
 
-def test_a_pending_refund_from_the_providers_dashboard_is_not_called_refunded(acme, stripe):
+def test_a_pending_refund_from_the_providers_dashboard_is_not_shown_as_refunded(acme, stripe):
     order_id = acme.bought("pm_card_pendingRefund")
     payment = acme.order(order_id)["payment"]["reference"]
     stripe.dashboard_refund(payment, 500, account=acme.account)
@@ -125,7 +125,7 @@ def test_the_status_and_history_follow_each_parcel_and_refund(acme):
     assert "Order shipped" not in history
 
 
-def test_an_order_leaves_the_queue_while_the_rest_is_being_refunded(acme, stripe):
+def test_an_order_leaves_the_queue_while_the_remainder_is_being_refunded(acme, stripe):
     order_id = buy_items(acme, "pm_card_pendingRefund")
     ship(acme, order_id, 3)
 
@@ -152,7 +152,7 @@ def test_a_download_does_not_keep_an_order_partly_shipped(acme):
     assert "Order shipped" in Tab(acme, acme.order(order_id)["checkout_session_id"]).text
 
 
-def test_a_delivery_is_shown_as_the_merchants_day(acme):
+def test_a_delivery_is_shown_in_the_merchants_time_zone(acme):
     now = timezone.now()
     zone = "Pacific/Kiritimati" if now.hour > 10 else "Etc/GMT+12"  # not the day in UTC
     Merchant.objects.filter(id=acme.id).update(time_zone=zone)

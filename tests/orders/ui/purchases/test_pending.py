@@ -85,10 +85,11 @@ def test_a_processing_charge_waits_for_the_provider_for_a_day(acme):
 class TestAPendingRefund:
     def test_reads_as_pending_when_its_form_is_reopened(self, acme):
         path = f"/orders/{acme.bought('pm_card_pendingRefund')}/refund"
-        form = member_of(acme, "manager").opens(path)
+        manager = member_of(acme, "manager")
+        form = manager.opens(path)
         form.send()
 
-        page = form.person.see(f"{path}?intent={form.fields['intent']}")
+        page = manager.see(f"{path}?intent={form.fields['intent']}")
 
         assert "is pending at the payment provider" in page
 

@@ -77,16 +77,16 @@ def test_filters_combine_and_the_export_has_the_same_purchases(
 
 
 @pytest.mark.parametrize("max_events", [0, 10])
-def test_a_refund_date_is_the_refunds_own(
+def test_the_refund_filter_uses_the_refund_date(
     stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch, max_events: int
 ) -> None:
     monkeypatch.setattr(purchase_dates, "MAX_EVENTS", max_events)
     shop = open_shop("tokyo", time_zone="Asia/Tokyo")
-    ours, external = shop.bought(), shop.bought()
-    act(shop, ours, "refund", amount=500)
+    internal, external = shop.bought(), shop.bought()
+    act(shop, internal, "refund", amount=500)
     at = datetime(2025, 3, 1, 20, tzinfo=UTC)  # 2 March in Tokyo
     Order.objects.filter(merchant=shop.id).update(created_at=datetime(2025, 1, 1, tzinfo=UTC))
-    Operation.objects.filter(order=ours, type="refund").update(submitted_at=at)
+    Operation.objects.filter(order=internal, type="refund").update(submitted_at=at)
     ExternalMovement.objects.create(
         merchant_id=shop.id,
         order_id=external,
@@ -99,7 +99,7 @@ def test_a_refund_date_is_the_refunds_own(
     query = "date=refunded&since=2025-03-02&until=2025-03-02"
     auditor, staff_path = staff_of("auditor"), f"/admin/purchases/?merchant={shop.id}&{query}"
 
-    both = {ours[-8:], external[-8:]}
+    both = {internal[-8:], external[-8:]}
     assert set(names(member_of(shop, "viewer").see(f"/orders/?{query}"))) == both
     assert set(names(auditor.see(f"{staff_path}&zone=merchant"))) == both
     assert names(auditor.see(staff_path)) == []

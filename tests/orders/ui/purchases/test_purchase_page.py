@@ -156,7 +156,7 @@ class TestAPurchase:
 
         page = reader.see(checkout)
         assert headline(page)[0].startswith("Charged without an order: 35.00 USD")
-        is_staff = reader.person.actor.startswith("staff:")
+        is_staff = reader.session.actor.startswith("staff:")
         assert ("Create order or release payment" in page) == is_staff
         for name in (lost, order["order_id"]):
             page = reader.see(name)
@@ -195,7 +195,7 @@ class TestTheHistory:
             "Checkout created for 35.00 USD",
         ]
         assert "Stripe reported payment_intent.succeeded" in technical
-        is_staff = reader.person.actor.startswith("staff:")
+        is_staff = reader.session.actor.startswith("staff:")
         assert ("<dt>response " in page) == is_staff
 
 
@@ -209,7 +209,7 @@ class TestDoubleChargeCheck:
         tone, sentence, detail = charge_verdict(page)
         assert (tone, sentence[:30]) == ("warn", "Possibly: zoe@example.com also")
         assert detail == "This order: 35.00 USD was charged once."
-        assert f'{other}{reader.end}" data-open>' in page
+        assert f'{other}{reader.suffix}" data-open>' in page
         assert "same items and price" in page
         assert "all-clear" not in page
 

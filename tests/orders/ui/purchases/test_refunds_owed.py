@@ -34,10 +34,10 @@ def fail(shop, stripe, reference):
 class TestTheAmountOwed:
     def test_is_that_of_a_failed_dashboard_refund(self, acme, stripe):
         order_id = acme.bought(**priced(10_000))
-        made = acme.refund_in_dashboard(stripe, order_id, 1000)
+        dashboard_refund = acme.refund_in_dashboard(stripe, order_id, 1000)
         acme.post_events(stripe, "refund.created")
 
-        fail(acme, stripe, made["id"])
+        fail(acme, stripe, dashboard_refund["id"])
 
         assert_owes(acme, order_id, "10.00")
 

@@ -30,10 +30,10 @@ def duplicates(shop: Shop) -> list[list[str]]:
     return [anomaly["order_ids"] for anomaly in results]
 
 
-def dismiss_path(person: Person, *orders: Order) -> str:
+def dismiss_path(user: Person, *orders: Order) -> str:
     """Return the path of the "Not a duplicate" form."""
     path = "/meant/".join(order.checkout_id for order in orders)
-    is_staff = person.actor.startswith("staff:")
+    is_staff = user.actor.startswith("staff:")
     return f"/admin/purchases/{path}/" if is_staff else f"/orders/{path}"
 
 
@@ -43,9 +43,9 @@ class TestALikelyDuplicate:
         first, second = buy(acme), buy(acme)
         watch_anomalies()
         assert duplicates(acme) == [[first.id, second.id]]
-        person = staff_of(role) if role == "finance" else member_of(acme, role)
+        user = staff_of(role) if role == "finance" else member_of(acme, role)
 
-        page = person.do(dismiss_path(person, second, first), reason=REASON)
+        page = user.do(dismiss_path(user, second, first), reason=REASON)
 
         assert "Marked as not a duplicate" in page
         for _ in range(2):
@@ -58,12 +58,12 @@ class TestALikelyDuplicate:
         assert verdict.verdict == "alone"
         assert REASON in verdict.sentence
         [entry] = [row for row in acme.mutations() if row["mutation_type"] == "confirm_repeat"]
-        assert (entry["actor"], entry["error_message"]) == (person.actor, REASON)
+        assert (entry["actor"], entry["error_message"]) == (user.actor, REASON)
 
     def test_dismissal_does_not_cover_a_later_purchase(self, acme: Shop) -> None:
         first, second = buy(acme), buy(acme)
-        person = staff_of("finance")
-        person.do(dismiss_path(person, first, second), reason=REASON)
+        user = staff_of("finance")
+        user.do(dismiss_path(user, first, second), reason=REASON)
 
         third = buy(acme)
 
@@ -87,12 +87,12 @@ class TestALikelyDuplicate:
         finance = staff_of("finance")
 
         assert "This field is required." in finance.send(dismiss_path(finance, *pair), {}).text
-        for person, status in (
+        for user, status in (
             (staff_of("support"), 403),
             (member_of(acme, "viewer"), 403),
             (member_of(rival, "manager"), 404),
         ):
-            person.see(dismiss_path(person, *pair), status=status)
+            user.see(dismiss_path(user, *pair), status=status)
         assert len(duplicates(acme)) == 1
 
 

@@ -23,12 +23,12 @@ def manager(acme: Shop) -> Person:
     return member_of(acme, "manager")
 
 
-def preview_batch(person: Person, lines: str, *, at: str = "/orders/ship") -> tuple[str, str]:
+def preview_batch(user: Person, lines: str, *, path: str = "/orders/ship") -> tuple[str, str]:
     """Submit shipment rows, and return the preview's path and HTML."""
-    page = person.send(at, person.form(at, lines=lines))
+    page = user.send(path, user.form(path, lines=lines))
     assert page.status_code == 200, page.text
     [batch] = {line.batch_id for line in ShipmentLine.objects.order_by("-id")[:1]}
-    return f"{at.rstrip('/')}/{batch}" + ("/" if at.endswith("/") else ""), page.text
+    return f"{path.rstrip('/')}/{batch}" + ("/" if path.endswith("/") else ""), page.text
 
 
 def shipped_events(shop: Shop, order: str) -> int:
@@ -99,10 +99,10 @@ class TestABatch:
     ) -> None:
         orders = [acme.bought() for _ in range(6)]
         preview_path, _ = preview_batch(manager, "\n".join(orders))
-        person = manager.at(web)
-        form = person.form(preview_path)
+        user = manager.at(web)
+        form = user.form(preview_path)
 
-        at_once(*[lambda: person.send(preview_path, form)] * 3)
+        at_once(*[lambda: user.send(preview_path, form)] * 3)
         page = (
             manager.do(preview_path)
             if "Continue" in manager.see(preview_path)
@@ -164,7 +164,7 @@ class TestABatch:
     def test_staff_can_include_several_merchants(self, acme: Shop, rival: Shop) -> None:
         support, orders = staff_of("support"), [acme.bought(), rival.bought()]
 
-        preview_path, _ = preview_batch(support, "\n".join(orders), at="/admin/purchases/ship/")
+        preview_path, _ = preview_batch(support, "\n".join(orders), path="/admin/purchases/ship/")
 
         assert "2 of 2 shipped" in support.do(preview_path)
 
@@ -223,20 +223,20 @@ class TestImport:
     def test_names_damaged_rows_and_keeps_the_text(
         self, acme: Shop, manager: Person, path: str
     ) -> None:
-        person = manager if path == "/orders/ship" else staff_of("support")
+        user = manager if path == "/orders/ship" else staff_of("support")
         damaged, long, good = (acme.bought() for _ in range(3))
         text = f"{damaged},7.94613E+11\n{long},{'é' * 140_000}\n{good},{NUMBER}"
         body, form_type = urlencode({"lines": text}), "application/x-www-form-urlencoded"
 
-        preview = person.client.post(path, body, content_type=form_type).url
-        page = person.send(preview, {"anyway": "1"}).text
+        preview = user.client.post(path, body, content_type=form_type).url
+        page = user.send(preview, {"anyway": "1"}).text
 
         assert "Row 1: The tracking number 7.94613E+11 was shortened to scientific notation" in page
         assert "Row 2: The tracking number is too long: 140,000 characters" in page
         statuses = [acme.order(order_id)["status"] for order_id in (damaged, long, good)]
         assert statuses == ["confirmed", "confirmed", "shipped"]
         batch = ShipmentLine.objects.get(order=good).batch_id
-        assert text in person.see(f"{path}?edit={batch.hex}")
+        assert text in user.see(f"{path}?edit={batch.hex}")
 
 
 class TestLikelyDuplicates:

@@ -29,16 +29,16 @@ def populate(shop, mandate=""):
     account = connect(shop).create_account()
     beneficiary = post_beneficiary(shop, name=MARKUP, destination=account).json()["id"]
     terms = {"description": MARKUP, "beneficiaries": [beneficiary], "max_total": 100_000}
-    own = new_mandate(shop, **terms)
-    change_mandate(shop, own, "suspend")
-    change_mandate(shop, own, "resume")
-    purchase(shop, mandate or own, **priced(500, MARKUP))
-    purchase(shop, mandate or own, **priced(200_000))
-    card = new_card(shop, mandate or own)
+    own_mandate = new_mandate(shop, **terms)
+    change_mandate(shop, own_mandate, "suspend")
+    change_mandate(shop, own_mandate, "resume")
+    purchase(shop, mandate or own_mandate, **priced(500, MARKUP))
+    purchase(shop, mandate or own_mandate, **priced(200_000))
+    card = new_card(shop, mandate or own_mandate)
     card.pay(100, merchant_data={"name": MARKUP})
     body = {"agent": MARKUP, "currency": "usd", "skus": [MARKUP], **terms}
     return {
-        "mandate_id": own,
+        "mandate_id": own_mandate,
         "mutation_id": MutationAttempt.objects.filter(
             merchant_id=shop.id, mutation_type="suspend_mandate"
         )
@@ -47,7 +47,7 @@ def populate(shop, mandate=""):
         "card_id": card.id,
         "connection_id": a_connection(shop, name=MARKUP).id,
         "beneficiary_id": beneficiary,
-        "payout_id": execute(shop, own, beneficiary, reference=MARKUP).json()["payout_id"],
+        "payout_id": execute(shop, own_mandate, beneficiary, reference=MARKUP).json()["payout_id"],
         "intent_id": new_intent(shop, "create_mandate", body=body),
     }
 
@@ -63,7 +63,7 @@ def audit_entries(shop):
     return MutationAttempt.objects.filter(merchant_id=shop.id).count()
 
 
-def test_text_stays_text_and_nothing_is_inline(acme, manager):
+def test_text_is_escaped_and_nothing_is_inline(acme, manager):
     for name, url in urls(populate(acme)).items():
         page = manager.see(url)
 
@@ -86,20 +86,20 @@ def test_a_viewer_sees_every_page_and_cannot_act(acme):
 
 
 def test_another_merchant_sees_nothing(acme, rival):
-    ids, stranger = populate(acme), member_of(rival, "manager")
+    ids, outsider = populate(acme), member_of(rival, "manager")
     pages, before = urls(ids), audit_entries(acme)
     for route, name, _ in SPENDING:
         if "<" not in route:
-            assert "img src" not in stranger.see(f"{pages[name]}?merchant={acme.id}"), name
+            assert "img src" not in outsider.see(f"{pages[name]}?merchant={acme.id}"), name
             continue
-        stranger.see(pages[name], status=404)
+        outsider.see(pages[name], status=404)
         if name in ACTIONS:
-            assert stranger.send(pages[name], FORM).status_code == 404, name
-    assert ids["intent_id"] not in stranger.see(pages["approvals"])
-    stranger.see(f"/orders/confirmations/{ids['intent_id']}", status=404)
-    stranger.see(urls(ids | {"mandate_id": new_mandate(rival)})["mandate-report"], status=404)
+            assert outsider.send(pages[name], FORM).status_code == 404, name
+    assert ids["intent_id"] not in outsider.see(pages["approvals"])
+    outsider.see(f"/orders/confirmations/{ids['intent_id']}", status=404)
+    outsider.see(urls(ids | {"mandate_id": new_mandate(rival)})["mandate-report"], status=404)
     for action in ("onboarding-link", "check"):
-        assert stranger.send(f"{pages['beneficiary']}/{action}", {}).status_code == 404
+        assert outsider.send(f"{pages['beneficiary']}/{action}", {}).status_code == 404
     assert audit_entries(acme) == before
 
 

@@ -20,12 +20,12 @@ TERMS = {"agent": "default", "currency": "usd"}
 BADGE = re.compile(r'>(\d+)<span class="unseen"> to approve')
 
 
-def described(person, shop, action, **fields):
+def described(user, shop, action, **fields):
     """Return the request's description, which the approval form must repeat."""
     path = f"{BASE}/approvals/{new_intent(shop, action, **fields)}"
-    description = section(person.see(path), "request").removeprefix("Request ")
+    description = section(user.see(path), "request").removeprefix("Request ")
     description = description.partition(" Request body")[0]
-    assert description in text(person.see(f"{path}/approve"))
+    assert description in text(user.see(f"{path}/approve"))
     return description
 
 
@@ -60,7 +60,7 @@ class TestRequest:
             described(manager, acme, "create_mandate", body=body),
         )
 
-    def test_spells_out_what_a_mandate_leaves_open(self, acme, manager):
+    def test_shows_the_terms_that_have_no_limit(self, acme, manager):
         body = {**TERMS, "max_total": None, "expires_at": None, "replaces": None}
 
         description = described(manager, acme, "create_mandate", body=body)

@@ -40,7 +40,7 @@ def test_parts_fill_the_bar(spent, held, shapes, last):
         ({"max_per_purchase": 1, "max_purchases": 1}, "No total or periodic limit"),
     ],
 )
-def test_the_main_bar_has_the_least_room(limits, title):
+def test_the_main_bar_shows_the_tightest_limit(limits, title):
     usage = Usage(at=NOW, total=Sums(spent=5000), day=Sums(spent=100))
 
     assert main_bar(Mandate(currency="jpy", **limits), usage).title == title

@@ -5,8 +5,8 @@ from tests.mandates import new_mandate, read_mandate, set_limits
 from tests.orders.ui.spending.pages import BASE, text
 
 
-def form_of(manager, mandate, **typed):
-    return manager.opens(f"{BASE}/mandates/{mandate}/change", **typed)
+def form_of(manager, mandate, **fields):
+    return manager.opens(f"{BASE}/mandates/{mandate}/change", **fields)
 
 
 def test_each_version_is_in_the_history(acme, manager):
@@ -17,13 +17,13 @@ def test_each_version_is_in_the_history(acme, manager):
     history = text(form.send().text).partition("History")[2]
 
     assert history.count("Limits changed") == 1
-    for line in (
+    for entry in (
         "Per month: 100.00 USD → 50.00 USD",
         "Number of purchases: 3 → No limit",
         "Approval needed above: Never → 0.00 USD",
         "Created Per month: 100.00 USD",
     ):
-        assert line in history
+        assert entry in history
 
 
 def test_a_stale_form_does_not_undo_another_change(acme, manager):

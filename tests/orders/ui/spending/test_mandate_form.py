@@ -16,8 +16,8 @@ from tests.shop import open_shop
 CREATE = f"{BASE}/mandates/create"
 
 
-def form_of(person, path=CREATE, **typed):
-    return person.opens(path, **{"agent": "default", "currency": "usd", **typed})
+def form_of(user, path=CREATE, **entered):
+    return user.opens(path, **{"agent": "default", "currency": "usd", **entered})
 
 
 def mandates(shop):
@@ -33,9 +33,9 @@ class TestCreate:
         shop = open_shop("west", time_zone="America/Los_Angeles")
         manager = member_of(shop, "manager")
         Platform.objects.create(merchant_id=shop.id, name="keyless")
-        shown = manager.see(CREATE)
-        assert re.search(r'name="enforce"[^>]* checked', shown)
-        assert 'value="America/Los_Angeles" selected' in shown
+        form_page = manager.see(CREATE)
+        assert re.search(r'name="enforce"[^>]* checked', form_page)
+        assert 'value="America/Los_Angeles" selected' in form_page
 
         form_of(manager, agent="keyless", enforce="on", approval_above="20").send()
 
@@ -47,7 +47,7 @@ class TestCreate:
         shop = open_shop("nord", time_zone="Europe/Stockholm")
         manager, beneficiary = member_of(shop, "manager"), new_beneficiary(shop)
         require_confirmations(shop)
-        typed = {
+        entered = {
             "description": "Stationery",
             "max_per_purchase": "25",
             "max_per_day": "50,50",
@@ -62,12 +62,12 @@ class TestCreate:
             "not_before": "2097-01-10T09:00",
             "expires_at": "2097-07-10T09:00",
         }
-        form = form_of(manager, **typed)
+        form = form_of(manager, **entered)
 
         first, second = form.send(), form.send()
 
         (mandate,) = mandates(shop)
-        assert {name: mandate[name] for name in typed} == {
+        assert {name: mandate[name] for name in entered} == {
             "description": "Stationery",
             "max_per_purchase": 2500,
             "max_per_day": 5050,
@@ -88,19 +88,21 @@ class TestCreate:
         assert "Nothing was done twice" in second.text
 
     @pytest.mark.parametrize(
-        ("currency", "typed", "amount"), [("jpy", "2500", 2500), ("kwd", "12.345", 12345)]
+        ("currency", "entered", "amount"), [("jpy", "2500", 2500), ("kwd", "12.345", 12345)]
     )
-    def test_reads_amounts_in_the_chosen_currency(self, acme, manager, currency, typed, amount):
-        form_of(manager, currency=currency, max_total=typed, says="Create the mandate").send()
+    def test_reads_amounts_in_the_chosen_currency(self, acme, manager, currency, entered, amount):
+        form_of(manager, currency=currency, max_total=entered, says="Create the mandate").send()
 
         assert [mandate["max_total"] for mandate in mandates(acme)] == [amount]
 
     @pytest.mark.parametrize(
-        ("typed", "label"),
+        ("entered", "label"),
         [({"max_per_day": "1.000"}, "with 1,000.00 USD per day"), ({}, "without an amount limit")],
     )
-    def test_asks_again_about_a_surprising_limit(self, acme, manager, typed, label):
-        form = form_of(manager, **typed, says="Create the mandate")
+    def test_needs_confirmation_for_an_ambiguous_or_missing_limit(
+        self, acme, manager, entered, label
+    ):
+        form = form_of(manager, **entered, says="Create the mandate")
 
         form.fields["says"] = button(form.send())
 
@@ -111,14 +113,14 @@ class TestCreate:
     def test_keeps_the_input_when_a_field_is_wrong(self, stripe):
         shop = open_shop("nord", time_zone="Europe/Stockholm")
         manager = member_of(shop, "manager")
-        kept = {
+        valid_fields = {
             "description": MARKUP,
             "max_per_week": "12,5",
             "handlers": ["stripe"],
             "skus": "A-1",
         }
         intent = form_of(manager).fields["intent"]
-        for wrong, message in [
+        for invalid_fields, message in [
             ({"max_total": "0"}, "more than zero"),
             ({"max_total": "-5"}, "in digits"),
             ({"max_total": "9" * 14}, "at most 9,999,999,999.99 USD"),
@@ -139,13 +141,19 @@ class TestCreate:
                 "after the start",
             ),
         ]:
-            fields = {"agent": "default", "currency": "usd", "intent": intent, **kept, **wrong}
+            fields = {
+                "agent": "default",
+                "currency": "usd",
+                "intent": intent,
+                **valid_fields,
+                **invalid_fields,
+            }
             page = manager.confirm(CREATE, fields)
 
-            assert (page.status_code, message in page.text) == (422, True), wrong
+            assert (page.status_code, message in page.text) == (422, True), invalid_fields
             for value in ("&lt;img src=x&gt;", 'value="12,5"', "A-1", intent):
-                assert value in page.text, wrong
-            assert re.search(r'value="stripe"[^>]* checked', page.text), wrong
+                assert value in page.text, invalid_fields
+            assert re.search(r'value="stripe"[^>]* checked', page.text), invalid_fields
         assert mandates(shop) == []
 
     def test_does_not_reuse_a_sent_form_for_other_terms(self, acme, manager):
@@ -178,10 +186,10 @@ class TestReplace:
         terms = {"max_per_day": 12340, "handlers": ["paypal"], "expires_at": "2097-01-01T10:00:00Z"}
         old = new_mandate(acme, currency="kwd", **terms)
         path = f"{BASE}/mandates/{old}/replace"
-        shown = manager.see(path)
-        assert re.search(r'value="paypal"[^>]* checked', shown)
-        assert 'value="2097-01-01T10:00"' in shown
-        assert 'value="kwd" selected' in shown
+        form_page = manager.see(path)
+        assert re.search(r'value="paypal"[^>]* checked', form_page)
+        assert 'value="2097-01-01T10:00"' in form_page
+        assert 'value="kwd" selected' in form_page
         form = form_of(manager, path, currency="kwd", max_total="100")
 
         form.send()

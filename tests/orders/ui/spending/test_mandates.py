@@ -115,7 +115,7 @@ class TestPage:
 
 @pytest.mark.parametrize(("action", "status"), [("suspend", "suspended"), ("revoke", "revoked")])
 class TestStop:
-    def test_reports_what_was_cancelled_submitted_and_spent(
+    def test_reports_cancelled_submitted_and_spent_amounts(
         self, acme, stripe, manager, action, status
     ):
         mandate = new_mandate(acme)

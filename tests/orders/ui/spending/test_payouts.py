@@ -18,15 +18,15 @@ class TestBeneficiary:
     @pytest.mark.parametrize("handler", ["stripe", "paypal"])
     def test_saves_an_existing_account_once(self, handler):
         shop = open_shop("acme", handlers=(handler,))
-        typed = connect(shop).create_account() if handler == "stripe" else "Ada@Example.com"
-        fields = {"name": "Ada\u00a0 Ltd", "handler": handler, "destination": f" {typed} "}
+        destination = connect(shop).create_account() if handler == "stripe" else "Ada@Example.com"
+        fields = {"name": "Ada\u00a0 Ltd", "handler": handler, "destination": f" {destination} "}
         form = member_of(shop, "manager").opens(CREATE, **fields)
 
         form.send()
         page = form.send().text
 
         saved = Beneficiary.objects.get(merchant=shop.id)
-        assert (saved.name, saved.destination.lower()) == ("Ada Ltd", typed.lower())
+        assert (saved.name, saved.destination.lower()) == ("Ada Ltd", destination.lower())
         assert re.search("is saved. This form was already submitted.* Ada Ltd Active", text(page))
 
     def test_creates_an_account_and_onboards_it(self, acme, manager):
@@ -63,7 +63,7 @@ class TestBeneficiary:
         assert re.search("do not create it again.* Ada Being checked", text(page))
 
     def test_keeps_the_input_when_a_field_is_wrong(self, acme, manager):
-        for wrong, message in [
+        for invalid_fields, message in [
             ({"destination": "ada@example.com"}, "acct_"),
             ({"destination": "acct_1Unknown"}, "Is not connected"),
             ({"destination": "acct_1Unknown", "email": "a@x.example"}, "only for a new account"),
@@ -71,10 +71,12 @@ class TestBeneficiary:
             ({"handler": "paypal"}, "valid choice"),
             ({"name": "Ada Ltd\u200b"}, "invisible"),
         ]:
-            page = manager.opens(CREATE, **{"name": "Ada Ltd", "handler": "stripe", **wrong}).send()
+            page = manager.opens(
+                CREATE, **{"name": "Ada Ltd", "handler": "stripe", **invalid_fields}
+            ).send()
 
             errors = " ".join(re.findall(r'class="errorlist".*?</ul>', page.text))
-            assert (page.status_code, message in errors) == (422, True), wrong
+            assert (page.status_code, message in errors) == (422, True), invalid_fields
             assert 'value="Ada Ltd' in page.text
         assert not Beneficiary.objects.filter(merchant=acme.id).exists()
 
