@@ -40,11 +40,11 @@ def amount_held(
 def shares(
     approvals: Sequence[int], *, held: int, captured: int, unapproved: int, restored: int
 ) -> tuple[list[Share], Share]:
-    """Return each approval's share, and the unapproved rest. Captures use approvals first."""
+    """Return each approval's share, and the unapproved remainder. Captures use approvals first."""
     covered = held + captured - unapproved
     spent_left = min(captured, covered)
     held_left = covered - spent_left
-    rest = Share(held - held_left, captured - spent_left)
+    remainder = Share(held - held_left, captured - spent_left)
     approved = []
     for amount in approvals:
         spent = min(amount, spent_left)
@@ -56,7 +56,7 @@ def shares(
             restored - refunded,
         )
         approved.append(Share(holding, spent - refunded))
-    return approved, Share(rest.held, max(rest.spent - restored, 0))
+    return approved, Share(remainder.held, max(remainder.spent - restored, 0))
 
 
 def split_refund(
@@ -65,7 +65,7 @@ def split_refund(
     """Return how a refund changes each purchase's restored amount. A negative one reverses.
 
     `purchases` has the captured and restored amounts by reference, oldest first. A refund can
-    name the wrong purchase or none, so what does not fit goes to the oldest, which frees the least
+    name the wrong purchase or none, so any excess goes to the oldest, which frees the least
     room in the current period. Anything beyond that is dropped: a credit never raises a limit.
     """
     parts = {}

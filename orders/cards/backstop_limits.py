@@ -23,7 +23,7 @@ LEAD_TIME = timedelta(minutes=15)
 
 
 def mandate_limits(mandate: Mandate) -> dict[str, int]:
-    """Return the limits of an unused card. A person can allow more than `approval_above`."""
+    """Return the limits of an unused card. An approver can allow more than `approval_above`."""
     limits = {name: amount for name, field in FIELDS.items() if (amount := getattr(mandate, field))}
     return limits or {"purchase": MOST}  # without any limit, Stripe allows only 500 USD a day
 
@@ -53,7 +53,7 @@ def next_review_at(mandate: Mandate, *, now: datetime) -> datetime | None:
 
 
 def _uncounted(card: Card, first_day: date, provider_start: datetime) -> int:
-    """Return the most that the provider's period counts beyond the mandate's.
+    """Return the maximum that the provider's period counts beyond the mandate's.
 
     The provider may count a capture on its own date. A hold from before its period is added only
     once it is captured, because open holds would otherwise multiply the limit.

@@ -123,7 +123,7 @@ class _Issue:
 
     def decide(self, seen: tuple[Turn, Card, Rows]) -> Plan:
         turn, card, rows = seen
-        assert turn.mandate is not None, "it was checked"
+        assert turn.mandate is not None, "`read` checked the mandate"
         limits = card.provider_limits or limits_for(turn.mandate)
         if turn.earlier:  # the provider rejects a reused key with other parameters
             limits = turn.earlier.handler_request["limits"]

@@ -1,4 +1,4 @@
-"""Record what the provider reports about a card's spending. Repeating any step changes nothing."""
+"""Record the card spending that the provider reports. Every step is idempotent."""
 
 from __future__ import annotations
 

@@ -43,18 +43,18 @@ def breached_limit(
     spans = periods(datetime.combine(day, time(), UTC))
     for limit in limits_of(mandate, read_usage(mandate.id, now=now)):
         used = total - added if limit.type == PER_PURCHASE else limit.held + limit.spent
-        most: int | None = limit.limit
+        maximum: int | None = limit.limit
         if limit.type in spans:
             start, end = spans[limit.type]
             days = mandate.days.filter(day__gte=start, day__lt=end)
             used = sum(row.held + row.spent for row in days)
             ends_at = datetime.combine(end, time(), ZoneInfo(mandate.time_zone))
-            most = limit_at(mandate, limit.type, ends_at)
+            maximum = limit_at(mandate, limit.type, ends_at)
         if limit.type == PURCHASES:
             if added == total and used >= limit.limit:
                 return "That exceeds the number of purchases that the mandate allows."
-        elif most and used + added > most and (used <= most or authorization.released):
-            allowed = format_amount(most, mandate.currency)
+        elif maximum and used + added > maximum and (used <= maximum or authorization.released):
+            allowed = format_amount(maximum, mandate.currency)
             period = PERIODS.get(limit.type, "per purchase")
             return f"That exceeds the mandate's limit of {allowed} {period}."
     return ""

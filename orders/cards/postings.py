@@ -66,7 +66,7 @@ def restore(card: Card, refund: ProviderTransaction, *, now: datetime) -> None:
 
 
 def record_unapproved(card: Card, reference: str, *, actor: str) -> None:
-    """Give an authorisation's unapproved amount its one operation, whatever the mandate allows."""
+    """Record one operation for an authorisation's unapproved amount, regardless of the mandate."""
     claim, now = _unapproved_claim(card, reference), database_now()
     if _unapproved_operation(card, reference) is None:
         accept(_Unapproved(card.id, card.mandate_id, reference, actor, now), claim, now=now)
@@ -92,7 +92,7 @@ def _approvals(authorization: CardAuthorization) -> list[Operation]:
 
 
 def _count(card: Card, authorization: CardAuthorization, approvals: list[Operation]) -> Rows:
-    shares, rest = amounts.shares(
+    shares, remainder = amounts.shares(
         [operation.amount for operation in approvals],
         held=authorization.held,
         captured=authorization.captured,
@@ -103,7 +103,7 @@ def _count(card: Card, authorization: CardAuthorization, approvals: list[Operati
     if authorization.unapproved_at and (
         extra := _unapproved_operation(card, authorization.reference)
     ):
-        pairs.append((extra, rest))
+        pairs.append((extra, remainder))
     rows: Rows = []
     for operation, share in pairs:
         rows += reservations.count(operation, held=share.held, spent=share.spent)

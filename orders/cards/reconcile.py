@@ -29,7 +29,7 @@ def reconcile_cards(
     """Record the period's unknown spending, and after a restore read every open card.
 
     Known authorisations and cards are read on their own schedule: see `orders.cards.sync`.
-    Unapproved spending is reported as mended, since its reservation raises the finding.
+    Unapproved spending is reported as resolved, since its reservation raises the finding.
 
     Raises:
         ProviderUnreadable: the period is incomplete.

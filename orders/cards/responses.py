@@ -48,7 +48,7 @@ def card_response(card_id: str, *, status: int) -> Answer:
 
 
 def note_refusal(claim: Claim, refusal: Refusal, *, mutation_type: str, now: datetime) -> None:
-    """Log a refused request, and audit a refusal by the mandate or the card's status."""
+    """Log a rejected request, and audit it if the mandate or the card's status was the cause."""
     entry = None
     if isinstance(refusal, MandateError):
         entry = audit_lines.denied_by_mandate(claim, refusal, mutation_type=mutation_type, now=now)

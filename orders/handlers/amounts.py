@@ -59,8 +59,10 @@ class AmountRules:
     def to_text(self, amount: int, currency: str) -> str:
         """Convert to decimal text with the provider's decimals. Raises `InexactAmount`."""
         exponent = self._exponent(currency)
-        whole, rest = divmod(abs(self.to_minor(amount, currency)), 10**exponent)
-        return f"{'-' if amount < 0 else ''}{whole}" + (f".{rest:0{exponent}}" if exponent else "")
+        whole, fraction = divmod(abs(self.to_minor(amount, currency)), 10**exponent)
+        return f"{'-' if amount < 0 else ''}{whole}" + (
+            f".{fraction:0{exponent}}" if exponent else ""
+        )
 
     def from_text(self, text: object, currency: str) -> int:
         """Convert from decimal text in major units. Raises `InexactAmount`."""

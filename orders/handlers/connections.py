@@ -68,7 +68,7 @@ def answer_within(seconds: float, *, most: float = math.inf) -> Iterator[None]:
 
     `most` limits each response's size in bytes. It includes headers, which can be unbounded too.
     """
-    _of_thread.response_until, _of_thread.response_most = time.monotonic() + seconds, most
+    _of_thread.response_until, _of_thread.max_bytes = time.monotonic() + seconds, most
     try:
         yield
     finally:
@@ -132,7 +132,7 @@ class _DeadlineResponse(FinalResponse):
         super().__init__(sock, *args, **kwargs)
         deadline = getattr(_of_thread, "response_until", None)
         if deadline is not None:
-            max_bytes = _of_thread.response_most
+            max_bytes = _of_thread.max_bytes
             raw = _DeadlineReader(self.fp.detach(), sock, deadline=deadline, max_bytes=max_bytes)
             self.fp = io.BufferedReader(raw)
 

@@ -124,7 +124,7 @@ class PayoutProvider(Protocol):
     # Whether `look_up_payout` can search by operation id, so that finding nothing is proof. Without
     # it, a lost response stays unknown until a webhook or staff resolve it.
     proves_absence: bool = False
-    # How long after the first attempt `repeat_payout` cannot pay twice. None if it never is safe.
+    # How long after the first attempt `repeat_payout` cannot pay twice. None if it is never safe.
     repeat_window: timedelta | None = None
     # Whether `create_recipient`, `look_up_recipient` and `onboarding_link` are implemented.
     creates_recipients: bool = False
@@ -155,7 +155,7 @@ class PayoutProvider(Protocol):
         ...
 
     def repeat_payout(self, request: PayoutRequest) -> Outcome:
-        """Send a payout again on the order of staff: it returns the first, or pays if none exists.
+        """Send a payout again at staff request. Return the first payout, or pay if none exists.
 
         Return `DECLINED` only if the payout itself has failed. A rejection of the repeat says
         nothing about the first attempt, so it is `UNKNOWN`.

@@ -53,7 +53,7 @@ def amounts_of(name: str) -> AmountRules:
 
 
 def coverage_of(name: str) -> BalanceCoverage:
-    """Return what a handler's class declares about its balance report."""
+    """Return the declared coverage of a handler's balance report."""
     return _declared(settings.PAYMENT_HANDLERS.get(name), "balance_coverage")
 
 

@@ -40,7 +40,7 @@ class Vault(ABC):
 
     @abstractmethod
     def create_customer(self, reference: str) -> str:
-        """Return a customer for one consent. `reference` is its id, which names no person."""
+        """Return a customer for one consent. `reference` is its id, without personal data."""
 
     @abstractmethod
     def find(self, charge: SavingCharge) -> SavedMethod | None:

@@ -1,4 +1,4 @@
-"""Require a person's approval for a payment above its mandate's `approval_above`.
+"""Require a manager's approval for a payment above its mandate's `approval_above`.
 
 The mandate's lock serialises requests, so retries open one intent and only one of them uses it.
 """
@@ -58,7 +58,7 @@ def use_approval(operation: Operation, spend: Spend | None, claim: Claim, *, now
     if intent is None or intent.status_at(now) == Status.USED:
         raise ApprovalNotRequested(request, claim, mandate, intent, now)
     if intent.status == Status.PENDING:
-        raise _waiting(intent, mandate)
+        raise _pending_error(intent, mandate)
     if intent.status == Status.REJECTED:
         raise ApprovalRejected(
             "A manager rejected this payment.",
@@ -87,7 +87,7 @@ class ApprovalNotRequested(AskFirst):
             locks.mandate(merchant_id=claim.merchant, mandate_id=self.mandate.id)
             if _lock_newest(request, claim, now=now) != self.used_intent:
                 return
-            _refuse_flood(self.mandate, now=now)
+            _limit_requests(self.mandate, now=now)
             if request.action == Action.PURCHASE and not self._prepare_checkout():
                 return
             intent = new_intent(request, claim, now=now)
@@ -106,7 +106,7 @@ class ApprovalNotRequested(AskFirst):
                     *mail_events.approval_requested(intent, traceparent=claim.traceparent),
                 ]
             )
-        raise _waiting(intent, self.mandate)
+        raise _pending_error(intent, self.mandate)
 
     def _prepare_checkout(self) -> bool:
         """Extend an agent's cart and expire its earlier versions' intents; False if it changed."""
@@ -132,7 +132,7 @@ class ApprovalNotRequested(AskFirst):
 def _describe(operation: Operation, spend: Spend, mandate: Mandate) -> Confirmation:
     """Return the terms that an approval is bound to.
 
-    A checkout's version stands for its items, buyer and address, so an intent has nothing to erase.
+    A checkout's version identifies its items, buyer and address, so an intent has nothing to erase.
     The payment method is left out, because a token can expire during the wait.
     """
     body: dict[str, Any]
@@ -160,7 +160,7 @@ def _lock_newest(
     return intents.order_by("created_at").last()
 
 
-def _refuse_flood(mandate: Mandate, *, now: datetime) -> None:
+def _limit_requests(mandate: Mandate, *, now: datetime) -> None:
     since = now - PAYMENT_LIFETIME
     unapproved = ConfirmationIntent.objects.filter(
         subject=mandate.id,
@@ -176,7 +176,7 @@ def _refuse_flood(mandate: Mandate, *, now: datetime) -> None:
         )
 
 
-def _waiting(intent: ConfirmationIntent, mandate: Mandate) -> ApprovalRequired:
+def _pending_error(intent: ConfirmationIntent, mandate: Mandate) -> ApprovalRequired:
     fields = {"mandate_id": mandate.id, "confirmation_intent_id": intent.id}
     if settings.SARVEX_URL:
         fields["approval_url"] = settings.SARVEX_URL.rstrip("/") + APPROVAL_PATH.format(intent.id)

@@ -1,4 +1,4 @@
-"""Apply a provider's webhook about a payout or a beneficiary. An event is only a reason to read."""
+"""Apply a provider's webhook about a payout or a beneficiary. An event only triggers a read."""
 
 from __future__ import annotations
 

@@ -65,7 +65,7 @@ class Execution:
     now: datetime
 
     def read(self, turn: Turn) -> ExecutionSnapshot:
-        """Lock the destination, so that its payouts see one another under any mandate."""
+        """Lock the destination, to serialise its payouts across mandates."""
         mandate, earlier = turn.mandate, turn.earlier
         if mandate is None or not may_use(mandate, turn.claim.actor):
             raise MandateNotYours
@@ -205,18 +205,20 @@ def _lost_attempt(orphan: OrphanPayout) -> Operation:
     )
 
 
-def _refuse_used_reference(seen: ExecutionSnapshot) -> None:
+def _refuse_used_reference(snapshot: ExecutionSnapshot) -> None:
     """Name the payout that holds the reference, with details only if the caller can read it."""
-    if rival := seen.rival:
-        is_same = rival.beneficiary_id == seen.payout.beneficiary_id
+    if duplicate := snapshot.rival:
+        is_same = duplicate.beneficiary_id == snapshot.payout.beneficiary_id
         recipient = "this beneficiary" if is_same else "the same destination"
-        spelling = "" if rival.reference == seen.payout.reference else " in another spelling"
-        detail = f"The payout {rival.id} to {recipient} already has this reference{spelling}."
-        if may_use(rival.mandate, seen.turn.claim.actor):
-            amount = format_amount(rival.amount, rival.currency)
-            detail += f" It is for {amount}, and its status is {rival.status}."
-        raise PayoutReferenceUsed(f"{detail} {NOTHING_PAID}", payout_id=rival.id)
-    if seen.orphans:
+        spelling = (
+            "" if duplicate.reference == snapshot.payout.reference else " in another spelling"
+        )
+        detail = f"The payout {duplicate.id} to {recipient} already has this reference{spelling}."
+        if may_use(duplicate.mandate, snapshot.turn.claim.actor):
+            amount = format_amount(duplicate.amount, duplicate.currency)
+            detail += f" It is for {amount}, and its status is {duplicate.status}."
+        raise PayoutReferenceUsed(f"{detail} {NOTHING_PAID}", payout_id=duplicate.id)
+    if snapshot.orphans:
         raise PayoutReferenceUsed(
             "The provider has a payout of a different amount to this beneficiary with this"
             f" reference. It was lost in a database restore. {NOTHING_PAID}"

@@ -51,7 +51,7 @@ class PayoutDiscrepancy:
 
     @property
     def is_in_rows(self) -> bool:
-        """Whether an `OrphanPayout` or a contradicted operation shows it from now on."""
+        """Whether an `OrphanPayout` or a contradicted operation records the discrepancy."""
         return self.kind in (ORPHANED, LATE)
 
 
@@ -98,7 +98,7 @@ def _payouts(
         created_at__gte=begin if provider.lists_returns else begin - RETURN_WINDOW,
         created_at__lt=end,
     )
-    failed_by_hand = Payout.objects.filter(
+    manually_failed = Payout.objects.filter(
         merchant=merchant,
         beneficiary__handler=handler,
         status=Payout.Status.FAILED,
@@ -117,7 +117,7 @@ def _payouts(
     for reference in sorted(unlisted):
         yield reference, provider.read_payout(reference)
     # The provider did not know these when staff failed them, so that is no discrepancy.
-    for reference in failed_by_hand.values_list("provider_reference", flat=True):
+    for reference in manually_failed.values_list("provider_reference", flat=True):
         if current := provider.read_payout(reference):
             yield reference, current
 

@@ -27,7 +27,7 @@ MAX_LINKS_PER_EMAIL = 3  # allows for a double click or a lost response
 
 
 class TooManyEmails(Exception):
-    """The recipient has had its emails for the last 24 hours."""
+    """The recipient has reached the email limit for the last 24 hours."""
 
 
 class EmailExpired(Exception):

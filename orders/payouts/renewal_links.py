@@ -19,7 +19,7 @@ from orders.models import Beneficiary
 from orders.payouts.renewal_audit import ACTOR, audit_entries, audit_entry
 
 RENEW_PATH, CONTINUE_PATH = "onboarding/renew", "onboarding/continue"
-# Counted from the merchant's own link, which may have needed an approval. Renewals keep the end.
+# Starts at the merchant's own link, which may have needed an approval. Renewals do not extend it.
 RENEWABLE_FOR = timedelta(days=7)
 REVOKED = "revoke_onboarding_renewals"
 

@@ -1,7 +1,7 @@
 """Repeat a payout whose response was lost, at a provider that cannot be searched.
 
 The provider rejects a duplicate and names the first payout, or pays if there was none. So a repeat
-can move money, and only staff order one.
+can move money, and only staff can request one.
 """
 
 from __future__ import annotations
@@ -73,7 +73,7 @@ def repeat_payout(
     """Audit the request, resend the payout once, and return the operation's current state.
 
     A retry with the same key sends nothing. If the mandate is suspended, revoked or expired, the
-    person must accept that the repeat may pay.
+    user must accept that the repeat may pay.
 
     Raises:
         NotFound, NotRepeatable, Invalid, KeyReused, ClosedAfterRestore
@@ -84,18 +84,18 @@ def repeat_payout(
     if operation is None:
         raise NotFound("No such operation.")
     handler = handler_for(operation.handler, operation.merchant)
-    doubt, begun_at = _doubt(operation, handler), Stopwatch.now()
+    risk, begun_at = _duplicate_risk(operation, handler), Stopwatch.now()
 
-    def order(key: ClaimedKey | None) -> keys.Change:
+    def audit(key: ClaimedKey | None) -> keys.Change:
         locked, at = locks.operation(operation_id), database_now()
         refuse_after_restore(locked.merchant)
-        if why_not := why_not_repeatable(locked, now=at) or doubt:
-            raise NotRepeatable(why_not)
+        if violation := why_not_repeatable(locked, now=at) or risk:
+            raise NotRepeatable(violation)
         stopped = locked.mandate and why_unusable(locked.mandate, now=at)
         if stopped and not accept_stopped_mandate:
             message = f"{stopped.reason} Confirm that you accept that the repeat may pay."
             raise Invalid(message, errors={"accept_stopped_mandate": [message]})
-        # From now on, marking it as failed needs the person to accept a late completion.
+        # From now on, marking it as failed requires the user to accept a late completion.
         locked.may_complete_late = True
         facts = {"payout_id": locked.payout_id, "accepted_stopped_mandate": bool(stopped)}
         entry = audit_lines.decided(
@@ -104,14 +104,14 @@ def repeat_payout(
         response = done(operation_document(locked))
         return keys.Change(answer=response, result_id=operation_id, rows=[locked, entry])
 
-    ordered = keys.change_once(claim, order, mandate_id=operation.mandate_id or "", now=now)
-    if not ordered.replayed:
+    audited = keys.change_once(claim, audit, mandate_id=operation.mandate_id or "", now=now)
+    if not audited.replayed:
         _send(operation, handler, begun_at=begun_at, actor=claim.actor)
     operation.refresh_from_db()
-    return replace(ordered, body=done(operation_document(operation)).body)
+    return replace(audited, body=done(operation_document(operation)).body)
 
 
-def _doubt(operation: Operation, handler: Handler) -> str:
+def _duplicate_risk(operation: Operation, handler: Handler) -> str:
     """Return why the provider might not recognise a duplicate, by its own account and clock."""
     if operation.payout_id is None:
         return ""
@@ -127,8 +127,8 @@ def _doubt(operation: Operation, handler: Handler) -> str:
 
 def _send(operation: Operation, handler: Handler, *, begun_at: Stopwatch, actor: str) -> None:
     connection.close()
-    left = settings.SARVEX_STALE_AFTER - settings.SARVEX_PROVIDER_TIMEOUT - begun_at.ago()
-    request = payout_request(operation, begin_within=left)
+    time_left = settings.SARVEX_STALE_AFTER - settings.SARVEX_PROVIDER_TIMEOUT - begun_at.ago()
+    request = payout_request(operation, begin_within=time_left)
     with provider_call(operation) as call:
         outcome = call.ended(provider_for(handler).repeat_payout(request))
     if outcome.result is Result.NOT_SENT or not outcome.reference:

@@ -22,7 +22,7 @@ class Host:
     name: str
     origin: str
     is_public_host: bool  # it is the installation's, so every path reaches Sarvex
-    serves_profile: bool  # known to; False includes a host that nobody has checked
+    serves_profile: bool  # also False if the host has not been checked
 
     @property
     def is_allowed(self) -> bool:
@@ -67,7 +67,7 @@ def hosts_of(merchant: Merchant, *, public_url: str, request_host: str) -> list[
 
 
 def check_profile(merchant_id: str, host: Host) -> str:
-    """Fetch the profile as a platform would, and store the result. Return what is wrong, if any."""
+    """Fetch the profile as a platform would, and store the result. Return any error message."""
     keys = published_jwks(merchant_id)
     connection.close()
     serves_profile: bool | None
@@ -88,7 +88,7 @@ def check_profile(merchant_id: str, host: Host) -> str:
         serves_profile = not problem
     rows = MerchantHost.objects.filter(merchant=merchant_id, host=host.name)
     if serves_profile is None:
-        rows = rows.filter(serves_profile=True)  # an earlier failure stands
+        rows = rows.filter(serves_profile=True)  # keep an earlier failure
     rows.update(serves_profile=serves_profile)
     return problem
 

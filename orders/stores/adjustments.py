@@ -51,7 +51,7 @@ def deductions(parcel: Parcel) -> dict[str, ItemQuantity]:
 
 
 def limited_codes(order: OrderSnapshot) -> list[str]:
-    """Return the codes to give back that have a usage limit."""
+    """List the returned discount codes that have a usage limit."""
     if not (order.quote and order.items and order.items.returned_codes):
         return []
     return [

@@ -33,7 +33,7 @@ class WriteUnconfirmed(StoreError):
 
 
 class WriteRejected(StoreError):
-    """The store refused a write and changed nothing. It will refuse again until someone acts."""
+    """The store refused a write and changed nothing. Retries fail until the cause is fixed."""
 
 
 class UnknownProducts(Exception):
@@ -141,7 +141,7 @@ class ShippingUpdates(Protocol):
     def record_shipping(
         self, order: OrderSnapshot, stored: StoredOrder, update: ShippingUpdate
     ) -> StoredOrder:
-        """Write the update, but keep what the store's staff changed. Repeating this is harmless."""
+        """Write the update, but keep edits by the store's staff. Repeating this is harmless."""
         ...
 
 

@@ -11,7 +11,7 @@ from orders.stores.records import OrderSnapshot, Refund, StoredOrder, StoredStat
 
 
 def is_closed(order: OrderSnapshot) -> bool:
-    """Whether the order was voided or fully refunded, so the store may as well delete its copy."""
+    """Whether the order was voided or fully refunded, so the store may delete its copy."""
     return order.is_cancelled or (order.refunded > 0 and order.kept <= 0)
 
 
@@ -20,10 +20,10 @@ def differences(order: OrderSnapshot, stored: StoredOrder | None) -> list[str]:
     if stored is None or stored.status == StoredStatus.DELETED:
         where = "is in the store's trash" if stored else "was deleted in the store"
         return [] if is_closed(order) else [f"The order {where}."]
-    sentences = [*_amount_differences(order, stored), _status_difference(order, stored)]
+    messages = [*_amount_differences(order, stored), _status_difference(order, stored)]
     if not is_closed(order):
-        sentences += [_tax_difference(order, stored), *stored.problems]
-    return list(filter(None, sentences))
+        messages += [_tax_difference(order, stored), *stored.problems]
+    return list(filter(None, messages))
 
 
 def unrecorded_refunds(order: OrderSnapshot, stored: StoredOrder) -> list[Refund]:
@@ -75,16 +75,16 @@ def _amount_differences(order: OrderSnapshot, stored: StoredOrder) -> list[str]:
     charged = order.kept + order.refunded if order.is_paid else order.total
     if stored.total is None or not is_currency(stored.currency):
         return [f"The store's total cannot be read as an amount. It should be {money(charged)}."]
-    sentences = []
+    messages = []
     if (stored.total, stored.currency) != (charged, order.currency):
         total = format_amount(stored.total, stored.currency)
-        sentences.append(f"The store's total is {total}, but the payment is {money(charged)}.")
+        messages.append(f"The store's total is {total}, but the payment is {money(charged)}.")
     if stored.refunded != order.refunded and stored.currency == order.currency:
-        sentences.append(
+        messages.append(
             f"The store shows {money(stored.refunded)} as refunded, but it should be"
             f" {money(order.refunded)}."
         )
-    return sentences
+    return messages
 
 
 def _tax_difference(order: OrderSnapshot, stored: StoredOrder) -> str:

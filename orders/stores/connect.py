@@ -82,7 +82,7 @@ def set_store(
     if store:
         StoreOrder.wake(_unsynced(store))
     if previous and previous != store:
-        warnings += _left_behind(previous, kind)
+        warnings += _previous_store_warnings(previous, kind)
     return warnings
 
 
@@ -95,7 +95,7 @@ def _has_settings(store: Store | None, kind: str, url: str, secrets: Mapping[str
         return False
 
 
-def _left_behind(previous: Store, kind: str) -> list[str]:
+def _previous_store_warnings(previous: Store, kind: str) -> list[str]:
     warnings, url = [], previous.public_url
     if count := _unsynced(previous).count():
         warnings.append(
@@ -171,13 +171,13 @@ def _check_store(
 def _save(
     merchant: Merchant, kind: str, url: str, secrets: Mapping[str, str], *, moved: bool
 ) -> Store:
-    sealed = {name: encrypt(value) for name, value in secrets.items()}
+    encrypted = {name: encrypt(value) for name, value in secrets.items()}
     store = merchant.store if moved else _known_store(merchant, kind, url)
     if store is None:
-        return Store.objects.create(merchant=merchant, kind=kind, url=url, sealed=sealed)
+        return Store.objects.create(merchant=merchant, kind=kind, url=url, sealed=encrypted)
     Store.objects.filter(id=store.id).update(
         url=url,
-        sealed=sealed,
+        sealed=encrypted,
         failures=0,
         failing_since=None,
         paused_until=None,

@@ -21,10 +21,10 @@ def record_success(store: Store) -> None:
 def record_failure(store: Store, error: str) -> None:
     """Count a failed call. `store` is the row as it was read before the call."""
     excess = store.failures + 1 - FAILURES_BEFORE_PAUSE
-    pause = timedelta(seconds=min(2 ** min(excess, 10), MAX_PAUSE) if excess >= 0 else 0)
+    backoff = timedelta(seconds=min(2 ** min(excess, 10), MAX_PAUSE) if excess >= 0 else 0)
     Store.objects.filter(id=store.id).update(
         failures=F("failures") + 1,
         failing_since=Coalesce("failing_since", Now()),
-        paused_until=Now() + pause,
+        paused_until=Now() + backoff,
         last_error=error,
     )

@@ -19,10 +19,10 @@ from orders.stores.snapshots import shipping_update_of, snapshot_of
 
 # Maximum concurrent syncs per store, across all processes.
 SHARE = 4
-# Renewed while the sync runs. A lease that ends early costs time but cannot double a write.
+# Renewed while the sync runs. A lease that ends early costs time but cannot duplicate a write.
 LEASE = timedelta(seconds=15)
 
-# After a restore, nothing is written until `after_restore` has marked what the store may have.
+# After a restore, nothing is written until `after_restore` has flagged the orders that may exist.
 _CLAIM = """
 WITH open AS (
     SELECT store.id, CASE WHEN failures < %(failing)s THEN %(share)s ELSE 1 END - (

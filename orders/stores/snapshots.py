@@ -1,4 +1,4 @@
-"""Read the order that a store should have."""
+"""Build the order snapshot that is synced to a store."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def snapshot_of(
 ) -> OrderSnapshot:
     """Return an order for its store. Only an order with refunds costs queries beyond `checkout`.
 
-    A store's total is the agreed one, so the rest of a partial capture counts as a refund.
+    The store has the agreed total, so the remainder of a partial capture counts as a refund.
     """
     checkout, captured = order.checkout, order.amount_captured
     uncaptured = max(order.amount_total - captured, 0) if captured else 0

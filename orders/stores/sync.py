@@ -102,7 +102,7 @@ class _Sync:
             stored = self._write("cancel", partial(connector.record_cancellation, order, stored))
         elif stored.status == StoredStatus.OPEN and order.is_paid and not stored.is_paid:
             stored = self._write(writes.PAY, partial(connector.record_payment, order, stored))
-        # Restocks come first, since a copy takes none after its last refund.
+        # Restocks come first, since a fully refunded copy accepts none.
         refunds = [*self._due_restocks(stored), *unrecorded_refunds(order, stored)]
         for refund in refunds:
             name = f"refund {refund.reference}"
@@ -111,7 +111,7 @@ class _Sync:
             except WriteRejected:
                 if refund.amount:
                     raise
-                continue  # a note leaves the restock to staff
+                continue  # a note asks staff to restock
             stored = self.stored = replace(stored, refunds=(*stored.refunds, refund))
         copy = connector.read_order(order.order_id, stored.id) if refunds else stored
         return copy and self._adjust(self._update_shipping(self._update_items(copy)))

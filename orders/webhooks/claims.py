@@ -109,7 +109,7 @@ def leased(deliveries: Sequence[WebhookDelivery]) -> QuerySet[WebhookDelivery]:
 
 
 def release_backlog(endpoint_id: str) -> None:
-    """Make the deliveries due that are backing off, because their endpoint has recovered.
+    """End the backoff of a recovered endpoint's pending deliveries.
 
     An early attempt does not advance the retry schedule, and a delivery earns one with each
     scheduled retry. An event that the endpoint always rejects therefore keeps its three days,

@@ -48,7 +48,7 @@ def subscribe(
 ) -> WebhookEndpoint:
     """Create the platform's endpoint or update it. Pending deliveries follow a new URL.
 
-    An endpoint that a person disabled stays disabled. Managers are notified only of endpoints with
+    An endpoint that a user disabled stays disabled. Managers are notified only of endpoints with
     a `secret`: the others come from a platform's profile, during its purchases.
 
     Raises:

@@ -22,7 +22,7 @@ class WebhookFormat(Protocol):
     shared_secret_platform: str
 
     def document(self, order: Order, endpoint: WebhookEndpoint) -> dict[str, Any]:
-        """Return the whole order: the same for as long as the platform can see no change."""
+        """Return the whole order. The result is stable until a platform-visible field changes."""
 
     def envelope(self, document: dict[str, Any], *, is_creation: bool) -> dict[str, Any]:
         """Return the request body for an order's document."""

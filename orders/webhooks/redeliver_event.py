@@ -71,17 +71,17 @@ def redeliver_parked(*, topic: str = "", actor: str, now: datetime) -> Iterator[
 
     If interrupted, the remaining events stay dead-lettered.
     """
-    parked = list(parked_events(topic).values_list("event_id", flat=True))
-    for begin in range(0, len(parked), AT_ONCE):
-        batch = parked[begin : begin + AT_ONCE]
+    event_ids = list(parked_events(topic).values_list("event_id", flat=True))
+    for begin in range(0, len(event_ids), AT_ONCE):
+        batch = event_ids[begin : begin + AT_ONCE]
         redeliver_events(event_ids=batch, actor=actor, now=now)
         yield len(batch)
 
 
 def parked_events(topic: str = "") -> QuerySet[OutboxEvent]:
     """Return the dead-lettered events, oldest first."""
-    parked = OutboxEvent.objects.filter(parked_at__isnull=False).order_by("parked_at", "id")
-    return parked.filter(topic=topic) if topic else parked
+    events = OutboxEvent.objects.filter(parked_at__isnull=False).order_by("parked_at", "id")
+    return events.filter(topic=topic) if topic else events
 
 
 def _make_due(event_id: str) -> None:

@@ -145,13 +145,15 @@ def _send(delivery: WebhookDelivery) -> WebhookAttempt | None:
     try:
         now = timezone.now()
         event = delivery.event
-        with span(f"webhook {event.type}", SpanKind.CLIENT, traceparent=event.traceparent) as step:
-            headers, outcome = _post(delivery, now=now, traceparent=traceparent_of(step))
+        with span(
+            f"webhook {event.type}", SpanKind.CLIENT, traceparent=event.traceparent
+        ) as client_span:
+            headers, outcome = _post(delivery, now=now, traceparent=traceparent_of(client_span))
             if outcome is None:
                 return None
-            step.set_attribute("sarvex.webhook_delivery", delivery.id)
+            client_span.set_attribute("sarvex.webhook_delivery", delivery.id)
             if outcome.status:
-                step.set_attribute("http.response.status_code", outcome.status)
+                client_span.set_attribute("http.response.status_code", outcome.status)
         attempt = WebhookAttempt(
             delivery=delivery,
             attempted_at=now,

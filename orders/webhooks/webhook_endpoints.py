@@ -78,8 +78,8 @@ def refuse_url(url: str) -> None:
     """Raise `Invalid` unless webhooks may be sent to the URL."""
     try:
         checked_url(url)
-    except AddressRefused as refusal:
-        raise Invalid(f"url: {refusal}", errors={"url": [str(refusal)]}) from refusal
+    except AddressRefused as error:
+        raise Invalid(f"url: {error}", errors={"url": [str(error)]}) from error
 
 
 @transaction.atomic(durable=True)

@@ -25,7 +25,7 @@ DECIDED = ("won", "lost")
 # The issuer can still contest these wins while they are `Pending`.
 PROVISIONAL = ("CHARGEBACK_REVERSED", "PREARBITRATION_ISSUER_WITHDRAWN")
 # These stages await the issuer or the card scheme.
-ANSWERED = (
+UNDER_REVIEW = (
     *PROVISIONAL,
     "PREARBITRATION_ACCEPTED",
     "PREARBITRATION_DECLINED",
@@ -63,7 +63,7 @@ def disputes_of(history: list[Record]) -> Iterator[Reversal]:
 
 def _is_defended(latest: Record, group: list[Record], history: list[Record]) -> bool:
     """Whether the current stage was defended. A chargeback's notice starts its stage."""
-    if latest.code in ANSWERED:
+    if latest.code in UNDER_REVIEW:
         return True
     codes = CHARGEBACK if latest.code in CHARGEBACK else (latest.code,)
     stage = [event for event in group if event.code in codes]

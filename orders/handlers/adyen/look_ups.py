@@ -69,9 +69,9 @@ class LookUps:
         return self._state(self._events(reference))
 
     def charge(self, request: LookUpRequest) -> Outcome:
-        """Find a charge, and ask for its cancellation if Adyen stays silent."""
-        named = records_of(self.history.about_operation(request.operation_id))
-        candidates = list(by_payment(named))
+        """Find a charge, and ask for its cancellation if no webhook arrives."""
+        operation_events = records_of(self.history.about_operation(request.operation_id))
+        candidates = list(by_payment(operation_events))
         # A closed offer must not hide an authorisation that has another id.
         if request.reference and not (request.was_redirected and request.reference in candidates):
             candidates = [request.reference]
@@ -82,7 +82,7 @@ class LookUps:
             return OTHER
         cancels = [
             event
-            for event in named | events
+            for event in operation_events | events
             # A success that names no payment does not say what was cancelled.
             if event.code == records.TECHNICAL_CANCEL and (event.payment or not event.success)
         ]
@@ -92,8 +92,8 @@ class LookUps:
             return _cancelled(request, reference)
         if payment and not payment.may_have_money:
             if authorisation and not authorisation.success:
-                refusal = cards.refusal(authorisation.reason, reference=reference)
-                return cards.after_challenge(refusal) if request.was_redirected else refusal
+                decline = cards.refusal(authorisation.reason, reference=reference)
+                return cards.after_challenge(decline) if request.was_redirected else decline
             return _cancelled(request, reference)
         if request.cancel_requested and not cancels and not is_captured:
             # The cancellation can still undo an authorisation.

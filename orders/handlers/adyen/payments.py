@@ -82,7 +82,7 @@ def _is_refund(event: Record, history: list[Record]) -> bool:
 
 
 def _releases(event: Record, authorised: int, history: list[Record]) -> bool:
-    """Whether an event releases the whole authorisation, not only a partial capture's rest."""
+    """Whether an event releases the whole authorisation, not only an uncaptured remainder."""
     is_cancel = event.code == records.CANCEL_OR_REFUND and not _is_refund(event, history)
     is_release = event.success and (is_cancel or event.code in records.RELEASES)
     return is_release and not 0 < event.amount < authorised

@@ -38,23 +38,23 @@ def submit(client: Client, request: LookUpRequest, result: str, *, reference: st
 
 
 def _outcome(response: dict[str, Any], request: LookUpRequest, reference: str) -> Outcome:
-    result_code, named = response.get("resultCode"), response.get("merchantReference")
+    result_code, reported = response.get("resultCode"), response.get("merchantReference")
     if not result_code:
         return movements.UNREADABLE
-    if named and named != reference and not _is_lost_attempt(named, reference):
+    if reported and reported != reference and not _is_lost_attempt(reported, reference):
         return NOT_THIS_CHARGE
-    if named == reference and result_code in movements.UNDECIDED:
+    if reported == reference and result_code in movements.UNDECIDED:
         return movements.charge_outcome(response, request, reference)
     is_final = result_code in movements.REFUSED or (
         result_code == "Authorised" and "amount" in response
     )
-    if not (named and is_final):
+    if not (reported and is_final):
         return movements.pending(references.SALE)
     return cards.after_challenge(movements.charge_outcome(response, request, reference))
 
 
-def _is_lost_attempt(named: object, reference: str) -> bool:
+def _is_lost_attempt(reported: object, reference: str) -> bool:
     """Whether only the operation id differs: after a restore, Adyen replays the lost redirect."""
     own = references.parse(reference)
-    other = replace(references.parse(named), operation_id=own.operation_id)
+    other = replace(references.parse(reported), operation_id=own.operation_id)
     return bool(own.request_digits) and other == own

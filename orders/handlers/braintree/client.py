@@ -29,22 +29,24 @@ class Client:
     def mutate(self, document: str, fields: Node, *, key: str = "") -> Node:
         """Send a mutation once and return its object, even if the response also has errors."""
         has_key = bool(key) and self.has_keys
-        reply = self._send(
+        response = self._send(
             document, {"input": fields | ({"apiRequestKey": key} if has_key else {})}
         )
-        node = _only_value(_only_value(reply.data))
-        if not isinstance(node, dict) or reply.status >= 500:
-            raise Failure(reply.outcome(has_key=has_key))
-        self.has_partial_result = bool(reply.errors)
+        node = _only_value(_only_value(response.data))
+        if not isinstance(node, dict) or response.status >= 500:
+            raise Failure(response.outcome(has_key=has_key))
+        self.has_partial_result = bool(response.errors)
         return node
 
     def read(self, document: str, path: str, **variables: Any) -> Any:
         """Return the value at a dotted path. Only the card's details may have errors."""
-        reply = self._send(document, variables)
-        errors = [e for e in reply.errors if "paymentMethodSnapshot" not in (e.get("path") or ())]
-        if errors or reply.data is None or reply.status != 200:
-            raise Failure(reply.outcome())
-        value = reply.data
+        response = self._send(document, variables)
+        errors = [
+            e for e in response.errors if "paymentMethodSnapshot" not in (e.get("path") or ())
+        ]
+        if errors or response.data is None or response.status != 200:
+            raise Failure(response.outcome())
+        value = response.data
         for name in path.split("."):
             value = value[name]
         return value

@@ -146,7 +146,7 @@ class BraintreeHandler(HttpHandler):
         return lists.payments_made(self._client(), begin, end)
 
     def payments_reversed(self, begin: datetime, end: datetime) -> Iterator[str]:
-        """Yield the transactions whose money went back in the period."""
+        """Yield the transactions that were reversed in the period."""
         return lists.payments_reversed(self._client(), begin, end)
 
     def reservations_ended(self, begin: datetime, end: datetime) -> Iterator[str]:
@@ -160,7 +160,7 @@ class BraintreeHandler(HttpHandler):
     def balance_transactions(
         self, begin: datetime, end: datetime
     ) -> Iterator[BalanceTransactionData]:
-        """Yield what Braintree disbursed in the period."""
+        """Yield the entries that Braintree disbursed in the period."""
         return self._disbursements().transactions(begin, end)
 
     def paid_out_with(self, payout: str) -> Iterator[str]:

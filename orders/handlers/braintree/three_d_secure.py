@@ -1,4 +1,4 @@
-"""Decide which charges need 3-D Secure, from Braintree's records rather than the caller's word."""
+"""Decide which charges need 3-D Secure, from Braintree's records rather than the request."""
 
 from __future__ import annotations
 

@@ -20,7 +20,7 @@ from orders.handlers.paypal.documents import order_id_of, read_transaction
 from orders.handlers.paypal.errors import PayPalError, unreadable
 from orders.handlers.paypal.fields import field, text, timestamp
 from orders.handlers.paypal.money import from_money
-from orders.handlers.paypal.old_orders import GIVEN_BACK, REPORT_HISTORY, TAKEN_BACK
+from orders.handlers.paypal.old_orders import REPORT_HISTORY, RESTORED_CODES, REVERSAL_CODES
 from orders.handlers.paypal.reports import PAYMENT, REFUND
 
 COVERAGE = BalanceCoverage(
@@ -42,7 +42,7 @@ KINDS = {
     "T17": "payout",
     WITHDRAWAL_RETURNED: "payout",
     REFUND: "refund",
-    **dict.fromkeys((*TAKEN_BACK, *GIVEN_BACK, "T1110", "T1111"), "dispute"),
+    **dict.fromkeys((*REVERSAL_CODES, *RESTORED_CODES, "T1110", "T1111"), "dispute"),
 }
 NO_FEATURE = (
     "PayPal refused access to its report. Enable Transaction search for the app in the PayPal"

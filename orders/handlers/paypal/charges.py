@@ -94,7 +94,7 @@ def charge(client: Client, request: ChargeRequest) -> Outcome:
         if error.needs_check or (error.is_denied and not request.browser):
             return _check_rejection(client, request, error)
         if request.is_saved_method and error.issue == saved_orders.NOT_ELIGIBLE:
-            return saved_orders.refusal(error)
+            return saved_orders.not_enabled(error)
         return error.outcome
 
 

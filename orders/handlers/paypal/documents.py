@@ -18,7 +18,7 @@ from orders.handlers.paypal.money import from_money
 
 ID = re.compile(r"[A-Z0-9]{10,36}")
 FAILED = frozenset({"DECLINED", "DENIED", "FAILED", "CANCELLED"})
-# The statuses of a capture whose money arrived, even if it has gone back since.
+# The statuses of a capture whose money arrived, even if it was later returned.
 CAPTURED = frozenset({"COMPLETED", "PARTIALLY_REFUNDED", "REFUNDED", "REVERSED"})
 AUTHORIZED = frozenset({"CREATED", "CAPTURED", "PARTIALLY_CAPTURED"})
 RELEASED = frozenset({"VOIDED", "EXPIRED"})

@@ -173,7 +173,7 @@ def declined(decline_code: str) -> Outcome:
 
 
 def misconfigured(message: str) -> Outcome:
-    """Return that the merchant's setup prevents the request."""
+    """Return the outcome of a request that the merchant's setup prevented."""
     return Outcome(
         result=Result.NOT_SENT, code="misconfigured", message=message, misconfigured=True
     )

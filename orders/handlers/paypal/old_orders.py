@@ -37,8 +37,12 @@ AUTHORIZATION_LIFE = timedelta(days=30)
 REPORT_HISTORY = timedelta(days=3 * 364)
 # Event codes that take a payment back: a reversal (also after a payment review, or of a wallet
 # payment), a chargeback and a rejected re-presentment. Holds and fees share their prefixes.
-TAKEN_BACK = ("T1106", "T1116", "T1118", "T1201", "T1207")
-GIVEN_BACK = ("T1202", "T1205", "T1208")  # a chargeback's reversal, reimbursement or cancellation
+REVERSAL_CODES = ("T1106", "T1116", "T1118", "T1201", "T1207")
+RESTORED_CODES = (
+    "T1202",
+    "T1205",
+    "T1208",
+)  # a chargeback's reversal, reimbursement or cancellation
 
 
 def read(client: Client, order_id: str, *, look_up: LookUpRequest | None = None) -> Order:
@@ -153,7 +157,9 @@ class OldOrder:
         if self._stored.ids["reversal"]:
             return True
         codes = [text(row, "transaction_event_code") for row in self._rows_about_captures()]
-        return sum(code in TAKEN_BACK for code in codes) > sum(code in GIVEN_BACK for code in codes)
+        return sum(code in REVERSAL_CODES for code in codes) > sum(
+            code in RESTORED_CODES for code in codes
+        )
 
     def _lacks_refund(self) -> bool:
         """Whether a capture's status implies more than its completed refunds add up to."""

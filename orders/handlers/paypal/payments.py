@@ -153,13 +153,13 @@ def _without_chargebacks(
 
 
 def _to_reversal(refund: Transaction) -> Reversal:
-    unfailed = "succeeded" if refund.status == "COMPLETED" else "pending"
+    status = "succeeded" if refund.status == "COMPLETED" else "pending"
     return Reversal(
         kind="refund",
         reference=refund.id,
         amount=refund.amount,
         currency=refund.currency,
-        status="failed" if refund.has_failed else unfailed,
+        status="failed" if refund.has_failed else status,
         operation_id=refund.metadata.operation,
         request_digits=refund.metadata.request,
         trace_reference=refund.trace_reference,

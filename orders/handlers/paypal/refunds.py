@@ -87,7 +87,7 @@ def _doubtful_absence(order: Order, amount: int) -> Outcome | None:
 
 
 def _capture_to_refund(order: Order) -> Transaction | None:
-    """Return the capture with the most left. Only PayPal's dashboard makes more than one."""
+    """Return the capture with the largest balance. Only PayPal's dashboard creates several."""
 
     def refundable(capture: Transaction) -> int:
         refunds = [item for item in order.refunds if item.capture_id == capture.id]

@@ -102,7 +102,7 @@ def charge_body(request: ChargeRequest) -> dict[str, Any]:
 
 
 def explain(client: Client, request: ChargeRequest, error: PayPalError) -> Outcome | None:
-    """Return what a rejection says about the wallet. The order must be readable and unpaid."""
+    """Classify a rejection of the saved wallet. The order must be readable and unpaid."""
     gone = replace(GONE, response=error.outcome.response)
     if error.issue in GONE_ISSUES:
         return gone
@@ -114,12 +114,12 @@ def explain(client: Client, request: ChargeRequest, error: PayPalError) -> Outco
         except PayPalError as read_error:
             if not read_error.outcome.misconfigured:
                 return gone if read_error.is_not_found else errors.not_sent(read_error)
-        return refusal(error)
+        return not_enabled(error)
     is_invalid = error.status == HTTPStatus.BAD_REQUEST and error.outcome.result is Result.DECLINED
-    return refusal(error) if is_invalid or error.issue in REFUSED_ISSUES else None
+    return not_enabled(error) if is_invalid or error.issue in REFUSED_ISSUES else None
 
 
-def refusal(error: PayPalError) -> Outcome:
+def not_enabled(error: PayPalError) -> Outcome:
     outcome = errors.misconfigured(
         f"PayPal does not let the shop charge saved wallets ({error.issue}). Its account needs"
         " reference transactions and the Vault feature, which `sarvex check_provider` tests."

@@ -35,7 +35,7 @@ def apply(client: Client, order: Order, request: ChargeRequest) -> None:
 
 
 def remove_address(client: Client, order: Order, request: ChargeRequest) -> bool:
-    """Remove the order's address if it is the checkout's, and say so. Raises `PayPalError`."""
+    """Remove the checkout's address from the order; False if absent. Raises `PayPalError`."""
     unit = dict(order.units[0])
     address = field(unit.pop("shipping", None), "address")
     if not address or address != order_data.shipping(request.shipping).get("address"):

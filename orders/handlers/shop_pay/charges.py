@@ -119,7 +119,7 @@ def look_up(client: Client, request: LookUpRequest) -> Outcome:
 def outcome_of(receipt: Receipt, *, capture: bool) -> Outcome:
     """Return a charge's outcome. Only the order's transactions show that money has moved."""
     order = receipt.order
-    facts = partial(
+    with_receipt = partial(
         replace,
         reference=receipt.token,
         amount=receipt.amount,
@@ -129,19 +129,21 @@ def outcome_of(receipt: Receipt, *, capture: bool) -> Outcome:
         response={"state": receipt.state, "status": receipt.status, "order": order and order.id},
     )
     if order and (order.captures or (order.authorization and not capture)):
-        return facts(Outcome(result=Result.SUCCEEDED, captured_amount=order.captured_amount))
+        return with_receipt(Outcome(result=Result.SUCCEEDED, captured_amount=order.captured_amount))
     if receipt.status == "authorized":
         message = "Shopify has authorised the payment, but has not captured it."
-        return facts(PROCESSING, code="payment_not_captured", message=message)
+        return with_receipt(PROCESSING, code="payment_not_captured", message=message)
     if receipt.status == "voided":
         message = "The payment's authorisation was released."
-        return facts(Outcome(result=Result.DECLINED, code="payment_canceled", message=message))
+        return with_receipt(
+            Outcome(result=Result.DECLINED, code="payment_canceled", message=message)
+        )
     if receipt.has_failed:
-        return facts(_decline(receipt.error_code))
+        return with_receipt(_decline(receipt.error_code))
     if receipt.state == "ACTION_REQUIRED":
         message = "The buyer must authenticate in the Shop Pay window."
-        return facts(PROCESSING, waiting_for=BUYER, message=message)
-    return facts(PROCESSING)
+        return with_receipt(PROCESSING, waiting_for=BUYER, message=message)
+    return with_receipt(PROCESSING)
 
 
 def _submit(client: Client, request: ChargeRequest, session: tokens.Session) -> Outcome:
@@ -180,8 +182,8 @@ def _after_used_key(client: Client, request: ChargeRequest, session: tokens.Sess
 
 def _poll(client: Client, request: ChargeRequest, token: str) -> Outcome:
     pending = replace(PROCESSING, reference=token)
-    for pause in POLL_PAUSES:
-        time.sleep(pause)
+    for delay in POLL_PAUSES:
+        time.sleep(delay)
         try:
             outcome = _by_token(client, token, request.metadata, capture=request.capture)
         except ShopifyError:
@@ -216,9 +218,9 @@ def _by_token(
 def _match(
     client: Client, found: list[Receipt], metadata: Mapping[str, str], *, capture: bool
 ) -> Outcome | None:
-    """Return what a session's receipts say about an operation, if anything.
+    """Return the operation's outcome if the session's receipts show it.
 
-    A failed receipt says nothing: it has no order, so it may be another attempt's.
+    A failed receipt is inconclusive: it has no order, so it may be another attempt's.
     """
     for receipt in found:
         if receipt.operation_id == metadata["sarvex_operation"]:

@@ -32,7 +32,7 @@ def is_provisional(intent: dict[str, Any]) -> bool:
     return _field(intent, "metadata", MARKER) == CAPTURE or lacks_challenge(intent)
 
 
-def was_turned_down(intent: dict[str, Any]) -> bool:
+def was_canceled_unchallenged(intent: dict[str, Any]) -> bool:
     """Whether the intent was authorised without its challenge, and then cancelled."""
     is_released = intent.get("status") == "canceled" and _field(intent, "latest_charge", "paid")
     return bool(is_released) and lacks_challenge(intent)

@@ -56,8 +56,8 @@ def intent_params(request: ChargeRequest, payment_method: str) -> dict[str, Any]
         "expand": ["latest_charge"],
     }
     if request.needs_challenge:
-        step = challenges.CAPTURE if request.capture else challenges.KEEP
-        params["metadata"] = request.metadata | {challenges.MARKER: step}
+        next_action = challenges.CAPTURE if request.capture else challenges.KEEP
+        params["metadata"] = request.metadata | {challenges.MARKER: next_action}
         params["capture_method"] = "manual"
     if is_shared:
         params["payment_method_data"] = {"shared_payment_granted_token": payment_method}
@@ -79,7 +79,7 @@ def intent_params(request: ChargeRequest, payment_method: str) -> dict[str, Any]
         params["description"] = description
     if request.shipping and (shipping := _shipping(request.shipping)):
         params["shipping"] = shipping
-    # Link and shared payment tokens may stand for something other than a card.
+    # Link and shared payment tokens may represent something other than a card.
     return params if is_shared or request.method == "link" else params | _card_params(request)
 
 

@@ -24,8 +24,8 @@ from orders.handlers.base import (
 from orders.handlers.stripe.challenges import (
     is_provisional,
     lacks_challenge,
+    was_canceled_unchallenged,
     was_challenged,
-    was_turned_down,
 )
 
 CHARGE_IDS, REFUND_IDS = ("pi_",), ("re_", "pyr_")
@@ -167,7 +167,7 @@ def charge_outcome(intent: dict[str, Any]) -> Outcome:
         return Outcome(
             result=Result.UNKNOWN, code=f"intent_{status}", waiting_for=PROVIDER, **facts
         )
-    if was_turned_down(intent):
+    if was_canceled_unchallenged(intent):
         return declined({"code": CHALLENGE_MISSING, "message": NOT_CHALLENGED}, facts)
     if status == "requires_capture":
         return Outcome(result=Result.SUCCEEDED, captured_amount=0, **facts)

@@ -47,7 +47,7 @@ def set_limits(
 ) -> dict[str, int]:
     """Set the limits, but keep and return the merchant's stricter ones.
 
-    `previous` stands in for the metadata until the first update. Raises `ProviderUnreadable`.
+    `previous` replaces the metadata until the first update. Raises `ProviderUnreadable`.
     """
     cards = client.v1.issuing.cards
     with readable():

@@ -52,17 +52,17 @@ def captured(
     order.amount_captured, order.captured_at = amount, origin.now
     order.tell_payment_status()
     if items:
-        released, rest = released_by(order, items), order.amount_total - amount
-        if rest or released.quantities:
-            covers = {uncaptured_reference(order): rest}
+        released, uncaptured = released_by(order, items), order.amount_total - amount
+        if uncaptured or released.quantities:
+            covers = {uncaptured_reference(order): uncaptured}
             refunded_items.without_refund(order, replace(released, covers=covers))
-    steps: Rows = []
+    entries: Rows = []
     confirm = confirm and not order.is_excluded
     if confirm and is_in_stock(order) and not all_money_is_back(order):
-        steps.append(step(order, order.confirm, Order.Status.CONFIRMED, origin=origin))
+        entries.append(step(order, order.confirm, Order.Status.CONFIRMED, origin=origin))
     receipt = mail_events.payment_captured(order, traceparent=origin.traceparent)
     notice = mail_events.items_removed(order, traceparent=origin.traceparent) if items else []
-    return [*steps, *_update_statuses(order, origin=origin), *receipt, *notice]
+    return [*entries, *_update_statuses(order, origin=origin), *receipt, *notice]
 
 
 def may_take_over(order: Order, amount: int) -> bool:
@@ -305,9 +305,9 @@ def _update_statuses(order: Order, *, origin: Origin) -> Rows:
     order.tell_payment_status()
     if order.mandate_id:
         follow_order(order)
-    steps: Rows = []
+    entries: Rows = []
     if ends_refunded(order):
-        steps.append(step(order, order.refund, Order.Status.REFUNDED, origin=origin))
-    steps += complete_shipping(order, origin=origin)
+        entries.append(step(order, order.refund, Order.Status.REFUNDED, origin=origin))
+    entries += complete_shipping(order, origin=origin)
     return_code_uses(order)
-    return [*steps, *order_updated(order, origin=origin)]
+    return [*entries, *order_updated(order, origin=origin)]

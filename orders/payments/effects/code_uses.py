@@ -10,7 +10,7 @@ def return_code_uses(order: Order) -> None:
     """Free the locked order's codes if the buyer gets nothing. Safe to repeat.
 
     This does not lock the codes: a restock may have locked the items already, and a purchase that
-    still counts the use only stays further below the limit. A remote store is told by its sync.
+    still counts the use only stays further below the limit. A remote store is updated by its sync.
     """
     pricing = order.checkout.pricing or {}
     code_ids = pricing.get("discount_ids")

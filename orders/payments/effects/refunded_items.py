@@ -1,4 +1,4 @@
-"""Follow a refund's outcome with its items. The order must be locked, and written afterwards."""
+"""Apply a refund's outcome to its items. The order must be locked, and written afterwards."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from orders.payments.effects import stock
 
 
 def hold(order: Order, choice: ItemChoice, paid: int, *, retry_of: str = "") -> ItemRefund:
-    """Hold what is left of the chosen items for a new refund of the amount `paid`."""
+    """Hold the remaining units of the chosen items for a new refund of the amount `paid`."""
     items = plan_item_refund(order, choice, is_made=True)
     items["paid"] = paid
     if choice.covers:  # some of it may have failed, or been assigned, since the choice was made
@@ -39,8 +39,8 @@ def hold_for_refund(
 ) -> None:
     """Hold a refund's chosen items, or those of the failed refund that it replaces.
 
-    A manager may have assigned a recovered refund while it counted as external. That stands,
-    unless it was called goodwill and the request has items.
+    A manager may have assigned a recovered refund while it counted as external. That assignment
+    is kept, unless it was goodwill and the request has items.
     """
     assigned = assigned_to(order, earlier.root_id) if earlier else []
     if any(items["lines"] or items["shipping_amount"] for items in assigned):
@@ -83,7 +83,7 @@ def _is_owed(amount: int, order: Order) -> bool:
 def follow_external(
     movement: ExternalMovement, order: Order, replaced: ItemChoice | None = None
 ) -> bool:
-    """Let a refund from the provider's dashboard take the `replaced` items, and follow its status.
+    """Assign the `replaced` items to an external refund, and apply its status to them.
 
     Return whether its items have been refunded or released by this change.
     """
@@ -133,7 +133,7 @@ def paid_another_way(amount: int, order: Order) -> None:
 
 
 def without_refund(order: Order, choice: ItemChoice) -> None:
-    """Take off items that were free, or whose price the choice `covers`.
+    """Remove items that were free, or whose price the choice `covers`.
 
     They are only held while a refund that covers them is pending.
     """
@@ -146,7 +146,7 @@ def without_refund(order: Order, choice: ItemChoice) -> None:
 
 
 def captured_more(order: Order) -> None:
-    """Undo what was released: the buyer may now have paid for it."""
+    """Restore the released items after a further capture, which may have paid for them."""
     for items in order.item_refunds or ():
         if items["status"] == RELEASED:
             _release(order, items)
@@ -191,7 +191,7 @@ def _follow_assigned(order: Order, reference: str, *, is_paid: bool) -> bool:
         if is_paid:
             if is_held and not items["paid"]:
                 _complete(order, items, items)
-        elif items["paid"]:  # its own refund stands, and the rest is owed by amount
+        elif items["paid"]:  # its own refund still counts, and the remainder is owed by amount
             _replace(order, items, {**items, "covers": others})
         elif is_held:
             keep_owed(order)

@@ -56,7 +56,7 @@ def reserve(
     )
     if earlier is None or not earlier.contradicted_by:
         return [reservation]
-    if earlier._state.adding:  # it stands for an orphan
+    if earlier._state.adding:  # an unsaved operation represents an orphan
         hand_over(operation)
     return [reservation, *count_late(earlier, 0)]
 

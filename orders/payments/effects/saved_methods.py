@@ -1,4 +1,4 @@
-"""The consequences of a provider's response for the method that a charge saves or uses."""
+"""Apply a charge's outcome to the payment method that it saves or uses."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def attribute_decline(charge: Operation, outcome: Outcome) -> Outcome:
 
 
 def _check_account(charge: Operation, outcome: Outcome) -> Outcome:
-    """Blame the setup for a missing method if another account saved it."""
+    """Report a missing method as a misconfiguration if another account saved it."""
     if not GONE_CODES & {outcome.code, outcome.decline_code}:
         return outcome
     consent = Consent.objects.get(id=charge.handler_request["consent"])

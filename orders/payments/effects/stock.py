@@ -50,7 +50,7 @@ def lock_codes(merchant_id: str) -> None:
 
 
 def require_available(checkout: CheckoutSession, wanted: Mapping[str, int]) -> None:
-    """Have the guarded statement lock the catalogue's items, and check that nobody holds them."""
+    """Have the guarded statement lock the catalogue's items, and check that they are not held."""
     check = Check("stock_is_available", checkout.merchant_id, *_in_lock_order(wanted))
     is_deferred = check.defer()
     assert is_deferred, "a transaction uses lock_available"
@@ -79,7 +79,7 @@ def new_holds(checkout: CheckoutSession, wanted: Mapping[str, int]) -> Rows:
 def deduct(checkout: CheckoutSession, *, is_captured: bool, is_test: bool = False) -> bool:
     """Take a paid checkout's items from the catalogue, and return whether there were enough.
 
-    Its discount codes count as used. A late charge has no hold, and is deducted all the same. A
+    Its discount codes count as used. A late charge has no hold, but is still deducted. A
     remote store deducts its own stock.
     """
     if checkout.pricing_store_id is not None:

@@ -47,8 +47,8 @@ def succeed(operation: Operation, outcome: Outcome, *, now: datetime) -> Effect:
     from_status = order.status
     origin = origin_of(operation, now=now)
     stored = operation.handler_request.get("captured_items")
-    is_as_asked = outcome.captured_amount == operation.amount
-    items = ItemChoice.load(stored) if stored and is_as_asked else None
+    amount_matches = outcome.captured_amount == operation.amount
+    items = ItemChoice.load(stored) if stored and amount_matches else None
     rows = balance.captured(
         order, outcome.captured_amount, confirm=True, items=items, origin=origin
     )

@@ -93,7 +93,7 @@ def observe(card: Card, seen: ProviderCard, *, now: datetime) -> None:
         if not card.is_expired(now):
             card.target = Target.CLOSED
     elif seen.state == CardState.INACTIVE:
-        # A restore's own freeze is not sent while the merchant is closed, so this is another.
+        # A restore's own freeze is not sent while the merchant is closed, so this one is external.
         is_unsent = card.frozen_reason == Reason.MANDATE and card.merchant.restored_since
         if previous_state == CardState.ACTIVE and (card.target == Target.ACTIVE or is_unsent):
             freeze(card, Reason.PROVIDER)

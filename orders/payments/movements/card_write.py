@@ -83,7 +83,7 @@ def may_have_captured(operation: Operation, amount: int) -> bool:
 
 
 def succeed(operation: Operation, outcome: Outcome, *, now: datetime) -> Effect:
-    """Store the card's new state. A staff verdict has none, so the write's own is assumed."""
+    """Store the card's new state. After a manual resolution, assume the requested state."""
     card, state = _card(operation), STATES[operation.type]
     from_status = card.status
     card.reference = card.reference or operation.reference

@@ -152,6 +152,6 @@ def hold_stray(operation: Operation) -> None:
 def close_again(checkout: CheckoutSession) -> None:
     """Complete a reopened checkout whose released charge turns out to have a second payment."""
     if checkout.status == CheckoutSession.Status.OPEN:
-        for step in (checkout.begin, checkout.complete):
-            step()
+        for transition in (checkout.begin, checkout.complete):
+            transition()
             write([checkout])

@@ -146,7 +146,7 @@ def _was_ended_early(operation: Operation) -> bool:
 
 
 def explain_expiry(operation: Operation, outcome: Outcome, *, now: datetime) -> Outcome:
-    """Say why an abandoned payment reached its deadline, whichever look-up cancelled it."""
+    """Explain why an abandoned payment reached its deadline, whichever look-up cancelled it."""
     is_abandoned = outcome.result is Result.DECLINED and outcome.decline_code == "abandoned"
     if not (is_abandoned and operation.hand_off_url and deadline(operation) <= now):
         return outcome

@@ -89,13 +89,15 @@ def record_payment(
 ) -> ErrorCharge | None:
     """Record a payment made in error for a charge that has not succeeded."""
     operation = locks.operation(operation_id)
-    if operation.status != Operation.Status.SUCCEEDED and not _hides_another(operation, payment):
+    if operation.status != Operation.Status.SUCCEEDED and not _has_other_error_charge(
+        operation, payment
+    ):
         write([operation, *note_payment(operation, payment, now=now or database_now())])
     return error_charge_of(operation)
 
 
-def _hides_another(operation: Operation, payment: ProviderPayment) -> bool:
-    """Whether the charge has a different payment in error that the buyer still has to get back."""
+def _has_other_error_charge(operation: Operation, payment: ProviderPayment) -> bool:
+    """Whether the charge has a different payment in error that is still owed to the buyer."""
     if operation.contradicted_by and operation.contradiction_ended_at is None:
         return payment.reference != operation.contradicted_by
     is_other = payment.reference != (operation.reference or payment.reference)

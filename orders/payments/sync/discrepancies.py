@@ -20,24 +20,24 @@ ENDS = ("captured", "voided")
 
 
 def _settled_well_before(
-    order: Order, asked_at: datetime, *types: Operation.Type
+    order: Order, read_at: datetime, *types: Operation.Type
 ) -> QuerySet[Operation]:
-    """Return the order's successful operations that a read at `asked_at` must already reflect."""
+    """Return the order's successful operations that a read at `read_at` must already reflect."""
     operations = order.operations.filter(type__in=types, status=Operation.Status.SUCCEEDED)
-    return operations.filter(settled_at__lt=asked_at - settings.SARVEX_STALE_AFTER)
+    return operations.filter(settled_at__lt=read_at - settings.SARVEX_STALE_AFTER)
 
 
-def _missing_refund(order: Order, payment: ProviderPayment, *, asked_at: datetime) -> str:
+def _missing_refund(order: Order, payment: ProviderPayment, *, read_at: datetime) -> str:
     """Describe a refund that succeeded well before the read but is missing from the payment."""
-    refunds = _settled_well_before(order, asked_at, Operation.Type.REFUND).filter(reversed_at=None)
+    refunds = _settled_well_before(order, read_at, Operation.Type.REFUND).filter(reversed_at=None)
     references = [reversal.reference for reversal in payment.reversals]
     missing = refunds.exclude(reference__in=references).values_list("reference", flat=True).first()
     return f"no refund {missing}"[:100] if missing else ""
 
 
-def _is_still_authorised(order: Order, payment: ProviderPayment, *, asked_at: datetime) -> bool:
+def _is_still_authorised(order: Order, payment: ProviderPayment, *, read_at: datetime) -> bool:
     """Whether the payment is still only authorised, well after Sarvex captured or voided it."""
-    operations = _settled_well_before(order, asked_at, Operation.Type.CAPTURE, Operation.Type.VOID)
+    operations = _settled_well_before(order, read_at, Operation.Type.CAPTURE, Operation.Type.VOID)
     return payment.status == "authorized" and operations.exists()
 
 
@@ -56,13 +56,13 @@ def discrepancy(order: Order, payment: ProviderPayment, *, asked_at: datetime) -
         is_authorised = order.payment_status == Order.Payment.AUTHORIZED
         is_plausible = payment.status != "captured" or payment.captured_amount > 0
         is_conclusive = payment.status in ENDS or _is_still_authorised(
-            order, payment, asked_at=asked_at
+            order, payment, read_at=asked_at
         )
         if not is_conclusive or (is_authorised and is_plausible):
             return ""
         our_status = "captured" if order.amount_captured else str(order.payment_status)
         if (our_status, order.amount_captured) == (payment.status, payment.captured_amount):
-            return _missing_refund(order, payment, asked_at=asked_at)
+            return _missing_refund(order, payment, read_at=asked_at)
         if our_status == "voided" and payment.is_all_back:
             return ""
     log.error("payment_differs", order=order.id, payment=(payment.status, payment.captured_amount))

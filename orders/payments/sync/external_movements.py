@@ -93,8 +93,8 @@ def apply_external(
     notice = mail_events.movement_changed(
         movement, order, from_status=from_status, traceparent=origin.traceparent
     )
-    pause = budget_events.movement_changed(movement, reason=reversal.reason)
-    return [order, entry, *balance_rows, event, *notice, *pause]
+    budget_rows = budget_events.movement_changed(movement, reason=reversal.reason)
+    return [order, entry, *balance_rows, event, *notice, *budget_rows]
 
 
 def _follow_failure(movement: ExternalMovement, order: Order, origin: Origin) -> Rows:

@@ -61,7 +61,9 @@ class CartTaxes:
 
         That is their own rate if it applies to shipping, or else the standard rate if that does.
         """
-        shipped = [index for index, each in enumerate(self._products) if each.requires_shipping]
+        shipped = [
+            index for index, product in enumerate(self._products) if product.requires_shipping
+        ]
         amounts = payable if any(payable[index] for index in shipped) else listed
         weights: dict[Tax, int] = defaultdict(int)
         for index in shipped:

@@ -110,7 +110,7 @@ def read_stock(text: str, *, mark: str) -> int | None:
 
 
 def flag_word(text: str) -> str:
-    """Undo what exports and spreadsheets do to a number, as in `'-1` and `1.0`."""
+    """Strip the number formatting of exports and spreadsheets, as in `'-1` and `1.0`."""
     return text.lower().lstrip("'").removesuffix(".0")
 
 

@@ -93,13 +93,13 @@ def find_columns(
             message = f"Prices must be in {currency.upper()}, the merchant's currency."
             raise UnreadableFile(message, row=number, column=column_label(headings, index))
     if not export and ("sku" not in found or len(found) < 2):
-        seen = ", ".join(excerpt(heading) for heading in headings[:8] if heading)
+        listed = ", ".join(excerpt(heading) for heading in headings[:8] if heading)
         missing = "a name, price or stock column" if "sku" in found else "a sku column"
         advice = "Start the file with a row of headings: sku, name, price, stock."
         if headings[0] == "ID":
             advice += " From WooCommerce, export all columns."
         raise UnreadableFile(
-            f"The header needs {missing}, but has only {seen}. {advice}", row=number
+            f"The header needs {missing}, but has only {listed}. {advice}", row=number
         )
     columns = {}
     for column, indexes in found.items():

@@ -117,7 +117,7 @@ def _gtin(text: str) -> str:
     digits = re.sub(r"[\s-]", "", text)
     if not re.fullmatch("|[0-9]{8}|[0-9]{12,14}", digits):
         raise ValueError("Must be a GTIN, EAN, UPC or ISBN of 8, 12, 13 or 14 digits.")
-    if sum(int(digit) * (3 if place % 2 else 1) for place, digit in enumerate(digits[::-1])) % 10:
+    if sum(int(digit) * (3 if index % 2 else 1) for index, digit in enumerate(digits[::-1])) % 10:
         raise ValueError("Its check digit is wrong. Compare it with the barcode.")
     return digits
 

@@ -50,7 +50,7 @@ class Layout:
         return {name: cells[index] if index < width else "" for name, index in self.columns.items()}
 
     def survey(self, texts: Texts) -> None:
-        """Remember what other rows inherit from this one, wherever in the file they are."""
+        """Record the values that other rows, anywhere in the file, inherit from this one."""
 
     def is_product(self, texts: Texts) -> bool:
         return True
@@ -62,10 +62,10 @@ class Layout:
     def parent_count(self) -> int:
         return 0
 
-    def plan(self, rows: Iterable[tuple[int, Texts]], *, room: int, mark: str) -> None:
+    def plan(self, rows: Iterable[tuple[int, Texts]], *, capacity: int, mark: str) -> None:
         """Resolve values that depend on several rows. Raises `UnreadableFile`.
 
-        `room` is how many products the layout may add, and `mark` the file's decimal mark.
+        `capacity` is how many products the layout may add, and `mark` the file's decimal mark.
         """
 
     def products(self, number: int, texts: Texts) -> Iterator[Texts]:

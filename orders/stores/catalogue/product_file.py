@@ -83,7 +83,7 @@ def read_products(
     layout = find_layout(table.header, currency=currency, shop_url=shop_url)
     survey = _survey(table, layout)
     rows = ((number, layout.texts(row)) for number, row in _body(table))
-    layout.plan(rows, room=MAX_PRODUCTS - survey.products, mark=survey.mark)
+    layout.plan(rows, capacity=MAX_PRODUCTS - survey.products, mark=survey.mark)
     labels = {column: column_label(headings, index) for column, index in layout.columns.items()}
     file = ProductFile(labels=labels, notes=[])
     reader = RowReader(layout, currency=currency, mark=survey.mark, now=now or timezone.now())

@@ -34,7 +34,7 @@ def named_states(
 
 
 def tax_rates(country: str, state: str, rates: Sequence[TaxRate]) -> dict[str, TaxRate]:
-    """Return a place's rates by class. A state's standard rate replaces all of its country's."""
+    """Return a region's rates by class. A state's standard rate replaces all of its country's."""
     national = {
         rate.tax_class: rate for rate in rates if rate.country == country and not rate.state
     }
@@ -45,7 +45,7 @@ def tax_rates(country: str, state: str, rates: Sequence[TaxRate]) -> dict[str, T
 def shipping_options(
     country: str, state: str, options: Sequence[ShippingOption]
 ) -> list[ShippingOption]:
-    """Return the options for a place. A state's delivery options replace its country's."""
+    """Return the options for a region. A state's delivery options replace its country's."""
     served = [
         option
         for option in options

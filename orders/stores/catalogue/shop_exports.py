@@ -1,4 +1,4 @@
-"""Tell WooCommerce's and Shopify's product exports from plain files."""
+"""Distinguish WooCommerce's and Shopify's product exports from plain files."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def without_shop_layout(sheet: Sheet, columns: dict[str, int]) -> Sheet:
     for _, cells in sheet.rows:
         layout.survey(layout.texts(cells))
     numbered = ((number, layout.texts(cells)) for number, cells in sheet.rows)
-    layout.plan(numbered, room=MAX_PRODUCTS, mark="")
+    layout.plan(numbered, capacity=MAX_PRODUCTS, mark="")
     for number, cells in sheet.rows:
         texts = layout.texts(cells)
         for product in layout.products(number, texts) if layout.is_product(texts) else ():

@@ -1,4 +1,4 @@
-"""Read all that the catalogue needs to price one cart, in one statement."""
+"""Read the catalogue entries needed to price one cart, in one statement."""
 
 from __future__ import annotations
 

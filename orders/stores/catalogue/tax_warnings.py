@@ -1,4 +1,4 @@
-"""Find the places and products that a catalogue's tax rates do not cover."""
+"""Find the regions and products that a catalogue's tax rates do not cover."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ MAX_CLASSES = 10
 
 
 def tax_warnings(merchant: Merchant) -> list[str]:
-    """Return sentences for the merchant; none if the catalogue sells nothing taxable."""
+    """Return warnings for the merchant; none if the catalogue sells nothing taxable."""
     if merchant.store_id:
         return []
     taxable = merchant.products.filter(is_active=True, taxable=True)

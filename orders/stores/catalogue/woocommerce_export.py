@@ -67,14 +67,14 @@ class WooCommerceExport(Layout):
         elif _types(texts)[0] in VARIATION_TYPES:
             self._needs_plan |= has_any_option(texts)
 
-    def plan(self, rows: Iterable[tuple[int, Texts]], *, room: int, mark: str) -> None:
+    def plan(self, rows: Iterable[tuple[int, Texts]], *, capacity: int, mark: str) -> None:
         if self._needs_plan:
             variations = (
                 (number, self.product(number, texts))
                 for number, texts in rows
                 if _types(texts)[0] in VARIATION_TYPES
             )
-            self._variations.plan(variations, room=room, mark=mark)
+            self._variations.plan(variations, capacity=capacity, mark=mark)
             self.notes = RowNotes()  # `products` adds them again
 
     def products(self, number: int, texts: Texts) -> Iterator[Texts]:
@@ -152,7 +152,7 @@ class WooCommerceExport(Layout):
         return next(unknown, "yes" if flags else "")
 
     def _stock(self, number: int, texts: Texts, parent: Texts) -> tuple[str, str]:
-        """Return the stock, and whose count it is: "parent", "self" or nobody's."""
+        """Return the stock, and its source: "parent", "self", or empty if it is not tracked."""
         in_stock, count = flag_word(texts.get("in_stock", "")), texts.get("stock", "")
         if in_stock in FALSE:
             return "0", ""

@@ -50,7 +50,7 @@ def has_any_option(texts: Texts) -> bool:
 
 
 class Variations:
-    """Give it every parent, then `plan` all variations, and then ask for each one's `products`.
+    """Call `add_parent` for each parent, then `plan`, then `products` for each variation.
 
     A variation is a result of `Layout.product` with two more texts: "family" identifies its
     parent, and "counted_by" is "parent", "self", or empty if it has no count.
@@ -72,10 +72,10 @@ class Variations:
                 self._values[key] = [value[: MAX_NAME_LENGTH + 1] for value in values]
                 self._positions[key] = position
 
-    def plan(self, variations: Iterable[tuple[int, Texts]], *, room: int, mark: str) -> None:
+    def plan(self, variations: Iterable[tuple[int, Texts]], *, capacity: int, mark: str) -> None:
         """Decide which variation sells each combination, and which products share each count.
 
-        Raises `UnreadableFile` if "Any" options add more than `room` products.
+        Raises `UnreadableFile` if "Any" options add more than `capacity` products.
         """
         self._mark, size = mark, 0
         sharers: list[tuple[str, str, str, str]] = []
@@ -83,9 +83,9 @@ class Variations:
             lists = self._open_values(variation)
             if lists:
                 count = prod(map(len, lists.values()))
-                room -= count - 1
+                capacity -= count - 1
                 size += count * sum(map(len, variation.values()))
-            if room < 0:
+            if capacity < 0:
                 raise UnreadableFile(f"The file has more than {MAX_PRODUCTS:,} products {_ADVICE}")
             if size > MAX_SIZE:
                 raise UnreadableFile(f"The file has over {MAX_SIZE >> 20} MB of text {_ADVICE}")
@@ -152,8 +152,8 @@ class Variations:
                 if (count := cells.read_stock(variation["stock"], mark=self._mark)) is not None:
                     if sku not in shares:
                         return "0"
-                    each, remainder = divmod(count, len(shares))
-                    return str(each + (shares[sku] < remainder))
+                    share, remainder = divmod(count, len(shares))
+                    return str(share + (shares[sku] < remainder))
         return variation["stock"]
 
 

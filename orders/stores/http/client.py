@@ -44,7 +44,7 @@ def signing_key(secret: str) -> bytes:
 
 
 class Client:
-    """Every action is a POST to one URL, so the signed body holds all that the request means."""
+    """Every action is a POST to one URL, so the signed body identifies the whole request."""
 
     def __init__(self, *, merchant_id: str, url: str, key: bytes) -> None:
         self._merchant_id = merchant_id

@@ -24,7 +24,7 @@ from orders.stores.records import (
 
 
 def order_document(order: OrderSnapshot) -> dict[str, Any]:
-    """Return the `order` of order.create. It leaves out what payments and refunds change."""
+    """Return the `order` of order.create. It omits payment and refund state."""
     quoted = {line.sku: line for line in order.quote.lines} if order.quote else {}
     return {
         "currency": order.currency,

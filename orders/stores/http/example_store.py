@@ -186,7 +186,7 @@ def update_items(db: Db, request: Json) -> Json:
 
 
 def update_holds(db: Db, request: Json) -> Json:
-    """An order that has shipped keeps the update that it was packed by."""
+    """Replace the holds of an open order. A shipped order keeps its last update."""
     db.execute(
         "UPDATE orders SET details = json_set(details, '$.holds', json(?))"
         " WHERE order_id = ? AND status = 'open'",

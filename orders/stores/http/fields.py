@@ -65,7 +65,7 @@ class Fields:
         return storable.text(text, most=most)
 
     def key(self, name: str, *, most: int, required: bool = True) -> str:
-        """Return an identifier or cursor unchanged, since a cut one would mean something else."""
+        """Return an identifier or cursor unchanged, since truncation would change its meaning."""
         key = self._string(name)
         if required and not key.strip():
             raise self.error(name, "is required")

@@ -1,4 +1,4 @@
-"""Sarvex's buyer and address in WooCommerce's fields."""
+"""Convert buyers and addresses to and from WooCommerce's fields."""
 
 from __future__ import annotations
 

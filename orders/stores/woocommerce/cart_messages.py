@@ -1,6 +1,6 @@
 """Build the buyer's errors and warnings for the store's cart. Pure functions.
 
-`taken` has the cart's entry for each SKU that the store accepted.
+`entries` has the cart's entry for each SKU that the store accepted.
 """
 
 from __future__ import annotations
@@ -25,10 +25,10 @@ def backordered(product: Product, entry: Mapping[str, Any]) -> int:
 
 
 def item_messages(
-    lines: tuple[QuotedLine, ...], taken: Mapping[str, Any], store_cart: StoreCart
+    lines: tuple[QuotedLine, ...], entries: Mapping[str, Any], store_cart: StoreCart
 ) -> Iterator[Message]:
     for line in lines:
-        quantity = taken[line.sku]["quantity"] if line.sku in taken else 0
+        quantity = entries[line.sku]["quantity"] if line.sku in entries else 0
         is_short = line.stock is not None and line.stock < line.quantity
         if quantity != line.quantity and not is_short:
             error = store_cart.errors.get((ITEM, line.sku))
@@ -40,9 +40,9 @@ def item_messages(
 
 
 def backorder_messages(
-    products: Mapping[str, Product], taken: Mapping[str, Any]
+    products: Mapping[str, Product], entries: Mapping[str, Any]
 ) -> Iterator[Message]:
-    for sku, entry in taken.items():
+    for sku, entry in entries.items():
         if count := backordered(products[sku], entry):
             text = f"{sku}: {count} of {entry['quantity']} on backorder, so delivery takes longer."
             yield Message(type="warning", code="item_backordered", field="line_items", message=text)

@@ -35,7 +35,7 @@ Step = tuple[str, str, dict[str, Any]]
 
 @dataclass(slots=True, kw_only=True)
 class StoreCart:
-    """The store's cart after the last step that worked, and the errors of the other steps."""
+    """The store's cart after the last successful step, and the errors of the other steps."""
 
     token: str
     contents: dict[str, Any]
@@ -67,7 +67,7 @@ def open_cart(client: Client) -> StoreCart:
 
 
 def fill(client: Client, cart: Cart, products: Mapping[str, Product]) -> StoreCart:
-    """Return the store's cart for the buyer's choices, with the objections of its checkout."""
+    """Return the store's cart for the buyer's choices, with any checkout validation errors."""
     store_cart = open_cart(client)
     store_cart.limits = coupons.read_limits(client, cart)
     steps = [_address_step(cart.address)] if cart.address else []
@@ -76,7 +76,7 @@ def fill(client: Client, cart: Cart, products: Mapping[str, Product]) -> StoreCa
         steps.append((EMAIL, "", {"billing_address": {"email": cart.email}}))
     steps += [_item_step(item, products[item.sku]) for item in cart.items]
     for code in cart.discount_codes:
-        if reason := coupons.buyer_objection(store_cart.limits_of(code), cart.email):
+        if reason := coupons.why_unusable(store_cart.limits_of(code), cart.email):
             store_cart.reject(COUPON, code, reason)
         else:
             steps.append((COUPON, code, {"code": code}))
@@ -130,7 +130,7 @@ def _check_address(
             _run(client, store_cart, [_address_step({**address, "state": state})])
     if (ADDRESS, "") not in store_cart.errors:
         accepted = store_cart.contents["billing_address"]
-        if reason := locations.objection(client, accepted, products.values()):
+        if reason := locations.address_error(client, accepted, products.values()):
             store_cart.reject(ADDRESS, "", reason)
         elif store_cart.contents["needs_shipping"] and not accepted["state"]:
             store_cart.lacks_state = locations.needs_state(client, accepted["country"])

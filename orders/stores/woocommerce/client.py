@@ -1,4 +1,4 @@
-"""Authenticated requests to WooCommerce, and what each failure proves."""
+"""Authenticated requests to WooCommerce, and the classification of their failures."""
 
 from __future__ import annotations
 
@@ -85,10 +85,17 @@ class Client:
         return as_list(self.get(route, query))
 
     def get_pages(
-        self, route: str, fields: str, *, size: int, most: int, allow: str = "", **params: object
+        self,
+        route: str,
+        fields: str,
+        *,
+        size: int,
+        max_pages: int,
+        allow: str = "",
+        **params: object,
     ) -> Iterator[dict[str, Any]]:
-        """Yield the records of up to `most` pages. The error code `allow` ends the list."""
-        for page in range(1, most + 1):
+        """Yield the records of up to `max_pages` pages. The error code `allow` ends the list."""
+        for page in range(1, max_pages + 1):
             query = {"page": page, "per_page": size, "_fields": fields, **params}
             reply = self.get(route, query, allow=allow)
             records = [] if allow and reply.error else as_list(reply)
@@ -130,7 +137,7 @@ class Client:
         *,
         is_write: bool = False,
     ) -> Reply:
-        """Send a request, and again with other authentication only if it was not let in.
+        """Send a request. Retry with another authentication method only if it was unauthorised.
 
         `route` is below `wc/v3`, unless it starts with `wc-admin/`.
         """
@@ -153,7 +160,7 @@ class Client:
             auth = untried[0]
 
     def describe(self, reply: Reply) -> str:
-        # WordPress takes the route for a page, and adds a slash to its address.
+        # WordPress takes the route for a page, and adds a slash to its URL.
         if reply.headers.get("Location", "").startswith(self._root):
             return PLAIN_PERMALINKS
         message = reply.describe()
@@ -165,7 +172,7 @@ class Client:
         return message.replace(self._secret, "[secret]").replace(self._key, "[key]")
 
     def _roots(self, auth: str, first: Reply, last: Reply) -> list[str]:
-        """Return the API roots that a signature may have to be made for.
+        """Return the API roots to try signing the request for.
 
         Some hosts strip the Authorization header, and OAuth also works over HTTPS. WooCommerce
         checks it against its own Site Address, with the scheme that PHP sees behind any proxy.
@@ -221,5 +228,5 @@ def as_list(reply: Reply) -> list[dict[str, Any]]:
 
 
 def _unique(query: Mapping[str, object]) -> dict[str, str]:
-    """Make the URL one that no cache has seen."""
+    """Add a cache-busting parameter."""
     return {name: str(value) for name, value in query.items()} | {"_sarvex": secrets.token_hex(8)}

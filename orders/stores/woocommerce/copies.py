@@ -19,7 +19,7 @@ EXACT_TAX_KEY = "_sarvex_exact_tax"
 CODES_KEY, REJECTION_KEY = "Discount codes", "_sarvex_coupon_error"
 SHIPPING_KEY = "_sarvex_shipping"
 ADJUSTMENT_PREFIX = "_sarvex_adjustment_"
-# A custom field with a corrected address that Sarvex could not give the order.
+# A custom field with a corrected address that Sarvex could not apply to the order.
 UNAPPLIED_ADDRESS_KEY = "Corrected address"
 TRACKING_KEY = "_wc_shipment_tracking_items"
 # Statuses of the orders that rejected requests leave behind.

@@ -1,4 +1,4 @@
-"""Bring a pending order's lines, tax and total to what was charged. Pure functions.
+"""Correct a pending order's lines, tax and total to match the charge. Pure functions.
 
 WooCommerce ignores a given total or tax and recalculates both from the lines. Each correction is
 the body of a PUT, and is empty once the order has that change.
@@ -121,7 +121,7 @@ def _is_uncalculated(order: OrderSnapshot, record: Record) -> bool:
 
 
 def _pairs(order: OrderSnapshot, record: Record, *, will_be_exempt: bool = False) -> list[Pair]:
-    """Match our lines with the store's. Empty if someone has changed which lines there are."""
+    """Match our lines with the store's. Empty if lines or quantities have changed."""
     lines, pairs = lines_of(order, is_exempt=will_be_exempt or _is_exempt(record)), list[Pair]()
     if order.quote and order.tax_amount and _is_exempt(record):
         lines.append(tax_fee(order))
@@ -149,7 +149,7 @@ def _quoted_lines(order: OrderSnapshot, pairs: list[Pair]) -> Record:
 def _changes(
     order: OrderSnapshot, record: Record, pairs: list[Pair], amounts: list[Decimal]
 ) -> Record:
-    """Return the lines that lack these amounts. A right subtotal keeps its fractions of a cent."""
+    """Return updates for lines with other amounts. A correct subtotal keeps fractional cents."""
     body: Record = {}
     rounding = _rounding(order, record)
     for (line, stored), amount in zip(pairs, amounts, strict=True):

@@ -42,7 +42,7 @@ def read_limits(client: Client, cart: Cart) -> dict[str, Limits]:
     return limits
 
 
-def buyer_objection(limits: Limits, email: str) -> str:
+def why_unusable(limits: Limits, email: str) -> str:
     """Return why this buyer cannot use the coupon, or an empty string."""
     if limits.buyer_uses_left is None:
         return ""

@@ -104,9 +104,9 @@ def _allocate(amount: int, subtotals: Sequence[int], *, step: int) -> list[int]:
     """Split an amount in proportion, in multiples of `step` where it can. No share is too large."""
     total = sum(subtotals) or 1
     shares = [amount * subtotal // total // step * step for subtotal in subtotals]
-    rest = amount - sum(shares)
+    remainder = amount - sum(shares)
     for index, subtotal in enumerate(subtotals):
-        extra = min(rest, step, subtotal - shares[index])
+        extra = min(remainder, step, subtotal - shares[index])
         shares[index] += extra
-        rest -= extra
+        remainder -= extra
     return shares

@@ -1,6 +1,6 @@
 """List Sarvex's orders without gaps, while the store adds, changes and deletes orders.
 
-Pages are sorted by id and overlap. A page counts only if it reaches back to the previous one.
+Pages are sorted by id and overlap. A page is used only if it overlaps the previous one.
 """
 
 from __future__ import annotations

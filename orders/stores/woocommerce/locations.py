@@ -1,6 +1,6 @@
 """The store's rules for addresses that its checkout page enforces and its cart does not.
 
-A setting that cannot be read raises, so that it never passes for a permission.
+A setting that cannot be read raises, so that it is never treated as allowing a sale.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ def needs_address(client: Client, products: Collection[Product]) -> bool:
     return is_taxed and _settings(client, "tax")["tax_based_on"] != "base"
 
 
-def objection(client: Client, address: Mapping[str, str], products: Collection[Product]) -> str:
+def address_error(client: Client, address: Mapping[str, str], products: Collection[Product]) -> str:
     """Return why the store cannot sell to an address that its cart accepted, or an empty string."""
     general = _settings(client, "general")
     if not _sells_to(general, address["country"]):
@@ -91,4 +91,4 @@ def _sells_to(general: Mapping[str, Any], country: str) -> bool:
 
 def _tax_rates(client: Client) -> Iterator[dict[str, Any]]:
     fields = "country,state,postcode,city"
-    return client.get_pages("taxes", fields, size=TAX_PAGE_SIZE, most=MAX_TAX_PAGES)
+    return client.get_pages("taxes", fields, size=TAX_PAGE_SIZE, max_pages=MAX_TAX_PAGES)

@@ -72,14 +72,16 @@ def _find_links(
 
 def shipping_fields(order: OrderSnapshot, address: Mapping[str, str] | None) -> dict[str, str]:
     """Return the shipping address of a new order."""
-    return _place(order, address or {}) | (contact_fields(address, order.buyer) if address else {})
+    return _address(order, address or {}) | (
+        contact_fields(address, order.buyer) if address else {}
+    )
 
 
-def _place(order: OrderSnapshot, address: Mapping[str, str]) -> dict[str, str]:
-    place = address_fields(address)
+def _address(order: OrderSnapshot, address: Mapping[str, str]) -> dict[str, str]:
+    fields = address_fields(address)
     if order.quote and order.quote.reference["state"]:
-        place["state"] = order.quote.reference["state"]  # Tax rates match the code, not the name.
-    return place
+        fields["state"] = order.quote.reference["state"]  # Tax rates match the code, not the name.
+    return fields
 
 
 def _body(order: OrderSnapshot, lines: list[Line], links: list[dict[str, Any]]) -> dict[str, Any]:
@@ -89,7 +91,7 @@ def _body(order: OrderSnapshot, lines: list[Line], links: list[dict[str, Any]]) 
     currency = order.currency
     email = {"email": order.buyer["email"]} if order.buyer.get("email") else {}
 
-    def others(kind: str, name_field: str) -> list[dict[str, Any]]:
+    def other_lines(kind: str, name_field: str) -> list[dict[str, Any]]:
         return [
             {**line.fields, name_field: line.name, "total": decimal_text(line.amount, currency)}
             for line in lines
@@ -103,11 +105,11 @@ def _body(order: OrderSnapshot, lines: list[Line], links: list[dict[str, Any]]) 
         "payment_method": "sarvex",
         "payment_method_title": "Sarvex",
         "transaction_id": order.payment_reference,
-        "billing": _place(order, address) | contact_fields(order.buyer, address) | email,
+        "billing": _address(order, address) | contact_fields(order.buyer, address) | email,
         "shipping": shipping_fields(order, address) if address else {},
         ITEMS: _items(order, [line for line in lines if line.kind == ITEMS], links),
-        SHIPPING: others(SHIPPING, "method_title"),
-        FEES: others(FEES, "name"),
+        SHIPPING: other_lines(SHIPPING, "method_title"),
+        FEES: other_lines(FEES, "name"),
         "meta_data": _meta(order),
     }
 
@@ -136,7 +138,7 @@ def _meta(order: OrderSnapshot) -> list[dict[str, str]]:
     if order.quote and order.quote.discounts:
         codes = ", ".join(discount.code for discount in order.quote.discounts)
         meta.append({"key": copies.CODES_KEY, "value": codes})
-    # The store's own tax gets a trial only if the payment, and so a correction, follows at once.
+    # Let the store calculate tax only if the payment, and so a correction, follows at once.
     if not order.quote and not (order.tax_amount and order.is_paid):
         meta.append(TAX_EXEMPT)
     return meta

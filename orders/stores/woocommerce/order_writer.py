@@ -123,7 +123,7 @@ class OrderWriter:
         return mark(Progress.DONE)
 
     def return_codes(self, order: OrderSnapshot, stored: StoredOrder) -> StoredOrder:
-        """Cancelled returns a coupon's use, once, and Refunded does not count it again.
+        """Release the coupons by setting Cancelled, then Refunded, which does not recount them.
 
         The order must not stay Cancelled, which would take its sale out of past reports.
         """
@@ -170,7 +170,7 @@ class OrderWriter:
         ids = {refund["id"] for refund in record["refunds"]}
         route, fields = f"orders/{record['id']}/refunds", f"id,amount,reason,{','.join(KINDS)}"
         pages = ceil(len(ids) / PAGE_SIZE)
-        refunds = list(self._client.get_pages(route, fields, size=PAGE_SIZE, most=pages, dp=6))
+        refunds = list(self._client.get_pages(route, fields, size=PAGE_SIZE, max_pages=pages, dp=6))
         if {refund["id"] for refund in refunds} != ids:
             raise StoreUnavailable("The store's list of refunds does not match its order.")
         return refunds
@@ -224,7 +224,7 @@ def _progress(name: str, progress: str) -> Record:
 
 
 def _codes_outcome(record: Record) -> Progress | None:
-    """Return how the return of the coupons ends if the order must keep its status."""
+    """Return the coupon adjustment's final status if the order's status must not change."""
     is_counted = record["coupon_lines"] and record["status"] not in ("cancelled", "failed", "trash")
     if not is_counted or record["date_completed_gmt"]:
         return Progress.SKIPPED

@@ -34,22 +34,22 @@ def parse_address(
     else:
         return None
     before, after = parts[index][: postcode.start()].strip(), parts[index][postcode.end() :].strip()
-    street, *rest = filter(None, [*parts[:index], before, after, *parts[index + 1 :]])
+    street, *remaining = filter(None, [*parts[:index], before, after, *parts[index + 1 :]])
     state = ""
     # A name that follows the postcode is the city, even if a state has the same name.
-    if rest and not (after and index == len(parts) - 1):
+    if remaining and not (after and index == len(parts) - 1):
         for code, name in states.items():
             ending = rf"(?:^| )(?:{re.escape(code)}|{re.escape(name)})$"
-            if match := re.search(ending, rest[-1], re.IGNORECASE):
-                city = rest[-1][: match.start()]
-                if city or len(rest) > 1:
-                    state, rest = code, [*rest[:-1], city] if city else rest[:-1]
+            if match := re.search(ending, remaining[-1], re.IGNORECASE):
+                city = remaining[-1][: match.start()]
+                if city or len(remaining) > 1:
+                    state, remaining = code, [*remaining[:-1], city] if city else remaining[:-1]
                     break
-    if not street or not rest or (country in NEEDS_STATE and not state):
+    if not street or not remaining or (country in NEEDS_STATE and not state):
         return None
     return {
-        "address_1": ", ".join([street, *rest[:-1]]),
-        "city": rest[-1],
+        "address_1": ", ".join([street, *remaining[:-1]]),
+        "city": remaining[-1],
         "state": state,
         "postcode": postcode[0],
         "country": country,

@@ -1,7 +1,7 @@
 """List simple products and variations.
 
-A cursor is `place.variation` or `place.variation.choice`. The place is a product's offset in the
-store's list, a place in a `Search`, or `sku` among the choices of one variation.
+A cursor is `position.variation` or `position.variation.choice`. The position is a product's offset
+in the store's list, a position in a `Search`, or `sku` among the choices of one variation.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from orders.stores.woocommerce.products import (
 )
 
 Record = dict[str, Any]
-# Each entry comes with the cursor or place that starts at it. None asks to end the page there.
+# Each entry comes with its cursor or position. None ends the page.
 Parents = Iterator[tuple[str, Record | None]]
 Products = Iterator[tuple[str, ListedProduct | None]]
 
@@ -44,19 +44,19 @@ CURSOR = re.compile(rf"(sku|{NUMBER}|s{NUMBER}(?:-{NUMBER})*)\.({NUMBER})(?:\.({
 def find(client: Client, *, query: str, sku: str, cursor: str, limit: int) -> ProductPage:
     """Return a page of products. A query that is exactly a SKU finds that product alone."""
     with own_cursors_only():
-        place, number, choice = _read_cursor(cursor)
+        position, number, choice = _read_cursor(cursor)
     currency = client.get("data/currencies/current", {"_fields": "code"}).body["code"].lower()
-    if sku or place in ("", "sku"):
+    if sku or position in ("", "sku"):
         exact = _find_exact(client, sku or query.strip(), currency)
-        if sku or exact or place:
+        if sku or exact or position:
             return _page(((f"sku.0.{n}", p) for n, p in enumerate(exact) if n >= choice), limit)
     # Release 0.3.0 paged through the store's own search by offset.
-    search = Search(client, Query.of(query)) if query.strip() and not place.isdecimal() else None
+    search = Search(client, Query.of(query)) if query.strip() and not position.isdecimal() else None
     if search:
-        parents = search.parents(place)
+        parents = search.parents(position)
     else:
         with own_cursors_only():
-            parents = _parents(client, query.strip(), int(place or 0), limit)
+            parents = _parents(client, query.strip(), int(position or 0), limit)
     return _page(_walk(client, parents, search, currency, (number, choice)), limit)
 
 
@@ -120,22 +120,22 @@ def _walk(
 ) -> Products:
     """`start` is the variation and the choice to begin with in the first product."""
     expanded = 0
-    for place, parent in parents:
+    for position, parent in parents:
         (first, first_choice), start = start, (0, 0)
         if parent is None:
-            yield f"{place}.0", None
+            yield f"{position}.0", None
         elif not is_published(parent) or parent.get("catalog_visibility") == "hidden":
             continue
         elif parent["type"].startswith("variable"):
             if (expanded := expanded + 1) > MAX_VARIABLE_PRODUCTS:
-                yield f"{place}.0", None
+                yield f"{position}.0", None
             for number, variation in _variations(client, parent, first):
                 variants = enumerate(listed_variants(variation, parent, currency))
                 for choice, product in islice(variants, first_choice * (number == first), None):
                     if search is None or search.accepts(parent, product.options):
-                        yield f"{place}.{number}" + (f".{choice}" if choice else ""), product
+                        yield f"{position}.{number}" + (f".{choice}" if choice else ""), product
         elif parent["type"] not in CONTAINERS and parent["purchasable"]:
-            yield f"{place}.0", listed_product(parent, currency)
+            yield f"{position}.0", listed_product(parent, currency)
 
 
 def _variations(client: Client, parent: Record, first: int) -> Iterator[tuple[int, Record]]:

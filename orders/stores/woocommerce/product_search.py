@@ -1,6 +1,6 @@
 """Find the products that may match a query, the best first.
 
-The store's own search wants every word as it was typed, in a name or description. So Sarvex also
+The store's own search needs every word as it was typed, in a name or description. So Sarvex also
 reads a wider selection, and matches it against attributes, categories and brands itself.
 """
 
@@ -26,26 +26,26 @@ EVERYTHING: Source = ()
 # A page of results ends early rather than keep its caller waiting.
 MAX_BATCHES = 3
 MAX_TERM_PAGES = 5
-UNRANKED = len(Rank)  # Only the store's search knows why it matches.
+UNRANKED = len(Rank)  # Matched only by the store's own search.
 
 
 class Search:
-    """One request's search. A place is `s`, an index in a batch, and that batch's offsets."""
+    """One request's search. A position is `s`, an index in a batch, and that batch's offsets."""
 
     def __init__(self, client: Client, query: Query) -> None:
         self._client, self._query = client, query
         self._page = cache(self._read_page)
         self._description = cache(partial(plain_text, most=5000))
 
-    def parents(self, place: str) -> Iterator[tuple[str, Record | None]]:
-        """Yield each product with its place, from `place` on. None asks to end the page there."""
+    def parents(self, position: str) -> Iterator[tuple[str, Record | None]]:
+        """Yield each product with its position, starting at `position`. None ends the page."""
         typed: Source = (("search", self._query.text),)
         found = self._page(typed, 0)
         if len(found) == PAGE_SIZE:
             sources, typed_ids = [typed], set()
         else:
             sources, typed_ids = self._sources(), {record["id"] for record in found}
-        first, *offsets = map(int, place.removeprefix("s").split("-")) if place else [0]
+        first, *offsets = map(int, position.removeprefix("s").split("-")) if position else [0]
         offsets = offsets or [0] * len(sources)
         with own_cursors_only():
             if len(offsets) != len(sources):
@@ -64,11 +64,11 @@ class Search:
             ]
             ranked.sort(key=lambda entry: (entry[0], entry[1], entry[2]["id"]))
             for index, (_rank, _spaces, record) in enumerate(ranked[first:], first):
-                yield _place(index, offsets), record
+                yield _position(index, offsets), record
             if following is None:
                 return
             first, offsets = 0, following
-        yield _place(0, offsets), None
+        yield _position(0, offsets), None
 
     def accepts(self, parent: Record, options: Mapping[str, str]) -> bool:
         """Whether a variation matches as well as its parent does with all of its options."""
@@ -157,10 +157,10 @@ class Search:
     def _terms(self, route: str) -> dict[int, Record]:
         """Older stores have no brands, and so no route for them."""
         records = self._client.get_pages(
-            route, "id,name,parent", size=PAGE_SIZE, most=MAX_TERM_PAGES, allow="rest_no_route"
+            route, "id,name,parent", size=PAGE_SIZE, max_pages=MAX_TERM_PAGES, allow="rest_no_route"
         )
         return {record["id"]: record for record in records}
 
 
-def _place(index: int, offsets: Sequence[int]) -> str:
+def _position(index: int, offsets: Sequence[int]) -> str:
     return "s" + "-".join(map(str, (index, *offsets)))

@@ -20,7 +20,7 @@ FIELDS = (
     "manage_stock,stock_quantity,stock_status,backorders_allowed,virtual,tax_status,attributes"
 )
 UNKNOWN_PRODUCT = "woocommerce_rest_product_invalid_id"
-# They are not bought themselves: their variations or members are.
+# These types cannot be bought directly, only through their variations or child products.
 CONTAINERS = ("variable", "variable-subscription", "grouped", "external")
 # WordPress removes or rewrites these in a query parameter.
 SANITISED = re.compile(r"%[0-9a-fA-F]{2}|<[^>]*>?|\s{2,}")
@@ -137,7 +137,7 @@ class _DerivedSkus:
         return found
 
     def _product(self, record: dict[str, Any], base: str, slugs: list[str]) -> Product | None:
-        """A product has one name, as its stock is held by name. Its own SKU rules out `wc-21`."""
+        """Stock is held by SKU, so a product with its own SKU cannot also be bought as `wc-21`."""
         product = Product.of(record)
         parent = self._by_id(product.parent_id) if product.parent_id else None
         own = skus.base_sku(record, parent)
@@ -167,7 +167,7 @@ class _DerivedSkus:
 
 def _term_slugs(client: Client, attribute_id: int) -> dict[str, str]:
     route = f"products/attributes/{attribute_id}/terms"
-    terms = client.get_pages(route, "name,slug", size=PAGE_SIZE, most=MAX_TERM_PAGES)
+    terms = client.get_pages(route, "name,slug", size=PAGE_SIZE, max_pages=MAX_TERM_PAGES)
     return {plain_name(term["name"]): term["slug"] for term in terms}
 
 

@@ -1,11 +1,11 @@
 """Turn the store's cart into a quote. Pure functions.
 
-The quote's `reference` has what the order needs beyond the quoted lines:
+The quote's `reference` has the order data beyond the quoted lines:
 
     products  the ids of each line's product, and any `meta_data` of the line
     shipping  the method, amount, tax and `meta_data` of each package
     fees      the name, amount and tax of each fee, negative for a credit
-    rounding  by SKU, what was added to a line's net amount so that the quote adds up
+    rounding  by SKU, the amount added to a line's net amount so that the quote adds up
     state     the store's code for the address's state
 """
 
@@ -55,7 +55,7 @@ class _Prices:
 
 
 def build_quote(cart: Cart, products: Mapping[str, Product], store_cart: StoreCart) -> Quote:
-    """Return a quote with the cart's total, plus any lines that the cart did not take.
+    """Return a quote with the cart's total, plus any lines that the cart rejected.
 
     A quote has no fees, so they count as shipping, and credits as a discount.
     """
@@ -67,7 +67,7 @@ def build_quote(cart: Cart, products: Mapping[str, Product], store_cart: StoreCa
         raise UnknownProducts(unknown)
     contents, totals = store_cart.contents, store_cart.contents["totals"]
     price = _Prices(totals)
-    taken = _entries_by_sku(cart, products, store_cart)
+    accepted = _entries_by_sku(cart, products, store_cart)
     chosen = [
         rate
         for package in store_cart.packages
@@ -75,12 +75,12 @@ def build_quote(cart: Cart, products: Mapping[str, Product], store_cart: StoreCa
         if rate["selected"]
     ]
     shipping = price(totals["total_shipping"] or 0)
-    nets = {sku: price(entry["totals"]["line_total"]) for sku, entry in taken.items()}
+    nets = {sku: price(entry["totals"]["line_total"]) for sku, entry in accepted.items()}
     tax, fees = _tax_and_fees(contents, price, sum(nets.values()) + shipping)
     rounding = _net_rounding(totals, price, nets, tax)
     tax -= sum(rounding.values())
     lines = tuple(
-        _line(item, products[item.sku], taken.get(item.sku), price, rounding.get(item.sku, 0))
+        _line(item, products[item.sku], accepted.get(item.sku), price, rounding.get(item.sku, 0))
         for item in cart.items
     )
     if any(is_pickup(rate) and rate["rate_id"] != cart.shipping_option for rate in chosen):
@@ -101,14 +101,14 @@ def build_quote(cart: Cart, products: Mapping[str, Product], store_cart: StoreCa
         shipping_options=options,
         discounts=discounts,
         messages=(
-            *cart_messages.item_messages(lines, taken, store_cart),
-            *cart_messages.backorder_messages(products, taken),
+            *cart_messages.item_messages(lines, accepted, store_cart),
+            *cart_messages.backorder_messages(products, accepted),
             *cart_messages.shipping_messages(cart, store_cart, chosen, option),
             *cart_messages.coupon_messages(cart, store_cart, discounts),
         ),
         reference={
             "products": [
-                _line_reference(products[item.sku], taken.get(item.sku)) for item in cart.items
+                _line_reference(products[item.sku], accepted.get(item.sku)) for item in cart.items
             ],
             "shipping": [_shipping_reference(rate, price) for rate in chosen],
             "fees": fees,
@@ -116,20 +116,20 @@ def build_quote(cart: Cart, products: Mapping[str, Product], store_cart: StoreCa
             "state": plain_name(contents["shipping_address"]["state"]) if cart.address else "",
         },
     )
-    return with_taxes(quote, taken, totals, price)
+    return with_taxes(quote, accepted, totals, price)
 
 
 def _entries_by_sku(
     cart: Cart, products: Mapping[str, Product], store_cart: StoreCart
 ) -> dict[str, Any]:
     """A variation has an entry for each choice of its "Any" attributes, in the order added."""
-    entries, taken = list(store_cart.contents["items"]), {}
+    entries, accepted = list(store_cart.contents["items"]), {}
     for item in cart.items:
         entry = next((entry for entry in entries if entry["id"] == products[item.sku].id), None)
         if entry and (ITEM, item.sku) not in store_cart.errors:
-            taken[item.sku] = entry
+            accepted[item.sku] = entry
             entries.remove(entry)
-    return taken
+    return accepted
 
 
 def _line_reference(product: Product, entry: Mapping[str, Any] | None) -> dict[str, Any]:
@@ -190,13 +190,15 @@ def _tax_and_fees(
         }
         for fee in contents["fees"]
     ]
-    rest = price(totals["total_price"]) - goods_and_shipping - tax
-    rest -= sum(fee["amount"] for fee in fees)
-    is_rounding = abs(rest) <= max(price(1), 1) * (len(contents["items"]) + len(fees) + 2)
-    if is_rounding and tax > 0 and tax + rest >= 0:
-        return tax + rest, fees
-    if rest:
-        fees.append({"name": "Rounding" if is_rounding else "Adjustment", "amount": rest, "tax": 0})
+    remainder = price(totals["total_price"]) - goods_and_shipping - tax
+    remainder -= sum(fee["amount"] for fee in fees)
+    is_rounding = abs(remainder) <= max(price(1), 1) * (len(contents["items"]) + len(fees) + 2)
+    if is_rounding and tax > 0 and tax + remainder >= 0:
+        return tax + remainder, fees
+    if remainder:
+        fees.append(
+            {"name": "Rounding" if is_rounding else "Adjustment", "amount": remainder, "tax": 0}
+        )
     return tax, fees
 
 
@@ -208,10 +210,10 @@ def _net_rounding(
     A cart shows the tax that its order will have only if a single rate applies.
     """
     taxes = [price(line["price"]) for line in totals.get("tax_lines") or ()]
-    rest = tax - taxes[0] if len(taxes) == 1 else 0
-    if not 0 < abs(rest) <= min(price(1) * (len(nets) + 1), max(nets.values(), default=0)):
+    remainder = tax - taxes[0] if len(taxes) == 1 else 0
+    if not 0 < abs(remainder) <= min(price(1) * (len(nets) + 1), max(nets.values(), default=0)):
         return {}
-    return {max(nets, key=nets.__getitem__): rest}
+    return {max(nets, key=nets.__getitem__): remainder}
 
 
 def _shipping_options(store_cart: StoreCart, price: _Prices) -> tuple[ShippingRate, ...]:

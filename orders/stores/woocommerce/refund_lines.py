@@ -1,6 +1,6 @@
 """The lines of a refund in WooCommerce. Pure functions.
 
-They are taken from what the store's own lines have left, since its staff may have edited or
+They draw on the remaining balances of the store's lines, since its staff may have edited or
 refunded them. WooCommerce does not require them to add up to the refund's amount.
 """
 
@@ -35,9 +35,9 @@ class _Line:
     taxes: dict[int, Decimal]
     units: int
     units_refunded_by_staff: int = 0
-    taken_net: Decimal = Decimal(0)
-    taken_taxes: dict[int, Decimal] = field(default_factory=dict)
-    taken_units: int = 0
+    refund_net: Decimal = Decimal(0)
+    refund_taxes: dict[int, Decimal] = field(default_factory=dict)
+    refund_units: int = 0
     restocked: int = 0
 
     def gross(self, currency: str) -> int:
@@ -45,10 +45,10 @@ class _Line:
 
     def take_all(self) -> None:
         """Keep the fractions of a cent, so that the line ends at zero under any rounding rule."""
-        self.taken_net, self.taken_taxes = self.net, self.taxes
+        self.refund_net, self.refund_taxes = self.net, self.taxes
 
     def take(self, amount: int, tax: int, currency: str) -> None:
-        """Take minor units with their share of each rate. `tax` settles how that is rounded."""
+        """Refund `amount` minor units, split across the tax rates. `tax` decides the rounding."""
         gross, step = self.gross(currency), row_of(currency).step
         if amount and amount >= gross:
             self.take_all()
@@ -61,8 +61,8 @@ class _Line:
             shares = (
                 (major(value, currency) for value in spread(tax, limits, step)) if limits else ()
             )
-            self.taken_taxes = dict(zip(self.taxes, shares, strict=True))
-            self.taken_net = major(amount - tax, currency)
+            self.refund_taxes = dict(zip(self.taxes, shares, strict=True))
+            self.refund_net = major(amount - tax, currency)
 
 
 def refund_lines(
@@ -70,22 +70,21 @@ def refund_lines(
 ) -> Record:
     """Return `line_items` and `api_restock` for a refund of `record`, after its `earlier` ones.
 
-    The refund that ends the order takes all that is left, including the tax of any refund that had
-    no lines.
+    The final refund includes all remaining balances, and the tax of any refund that had no lines.
     """
     lines = _lines_left(record, earlier)
     if refund.parts:
         items = _match_items(order, [line for line in lines if line.kind == ITEMS])
         _take_amounts(refund, lines, items, order.currency)
         _take_units(order, refund, items, {copies.refund_reference(entry) for entry in earlier})
-    rest = decimal(record["total"]) - sum(decimal(entry["amount"]) for entry in earlier)
-    if refund.amount and major(refund.amount, order.currency) >= rest:
+    refundable = decimal(record["total"]) - sum(decimal(entry["amount"]) for entry in earlier)
+    if refund.amount and major(refund.amount, order.currency) >= refundable:
         for line in lines:
             line.take_all()
-            line.taken_units = line.units
+            line.refund_units = line.units
     # WooCommerce restocks every unit that a refund names, or none.
     is_restock = any(line.restocked for line in lines)
-    entries = (_entry(line, line.restocked if is_restock else line.taken_units) for line in lines)
+    entries = (_entry(line, line.restocked if is_restock else line.refund_units) for line in lines)
     return {"line_items": list(filter(None, entries)), "api_restock": is_restock}
 
 
@@ -135,7 +134,7 @@ def _match_items(order: OrderSnapshot, store_lines: list[_Line]) -> dict[int, _L
             sku = other.record.get("sku") or copies.meta_value(other.record, "SKU")
             if wanted.items() <= (other.record | {"sku": sku}).items():
                 matches[index] = other
-                store_lines = [rest for rest in store_lines if rest is not other]
+                store_lines = [item for item in store_lines if item is not other]
                 break
     unmatched = [index for index in range(len(own_lines)) if index not in matches]
     if len(unmatched) == len(store_lines):
@@ -146,7 +145,7 @@ def _match_items(order: OrderSnapshot, store_lines: list[_Line]) -> dict[int, _L
 def _take_amounts(
     refund: Refund, lines: list[_Line], items: dict[int, _Line], currency: str
 ) -> None:
-    """Shipping is shared with the fees, except for a fee that stands for the order's tax."""
+    """Shipping is shared with the fees, except for a fee that represents the order's tax."""
     step, parts = row_of(currency).step, refund.parts
     if _is_partly_recorded(refund):
         amounts = spread(refund.amount, [part.amount for part in parts], step)
@@ -181,8 +180,8 @@ def _take_units(
         if _is_partly_recorded(refund):
             replaced = sum(r.parts[index].quantity for r in others if r.reference not in recorded)
             entered = max(by_staff - replaced, 0)
-        line.taken_units = min(max(part.quantity - entered, 0), line.units)
-        line.restocked = min(part.restocked, line.taken_units)
+        line.refund_units = min(max(part.quantity - entered, 0), line.units)
+        line.restocked = min(part.restocked, line.refund_units)
         if (reduced := copies.meta_value(line.record, "_reduced_stock")) is not None:
             # Deleting a refund leaves its units in stock, and Sarvex then writes it again.
             held = int(decimal(reduced or 0))
@@ -196,8 +195,8 @@ def _is_partly_recorded(refund: Refund) -> bool:
 
 
 def _entry(line: _Line, quantity: int) -> Record | None:
-    if not (quantity or line.taken_net or any(line.taken_taxes.values())):
+    if not (quantity or line.refund_net or any(line.refund_taxes.values())):
         return None
-    taxes = [{"id": rate, "refund_total": float(tax)} for rate, tax in line.taken_taxes.items()]
-    entry = {"id": line.record["id"], "refund_total": float(line.taken_net), "refund_tax": taxes}
+    taxes = [{"id": rate, "refund_total": float(tax)} for rate, tax in line.refund_taxes.items()]
+    entry = {"id": line.record["id"], "refund_total": float(line.refund_net), "refund_tax": taxes}
     return entry | {"quantity": quantity} if line.kind == ITEMS else entry

@@ -76,7 +76,7 @@ class Reply:
         )
 
     def describe(self) -> str:
-        """Return what went wrong, for the merchant."""
+        """Return an error message for the merchant."""
         if self.code == "rest_no_route":
             return "The site has no WooCommerce API at this URL. Check that WooCommerce is active."
         if self.error:
@@ -111,7 +111,7 @@ def find_json(content: bytes) -> Any:
             value, end = json.JSONDecoder().raw_decode(text, start)
         except (ValueError, RecursionError):
             if DOCUMENT_START.match(text, start):
-                break  # A part of a truncated document must not pass for the whole.
+                break  # A part of a truncated document must not be parsed as complete.
             continue
         if text[end : end + 1] in ("", "\r", "\n", "<") or text[end:].isspace():
             return value

@@ -75,7 +75,7 @@ class Rounding:
             return *rounded, any(rounded) * (abs(sums[0] - total) + abs(sums[1] - tax))
 
         largest_first = sorted(enumerate(targets), key=lambda pair: -pair[1].amount)
-        # The total must be the charge, so as a last resort an item leaves its quoted amount.
+        # The total must be the charge, so as a last resort an item's quoted amount changes.
         for is_last_resort in (False, True):
             for index, target in largest_first:
                 gross, taxes = _sums(shares)
@@ -83,8 +83,8 @@ class Rounding:
                     break
                 options = [amounts[index], *self._around(target, target.amount)]
                 if is_last_resort and target.kind == ITEMS:
-                    rest = (total - gross) / (1 + sum(target.rates))
-                    options += self._around(target, amounts[index] + rest)
+                    shortfall = (total - gross) / (1 + sum(target.rates))
+                    options += self._around(target, amounts[index] + shortfall)
                 others = gross - shares[index][0], taxes - shares[index][1]
                 errors = [error(_sums([others, self._share(target, net)])) for net in options]
                 amounts[index] = options[errors.index(min(errors))]
@@ -111,7 +111,7 @@ class Rounding:
     def _gross_and_tax(
         self, kind: str, net: Decimal, taxes: Iterable[Decimal]
     ) -> tuple[Decimal, Decimal]:
-        """Return what one line adds to the order's total, and to its tax."""
+        """Return one line's contribution to the order's total and tax."""
         tax = sum(taxes if self.at_subtotal else map(self._round_tax, taxes), Decimal(0))
         is_rounded = kind == SHIPPING or (kind == ITEMS and not self.at_subtotal)
         return (self.round(net) if is_rounded else net) + tax, tax

@@ -1,4 +1,4 @@
-"""The updates that give a copy Sarvex's corrected address and its last parcel."""
+"""Build the updates that correct a WooCommerce order's address and mark it as completed."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from orders.stores.woocommerce.client import Client
 from orders.stores.woocommerce.new_orders import shipping_fields
 from orders.stores.woocommerce.values import plain_name
 
-# These record what Sarvex has written, so that staff can undo it.
+# These keys mark an update as applied, so that Sarvex does not repeat one that staff have reverted.
 ADDRESS_KEY, COMPLETED_KEY = "_sarvex_address", "_sarvex_completed"
 
 Record = dict[str, Any]
@@ -23,9 +23,9 @@ Record = dict[str, Any]
 def new_address(
     client: Client, order: OrderSnapshot, correction: AddressCorrection | None, record: Record
 ) -> dict[str, str]:
-    """Return the fields of a correction that the copy has not seen, or none.
+    """Return the corrected address fields, or {} if there is no new correction to apply.
 
-    A finished order keeps the address that it went to, if the correction was meant for that parcel.
+    An order with a final status keeps its address, unless the correction was made after shipping.
     """
     if correction is None or copies.meta_value(record, ADDRESS_KEY) == correction.reference:
         return {}
@@ -43,28 +43,28 @@ def address_update(
 ) -> Record:
     """Return the update that sets the address. It is empty if staff have entered their own.
 
-    With `shipping` in a request, WooCommerce calculates the paid order's tax and total again. These
-    meta keys set the same fields without that.
+    With `shipping` in a request, WooCommerce recalculates the paid order's tax and total. These
+    meta keys set the same fields without a recalculation.
     """
-    changes = _changes(address, record)
+    changes = _changed_fields(address, record)
     if not (changes and correction):
         return {}
-    # A new order has the buyer's spelling, and a corrected one the usual spelling.
+    # A new order has the address as the buyer entered it. A corrected address is normalised.
     created = (shipping_fields(order, old) for old in (*correction.earlier, correction.address))
     corrected = (_fields(client, order, old) for old in correction.earlier)
-    if all(_changes(known_address, record) for known_address in chain(created, corrected)):
+    if all(_changed_fields(known_address, record) for known_address in chain(created, corrected)):
         return {}
     return _meta({f"_shipping_{name}": address[name] for name in changes})
 
 
 def final_update(update: ShippingUpdate, address: Mapping[str, str], record: Record) -> Record:
-    """Return the update that completes the order, and records what the copy has seen."""
+    """Return the update that completes the order and marks the shipping update as applied."""
     values, body = {copies.SHIPPING_KEY: update.reference}, {}
     if update.address:
         values[ADDRESS_KEY] = update.address.reference
     if address:
-        if _changes(address, record):
-            values[copies.UNAPPLIED_ADDRESS_KEY] = _text(address)
+        if _changed_fields(address, record):
+            values[copies.UNAPPLIED_ADDRESS_KEY] = _format_address(address)
         elif copies.meta_value(record, copies.UNAPPLIED_ADDRESS_KEY):
             values[copies.UNAPPLIED_ADDRESS_KEY] = ""
     if update.is_complete and not copies.meta_value(record, COMPLETED_KEY):
@@ -85,7 +85,7 @@ def _fields(
     return fields
 
 
-def _changes(address: Mapping[str, str], record: Record) -> list[str]:
+def _changed_fields(address: Mapping[str, str], record: Record) -> list[str]:
     def folded(text: object) -> str:
         return plain_name(text).casefold()
 
@@ -94,7 +94,7 @@ def _changes(address: Mapping[str, str], record: Record) -> list[str]:
     ]
 
 
-def _text(address: Mapping[str, str]) -> str:
+def _format_address(address: Mapping[str, str]) -> str:
     name = f"{address['first_name']} {address['last_name']}".strip()
     names = ("address_1", "address_2", "city", "state", "postcode", "country", "phone")
     return ", ".join(filter(None, (name, *(address[name] for name in names))))
