@@ -57,7 +57,7 @@ def export_of(admin: Looking, rows: Rows, *, name: str) -> Callable[[HttpRequest
 
 
 def _made_at_provider(filters: dict[str, str]) -> Iterator[Operation]:
-    """Yield the provider's own operations that match. Other filters select only Sarvex's."""
+    """Yield matching external operations, or none if a filter does not apply to them."""
     if filters.keys() - {"merchant", "type", "status", "mode"}:
         return
     conditions = {"merchant": filters["merchant"]} if "merchant" in filters else {}

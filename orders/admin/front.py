@@ -211,8 +211,8 @@ def _concern(
     url: str,
     advice: str,
     now: datetime,
-    paragraph: Paragraph | None = None,
+    section: Paragraph | None = None,
 ) -> Concern:
     since = f"oldest {age(now - queue.oldest_at)}" if queue.oldest_at else ""
-    runbook = paragraph.address if paragraph else ""
+    runbook = section.address if section else ""
     return Concern(label, f"{queue.count:,}", since, url, advice, runbook)

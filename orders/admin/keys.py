@@ -26,7 +26,7 @@ from orders.core.sent_keys import sent_as, uses_of
 
 
 class RequestFilters(Filters):
-    """Filters whose key is the stored key or the key as sent."""
+    """Filters that match either the stored key or the key that the client sent."""
 
     merchant = forms.CharField(label="Merchant", required=False, max_length=64)
     key = forms.CharField(label="Key", required=False, max_length=255)
@@ -46,7 +46,7 @@ class KeyFilters(RequestFilters):
     state = one_of("State", list(IdempotencyRecord.State.values))
 
     def with_sent_key(self, key: str) -> Q:
-        """Include the records that a request with this key only repeated."""
+        """Include the records that were replayed for a request with this key."""
         merchant = self.cleaned_data["merchant"]
         uses = uses_of(key, merchants=[merchant] if merchant else None)
         return Q(merchant__in={use.merchant for use in uses}, key__in={use.key for use in uses})

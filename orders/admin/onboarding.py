@@ -91,7 +91,7 @@ def onboarding_paths(admin: Looking) -> list[URLPattern]:
 
 
 def invitations_context(request: HttpRequest, merchant: Merchant) -> dict[str, Any]:
-    """Return what the merchant's page shows and offers about invitations."""
+    """Return the invitation context for the merchant's page."""
     viewer = viewer_of(request)
     may_manage = viewer.may(_permission_for(merchant))
     return {
@@ -103,7 +103,7 @@ def invitations_context(request: HttpRequest, merchant: Merchant) -> dict[str, A
 
 
 def _permission_for(merchant: Merchant) -> str:
-    """A new manager controls the merchant's money, so one that is in use needs finance."""
+    """Require finance for a merchant in active use, because a new manager controls its money."""
     related = (merchant.members, merchant.api_keys, merchant.provider_credentials)
     return INVITE if any(rows.exists() for rows in related) else CREATE
 

@@ -75,14 +75,14 @@ class OperationFilters(Filters):
 
 
 def _open_for(operation: Operation) -> str:
-    """Return for how long a sent operation has had no final outcome."""
+    """Return the time since an unresolved operation was sent."""
     if operation.is_final or operation.submitted_at is None:
         return ""
     return age(timezone.now() - operation.submitted_at)
 
 
 def _last_result(operation: Operation) -> str:
-    """Return the message, with the code that the runbook uses folded away."""
+    """Return the error message, with the error code in a collapsed section."""
     if not operation.error_code:
         return operation.error_message
     return format_html(

@@ -85,8 +85,8 @@ class OrderAdmin(PurchaseList):
         view = self.admin_site.admin_view
         return [
             *(
-                path(f"<str:object_id>/{step.verb}/", view(_redirect_to_action(step.verb)))
-                for step in ORDER_STEPS
+                path(f"<str:object_id>/{action.verb}/", view(_redirect_to_action(action.verb)))
+                for action in ORDER_STEPS
             ),
             path("<str:object_id>/evidence/", view(evidence_of(self)), name=f"{name}_evidence"),
         ]

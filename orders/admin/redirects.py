@@ -1,4 +1,4 @@
-"""Back-office URLs of version 0.1.0 that redirect to today's pages."""
+"""Redirects for the back office URLs of version 0.1.0."""
 
 from __future__ import annotations
 

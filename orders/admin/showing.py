@@ -127,7 +127,7 @@ def code(text: str) -> SafeString | str:
 
 
 def actor_of(actor: str) -> SafeString | str:
-    """Return the actor as the filters take it, after its name if it is only an id."""
+    """Return the raw actor, prefixed with a display name if it is only an id."""
     name = buyer_side_name(actor)
     return format_html("{} {}", name, code(actor)) if name else actor
 

@@ -61,15 +61,17 @@ def step_paths(admin: Looking, steps: Steps) -> list[URLPattern]:
 def offers(request: HttpRequest, row: Any, steps: Steps) -> list[Offer]:
     """Return the actions available to the user. The first is the primary action."""
     viewer, name = viewer_of(request), f"{row._meta.app_label}_{row._meta.model_name}"
-    possible = [
-        (verb, step) for verb, kind in steps.items() if (step := kind(viewer, row)).is_offered()
+    available = [
+        (verb, action)
+        for verb, action_class in steps.items()
+        if (action := action_class(viewer, row)).is_offered()
     ]
     return [
         Offer(
-            words=step.title,
+            words=action.title,
             address=reverse(f"admin:{name}_{verb}", args=[row.pk]),
-            is_main=number == 0,
-            is_grave=step.is_grave,
+            is_main=index == 0,
+            is_grave=action.is_grave,
         )
-        for number, (verb, step) in enumerate(possible)
+        for index, (verb, action) in enumerate(available)
     ]

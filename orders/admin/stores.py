@@ -72,8 +72,8 @@ class Stores(Looking):
 
 
 def _sync_state(row: StoreOrder) -> SafeString:
-    shown = sync_status(row, now=timezone.now()).state
-    return format_html('<span class="state {}">{}</span>', shown.tone, shown.word.lower())
+    badge = sync_status(row, now=timezone.now()).state
+    return format_html('<span class="state {}">{}</span>', badge.tone, badge.word.lower())
 
 
 def _cause(row: StoreOrder) -> SafeString | str:
@@ -88,9 +88,9 @@ class StoreOrderFilters(Filters):
     def narrow(self, rows: QuerySet[StoreOrder]) -> QuerySet[StoreOrder]:
         if merchant := self.cleaned_data["merchant"]:
             rows = rows.filter(store__merchant=merchant)
-        if (wanted := self.cleaned_data["state"]) == NOT_SYNCED:
+        if (selected := self.cleaned_data["state"]) == NOT_SYNCED:
             return rows & StoreOrder.unsynced()
-        return rows.filter(state=Inline(wanted)) if wanted else rows
+        return rows.filter(state=Inline(selected)) if selected else rows
 
 
 class StoreOrders(PurchaseList):

@@ -56,9 +56,9 @@ class EndpointFilters(Filters):
     state = one_of("State", list(STATES))
 
     def narrow(self, rows: QuerySet[WebhookEndpoint]) -> QuerySet[WebhookEndpoint]:
-        merchant, wanted = self.cleaned_data["merchant"], self.cleaned_data["state"]
+        merchant, selected = self.cleaned_data["merchant"], self.cleaned_data["state"]
         rows = rows.filter(merchant=merchant) if merchant else rows
-        return rows.filter(**STATES.get(wanted, {}))
+        return rows.filter(**STATES.get(selected, {}))
 
 
 class WebhookEndpoints(Looking):

@@ -1,4 +1,4 @@
-"""Read the shipping holds of orders as they are now, including those that other tables give."""
+"""Read orders' current shipping holds, including those derived from related tables."""
 
 from __future__ import annotations
 
@@ -61,7 +61,7 @@ def holds_of(order: Order, *, resending: bool = False) -> list[Hold]:
 
 
 def find_holds(orders: Sequence[Order], *, resending: bool = False) -> dict[str, dict[str, str]]:
-    """Return the codes that other tables give for each order, with their details."""
+    """Return each order's hold codes and details from related tables."""
     found: dict[str, dict[str, str]] = defaultdict(dict)
     by_id = {order.id: order for order in orders if resending or order.status in Order.UNSHIPPED}
     if not by_id:

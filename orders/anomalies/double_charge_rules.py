@@ -60,11 +60,11 @@ def verdict_about(
     """
     if not operations:
         return NO_MONEY, "No payment was attempted."
-    movements = [*_succeeded(operations), *_contradicted(operations)]
-    remaining = [movement for movement in movements if not movement.is_over]
+    transactions = [*_succeeded(operations), *_contradicted(operations)]
+    remaining = [transaction for transaction in transactions if not transaction.is_over]
     unfinished = [operation for operation in operations if not operation.is_final]
     released = [operation for operation in operations if is_released_unconfirmed(operation)]
-    # Those that contradict their operation are among the movements.
+    # Charges that contradict their operation are already in `transactions`.
     in_error = error_charges_among(
         operation
         for operation in operations
@@ -73,19 +73,19 @@ def verdict_about(
     errors = [f"{charge.summary}." for charge in in_error]
     is_held = not all(charge.is_returned for charge in in_error)
     if remaining:
-        verdict, sentence = _movements_verdict(remaining, unfinished, later_requests)
+        verdict, sentence = _transactions_verdict(remaining, unfinished, later_requests)
         if verdict == ONCE and is_held:
             verdict, sentence = NOT_KNOWN, f"Not known yet: a refund is not confirmed. {sentence}"
         if verdict == ONCE and released:
             verdict, sentence = NOT_KNOWN, f"{sentence} {_unconfirmed(released[-1])}"
-        return verdict, " ".join([sentence, *_returned_charge_notes(movements), *errors])
+        return verdict, " ".join([sentence, *_returned_charge_notes(transactions), *errors])
     if unfinished:
         return _unfinished_verdict(unfinished[-1])
     if released:
         return NOT_KNOWN, _unconfirmed(released[-1])
     if errors:
         return NOT_KNOWN if is_held else NOT_AT_ALL, " ".join(errors)
-    return NOT_AT_ALL, _describe_release(movements[-1]) if movements else _describe_failure(
+    return NOT_AT_ALL, _describe_release(transactions[-1]) if transactions else _describe_failure(
         operations[-1]
     )
 
@@ -169,7 +169,7 @@ def _contradicted(operations: Sequence[Operation]) -> list[Movement]:
 
     A retry under the same provider key can return the same transaction, which counts once.
     """
-    settled = {movement.reference for movement in _succeeded(operations)}
+    settled = {transaction.reference for transaction in _succeeded(operations)}
     return [
         Movement(
             operation,
@@ -181,10 +181,12 @@ def _contradicted(operations: Sequence[Operation]) -> list[Movement]:
     ]
 
 
-def _returned_charge_notes(movements: Iterable[Movement]) -> list[str]:
+def _returned_charge_notes(transactions: Iterable[Movement]) -> list[str]:
     """Describe the charges that created no order and were returned to the buyer."""
     returned = [
-        movement.reference for movement in movements if movement.is_over and _has_no_order(movement)
+        transaction.reference
+        for transaction in transactions
+        if transaction.is_over and _has_no_order(transaction)
     ]
     verb = "was" if len(returned) == 1 else "were"
     return (
@@ -194,32 +196,32 @@ def _returned_charge_notes(movements: Iterable[Movement]) -> list[str]:
     )
 
 
-def _has_no_order(movement: Movement) -> bool:
-    operation = movement.operation
-    is_contradicted = operation.type == Type.CHARGE and movement.reference != operation.reference
+def _has_no_order(transaction: Movement) -> bool:
+    operation = transaction.operation
+    is_contradicted = operation.type == Type.CHARGE and transaction.reference != operation.reference
     return is_contradicted or operation.order_id is None
 
 
-def _movements_verdict(
-    movements: list[Movement], unfinished: list[Operation], later_requests: Mapping[str, int]
+def _transactions_verdict(
+    transactions: list[Movement], unfinished: list[Operation], later_requests: Mapping[str, int]
 ) -> tuple[str, str]:
     by_checkout = defaultdict(list)
-    for movement in movements:
-        if movement.operation.type == Type.CHARGE:
-            by_checkout[movement.operation.checkout_id].append(movement.reference)
+    for transaction in transactions:
+        if transaction.operation.type == Type.CHARGE:
+            by_checkout[transaction.operation.checkout_id].append(transaction.reference)
     if doubled := [references for references in by_checkout.values() if len(references) > 1]:
         references = " and ".join(doubled[0])
         sentence = f"Charged more than once: the provider took {references} for one checkout."
         return MORE_THAN_ONCE, sentence
-    if len(movements) > 1:
+    if len(transactions) > 1:
         descriptions = "; ".join(
-            f"{_past_tense(movement.operation).lower()} {_describe_movement(movement)}"
-            for movement in movements
+            f"{_past_tense(transaction.operation).lower()} {_describe(transaction)}"
+            for transaction in transactions
         )
-        sentences = [f"{len(movements)} separate transactions, each made once: {descriptions}."]
+        sentences = [f"{len(transactions)} separate transactions, each made once: {descriptions}."]
     else:
         sentences = [
-            f"{_past_tense(movements[0].operation)} once: {_describe_movement(movements[0])}."
+            f"{_past_tense(transactions[0].operation)} once: {_describe(transactions[0])}."
         ]
     if unfinished and all(operation.is_waiting for operation in unfinished):
         return UNDER_WAY, " ".join([*sentences, _unfinished_verdict(unfinished[-1])[1]])
@@ -237,12 +239,12 @@ def _past_tense(operation: Operation) -> str:
     return VERBS[operation.type].money.capitalize()
 
 
-def _describe_movement(movement: Movement) -> str:
-    operation = movement.operation
-    charge = error_charge_of(operation) if _has_no_order(movement) else None
+def _describe(transaction: Movement) -> str:
+    operation = transaction.operation
+    charge = error_charge_of(operation) if _has_no_order(transaction) else None
     money = charge.money if charge else format_amount(operation.amount, operation.currency)
-    text = f"{money} as {movement.reference}"
-    if _has_no_order(movement):
+    text = f"{money} as {transaction.reference}"
+    if _has_no_order(transaction):
         return f"{text}, and there is no order for it"
     text = f"{text}, for order {operation.order_id}"
     if operation.reversed_at is not None:
@@ -270,7 +272,7 @@ def _capture_note(order: Order) -> str:
 
 
 def repeats(later_requests: Mapping[str, int]) -> list[str]:
-    """Return the sentences about the requests that came after the first one of each key."""
+    """Describe the retries and their outcomes."""
     if not later_requests:
         return []
     total = sum(later_requests.values())
@@ -327,11 +329,13 @@ def _unconfirmed(operation: Operation) -> str:
     return f"The outcome of one {operation.type} of {money} is not known. {RELEASED_UNCONFIRMED}"
 
 
-def _describe_release(movement: Movement) -> str:
-    money = format_amount(movement.operation.amount, movement.operation.currency)
-    if charge := error_charge_of(movement.operation):
-        return f"{charge.summary} ({movement.reference})."
-    return f"No money was taken: the authorisation of {money} ({movement.reference}) was released."
+def _describe_release(transaction: Movement) -> str:
+    money = format_amount(transaction.operation.amount, transaction.operation.currency)
+    if charge := error_charge_of(transaction.operation):
+        return f"{charge.summary} ({transaction.reference})."
+    return (
+        f"No money was taken: the authorisation of {money} ({transaction.reference}) was released."
+    )
 
 
 def _describe_failure(operation: Operation) -> str:

@@ -71,7 +71,7 @@ def _of_finding(subject: str, merchant_id: str, at: datetime, detail: str, text:
 
 
 def all_likely_duplicates(*, now: datetime, size: int) -> Iterator[list[Anomaly]]:
-    """Yield the last week's likely duplicates in batches, closed ones too, matching only once."""
+    """Match the last week's orders once, and yield open and closed duplicates in batches."""
     repeats = list(repeats_within(since=now - LOOKED_BACK, merchant_id=None).items())
     page = Page(merchant_id=None, now=now, before=None, limit=size)
     for start in range(0, len(repeats), size):

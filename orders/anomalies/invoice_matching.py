@@ -1,4 +1,4 @@
-"""Decide whether two references may name one invoice, and two names one supplier. Pure."""
+"""Fuzzy matching of invoice references and supplier names."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ class Invoice:
         )
 
     def resembles(self, other: Invoice) -> bool:
-        """Whether one only adds to the other.
+        """Whether one reference equals or extends the other.
 
         A changed digit or word is no match, because that is how consecutive invoices differ.
         """

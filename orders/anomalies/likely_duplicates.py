@@ -51,7 +51,7 @@ MONEY_IS_THERE = IS_COUNTED & (
     | (Q(amount_disputed__gt=0, amount_captured__gt=F("amount_refunded")) & Q(_MAY_BE_WON))
 )
 IN_CURRENT_STORE = Q(store_order__store=F("merchant__store"))
-MAX_MATCHES = 50  # of one order, for each indexed key and on each side of its time
+MAX_MATCHES = 50  # per order, indexed key and direction in time
 
 
 def _matches(orders: QuerySet[Order]) -> list[QuerySet[Order]]:
@@ -105,13 +105,13 @@ def _matching_statement(*, standing: bool) -> str:
         for side in (_in_day_before, _in_day_after)
     ]
     text = sql_of(orders.order_by().values_list("id", *arrays))
-    return f"SELECT * FROM ({text}) AS purchase (id) WHERE id = ANY(%s)"  # noqa: S608 (ours)
+    return f"SELECT * FROM ({text}) AS purchase (id) WHERE id = ANY(%s)"  # noqa: S608 (no input)
 
 
 def unresolved_duplicates(orders: Iterable[Order]) -> dict[str, list[Order]]:
     """Return each order's likely duplicates, oldest first, in at most three queries.
 
-    A pair is resolved when either order is voided, fully refunded or being so, or when a user has
+    A pair is resolved when either order is voided, fully refunded (even if pending), or a user has
     marked it as not a duplicate. Orders without an unresolved pair are left out.
     """
     by_id = {order.id: order for order in orders if can_be_compared(order)}
@@ -140,7 +140,7 @@ def unresolved_duplicates(orders: Iterable[Order]) -> dict[str, list[Order]]:
 def repeated_purchases(*, since: datetime, merchant_id: str | None = None) -> QuerySet[Order]:
     """Return the orders that repeat a purchase of the 24 hours before; both are after `since`.
 
-    Each has the one before it as `before_id` and `before_checkout_id`.
+    Each is annotated with its earlier match as `before_id` and `before_checkout_id`.
     """
     return repeating(repeats_within(since=since, merchant_id=merchant_id))
 
@@ -151,7 +151,7 @@ def repeated_lately(*, since: datetime, merchant_id: str | None = None) -> Query
 
 
 def repeating(repeats: Mapping[str, Earlier]) -> QuerySet[Order]:
-    """Return these orders, with the ones before them as `before_id` and `before_checkout_id`."""
+    """Annotate these orders with their earlier match: `before_id` and `before_checkout_id`."""
     columns = {
         "before_id": {order_id: each.order_id for order_id, each in repeats.items()},
         "before_checkout_id": {order_id: each.checkout_id for order_id, each in repeats.items()},
@@ -163,7 +163,7 @@ def repeating(repeats: Mapping[str, Earlier]) -> QuerySet[Order]:
 
 
 class _Field(Func):
-    """The text that a JSON object has under a key."""
+    """Extract a JSON field as text."""
 
     template = "(%(expressions)s)"
     arg_joiner = "::jsonb ->> "
@@ -228,7 +228,7 @@ def can_be_compared(order: Order) -> bool:
 
 
 def buyer_name(order: Order) -> str:
-    """Return how a sentence names the order's buyer."""
+    """Return the buyer's label for use in messages."""
     buyer, address = order.buyer, order.shipping_address or {}
     return str(buyer.get("email") or buyer.get("name") or address.get("name") or "this customer")
 

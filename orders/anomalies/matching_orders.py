@@ -2,7 +2,7 @@
 
 No index holds the cart. A look-up for each order would read its buyer's whole day each time, and a
 purchasing agent places tens of thousands of orders under one email. So PostgreSQL reads a buyer's
-orders once, and they are grouped here by what they must have in common.
+orders once, and they are grouped here by cart, price and buyer.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ STANDING = (
 # A store numbers a new order, so such an order never pays for an earlier one. A merchant's own
 # `merchant_order_id` can refer to an order in its current store, but not in a former one.
 NUMBERED_BY_MERCHANT = Q(metadata__has_key="merchant_order_id") & ~Q(metadata__merchant_order_id="")
-# When so many orders resemble the new ones, most have a match within the last minutes.
+# With this many candidates, most new orders have a match within the last few minutes.
 CROWD = 1_000
 MINUTES = timedelta(minutes=10)
 _DETAILS = tuple(dict.fromkeys(name for rule in RULES for name in rule.details))
@@ -62,13 +62,13 @@ class Earlier(NamedTuple):
 
 
 def repeats_within(*, since: datetime, merchant_id: str | None) -> dict[str, Earlier]:
-    """Return the latest match of the day before, by order id, where both are after `since`."""
+    """Map each order to its latest match in the previous day. Both are after `since`."""
     statement = _alike_statement(_after(merchant_id))
     return _Orders(fetch(statement, {"since": since, "merchant": merchant_id})).repeats(since, DAY)
 
 
 def repeats_after(*, since: datetime, merchant_id: str | None) -> dict[str, Earlier]:
-    """Return the latest match of the day before, by the id of each order after `since`."""
+    """Map each order after `since` to its latest match in the previous day."""
     statement = _neighbours_statement(f"{_after(merchant_id)} AND NOT %(matched)s::jsonb ? id")
 
     def read(span: timedelta, matched: Collection[str] = (), limit: int | None = None) -> _Orders:
@@ -92,13 +92,13 @@ def matches_of(order_ids: Collection[str], *, limit: int) -> dict[str, set[str]]
 
 
 class _Row(NamedTuple):
-    place: int
+    position: int
     id: str
     checkout_id: str
     created_at: datetime
     key: str
     purchase: str
-    # The groups in which its matches are.
+    # The groups that contain its matches.
     groups: list[list[int]]
 
 
@@ -108,9 +108,9 @@ class _Orders:
     def __init__(self, rows: list[tuple[Any, ...]]) -> None:
         self.rows: list[_Row] = []
         groups: dict[tuple[Any, ...], list[int]] = defaultdict(list)
-        for position, (order_id, checkout_id, at, key, purchase, *rest) in enumerate(rows):
-            goods, buyer = tuple(rest[:4]), dict(zip(_DETAILS, rest[4:], strict=True))
-            sought = []
+        for position, (order_id, checkout_id, at, key, purchase, *columns) in enumerate(rows):
+            goods, buyer = tuple(columns[:4]), dict(zip(_DETAILS, columns[4:], strict=True))
+            match_groups = []
             for rule in RULES:
                 details = tuple(buyer[name] for name in rule.details)
                 if None in details:
@@ -123,8 +123,8 @@ class _Orders:
                         without_email.append(position)
                     else:  # the first rule finds those with the same email
                         group = without_email
-                sought.append(group)
-            self.rows.append(_Row(position, order_id, checkout_id, at, key, purchase, sought))
+                match_groups.append(group)
+            self.rows.append(_Row(position, order_id, checkout_id, at, key, purchase, match_groups))
 
     def repeats(self, since: datetime, span: timedelta) -> dict[str, Earlier]:
         repeats = {}
@@ -136,7 +136,7 @@ class _Orders:
     def around(self, row: _Row, limit: int) -> set[str]:
         positions: set[int] = set()
         for group in row.groups:
-            start, end = bisect_left(group, row.place), bisect_right(group, row.place)
+            start, end = bisect_left(group, row.position), bisect_right(group, row.position)
             positions.update(group[max(start - limit, 0) : end + limit])
         first, last = row.created_at - DAY, row.created_at + DAY
         others = (self.rows[position] for position in positions)
@@ -146,10 +146,10 @@ class _Orders:
 
     def _latest_before(self, row: _Row, span: timedelta) -> _Row | None:
         nearest = (next(self._before(row, group, span), None) for group in row.groups)
-        return max(filter(None, nearest), default=None, key=lambda other: other.place)
+        return max(filter(None, nearest), default=None, key=lambda other: other.position)
 
     def _before(self, row: _Row, group: list[int], span: timedelta) -> Iterator[_Row]:
-        for index in reversed(range(bisect_left(group, row.place))):
+        for index in reversed(range(bisect_left(group, row.position))):
             other = self.rows[group[index]]
             if other.created_at <= row.created_at - span:
                 return
@@ -170,7 +170,7 @@ class _Cart(Func):
 
 @cache
 def _orders() -> str:
-    """Return the standing orders as a table. PostgreSQL computes only the columns that are used."""
+    """Return `STANDING` as a subquery. PostgreSQL computes only the columns that are used."""
     buyer = order_identity()
     rows = STANDING.order_by().values_list(
         *("id", "checkout", "created_at", "idempotency_key"),
@@ -206,7 +206,7 @@ def _alike_statement(condition: str) -> str:
                 ) recent
             ) counted WHERE is_shared
         )) ORDER BY created_at, id
-    """  # noqa: S608 (ours)
+    """  # noqa: S608 (no user input)
 
 
 @cache
@@ -230,7 +230,7 @@ def _neighbours_statement(condition: str) -> str:
                 FROM subject WHERE {key} IS NOT NULL GROUP BY merchant, {key}
             ) buyer OFFSET 0
         ) alike WHERE cardinality(ids) > 1
-        """  # noqa: S608 (ours)
+        """  # noqa: S608 (no user input)
         for key in INDEXED_KEYS
     )
     return f"""
@@ -239,4 +239,4 @@ def _neighbours_statement(condition: str) -> str:
             WHERE {condition}
         )
         SELECT * FROM {_orders()} WHERE id = ANY(ARRAY({neighbours})) ORDER BY created_at, id
-    """  # noqa: S608 (ours)
+    """  # noqa: S608 (no user input)

@@ -91,24 +91,24 @@ def lost_like(order: Order) -> list[OrphanCharge]:
         made_at__lt=order.created_at + DAY,
     )
     orphans = list(charges.exclude(checkout_session_id=order.checkout_id).order_by("made_at", "id"))
-    baskets = CheckoutSession.objects.in_bulk([charge.checkout_session_id for charge in orphans])
+    checkouts = CheckoutSession.objects.in_bulk([charge.checkout_session_id for charge in orphans])
     return [
-        charge for charge in orphans if _may_be_like(order, baskets.get(charge.checkout_session_id))
+        charge for charge in orphans if _may_match(order, checkouts.get(charge.checkout_session_id))
     ]
 
 
-def _may_be_like(order: Order, basket: CheckoutSession | None) -> bool:
-    if basket is None:
+def _may_match(order: Order, checkout: CheckoutSession | None) -> bool:
+    if checkout is None:
         return True
-    # Only another email rules the buyer out: the request to pay could have named anybody.
-    emails = {str(each.buyer.get("email") or "").lower() for each in (order, basket)} - {""}
-    return len(emails) < 2 and basket.line_items == order.line_items
+    # Only a different email rules out a match: the payment request could have named any buyer.
+    emails = {str(each.buyer.get("email") or "").lower() for each in (order, checkout)} - {""}
+    return len(emails) < 2 and checkout.line_items == order.line_items
 
 
 def erased_like(order: Order) -> Order | None:
     """Return an erased buyer's order of the same goods and price, a day before or after it.
 
-    Without a shipping address, only the audit log tells it from one that never named its buyer.
+    Without a shipping address, only the audit log distinguishes it from an anonymous order.
     """
     erasures = MutationAttempt.objects.filter(order_id=OuterRef("id"), mutation_type="erase_buyer")
     return (

@@ -70,7 +70,7 @@ class _Differ(Func):
 
 @dataclass(frozen=True, slots=True)
 class Identity:
-    """Expressions for what identifies the buyer of a purchase. Each can be NULL."""
+    """Expressions that identify a purchase's buyer. Each can be NULL."""
 
     email: Func
     phone: Func
@@ -96,7 +96,7 @@ class Identity:
 
     @property
     def street_beside_name(self) -> Func:
-        """The street, unless it stands in for a missing name."""
+        """The street, unless it is the fallback for a missing name."""
         return NullIf(self.street, self.name)
 
 
@@ -106,12 +106,13 @@ def same_buyer(one: Identity, other: Identity) -> tuple[Q, Q, Q]:
     def equal(name: str) -> Q:
         return Q(Exact(getattr(one, name), getattr(other, name)))
 
-    def beside_key(rule: Rule) -> Q:
+    def other_conditions(rule: Rule) -> Q:
         emails = Q() if rule.allows_other_email else ~Q(_Differ(one.email, other.email))
         return reduce(and_, map(equal, rule.details[1:]), emails)
 
     email, phone, name = (
-        equal(key) & reduce(or_, [beside_key(rule) for rule in RULES if rule.details[0] == key])
+        equal(key)
+        & reduce(or_, [other_conditions(rule) for rule in RULES if rule.details[0] == key])
         for key in INDEXED_KEYS
     )
     return email, phone, name

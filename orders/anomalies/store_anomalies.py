@@ -1,4 +1,4 @@
-"""Orders that are not in their store as they were paid, stalled stores, and oversold products."""
+"""Detect unsynced orders, stalled stores and oversold products."""
 
 from __future__ import annotations
 
@@ -133,7 +133,7 @@ def _about_store(store: Store, stalled_at: datetime, *, now: datetime) -> Anomal
 
 
 def negative_stock(page: Page) -> list[Anomaly]:
-    """Return the catalogue products of which more were sold than were in stock."""
+    """Return the oversold catalogue products."""
     # A product does not record when that happened, so its finding supplies the time.
     findings = Finding.present().filter(
         merchant=OuterRef("merchant"),

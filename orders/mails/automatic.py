@@ -1,4 +1,4 @@
-"""Write the emails that payment events ask for: receipts, and notices to buyers and managers."""
+"""Queue receipts and notices to buyers and managers in response to payment events."""
 
 from __future__ import annotations
 
@@ -91,7 +91,7 @@ def _order_mail(event: OutboxEvent, order: Order, *, skips_written: bool = True)
 
 
 def _write_budget_notice(event: OutboxEvent) -> None:
-    """Lock the buyer first, as an erasure does: it then finds this email, or has prevented it."""
+    """Lock the buyer first, so that a concurrent erasure either finds or prevents this email."""
     consent_id = event.payload["consent_id"]
     buyers = Buyer.objects.select_for_update(of=("self",), no_key=True)
     buyer = buyers.get(connections__consents=consent_id)

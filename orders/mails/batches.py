@@ -62,7 +62,7 @@ def can_lead_batch(event: OutboxEvent) -> bool:
 def write_batch(leased: OutboxEvent, rows_of: Callable[[OutboxEvent, Order], Rows]) -> bool:
     """Write the emails of a leased event and of other due ones, and mark those as delivered.
 
-    Events of locked orders are left. Returns whether the leased event's emails were written.
+    Events of locked orders are skipped. Returns whether the leased event's emails were written.
     """
     with connection.cursor() as cursor:
         cursor.execute(_OTHERS, [KINDS])

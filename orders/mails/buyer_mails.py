@@ -20,7 +20,7 @@ from orders.mails.write import Letter, link, was_written
 from orders.models import ExternalMovement, Mail, Operation, Order
 
 Kind = Mail.Kind
-# A letter, and the fact that it reports. A buyer gets one email for each fact.
+# An email's content and deduplication key. A buyer gets one email per key.
 Due = tuple[Letter, str]
 
 
@@ -65,8 +65,8 @@ def _request(order: Order, payload: dict[str, Any]) -> Due | None:
     if "needs_buyer" in payload:
         letter = request_updates.address_to_confirm(request)
         return (letter, f"confirmation:{request.id}") if letter else None
-    step = "approval" if request_rules.is_open(request) else "decision"
-    return request_updates.decided(request), f"{step}:{request.id}"
+    stage = "approval" if request_rules.is_open(request) else "decision"
+    return request_updates.decided(request), f"{stage}:{request.id}"
 
 
 def _store_emails_buyer(order: Order) -> bool:
@@ -119,7 +119,7 @@ def _dashboard_refund(order: Order, refund: ExternalMovement) -> Due | None:
 
 
 def _reversal(payload: dict[str, Any], order: Order) -> Due | None:
-    """Correct what Sarvex or the store has told the buyer. No store reports a failed refund."""
+    """Correct an earlier refund email from Sarvex or the store. Stores report no failures."""
     refund: Operation | ExternalMovement
     if "operation_id" in payload:
         refund = order.operations.get(id=payload["operation_id"])

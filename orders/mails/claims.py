@@ -1,6 +1,6 @@
-"""The mailer's one statement for each email: record the previous one as sent, and claim the next.
+"""Mark the previous email as sent and claim the next, in one SQL statement.
 
-It does what `idempotency.delivery` and `send_mail` do in five statements: change them together.
+This mirrors five statements in `idempotency.delivery` and `send_mail`, so change them together.
 A killed process still leaves at most one email as `sending`.
 """
 
@@ -86,8 +86,8 @@ def claim_next(*, sent: Claim | None, batch_delay: timedelta) -> Claim | None:
     row = fetch_row(_CLAIM, parameters)
     if not row:
         return None
-    mail, *rest = orjson.loads(row[0])
-    return Claim(Mail(**mail) if mail else None, *rest)
+    mail, *fields = orjson.loads(row[0])
+    return Claim(Mail(**mail) if mail else None, *fields)
 
 
 def record_sent(sent: Claim) -> None:

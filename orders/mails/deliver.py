@@ -89,5 +89,5 @@ def _deliver(claim: Claim, session: Session) -> bool:
         if failure:
             record_failure(event, failure)
         else:
-            deliver_leased(event)  # the subscriber does not send an email that has ended
+            deliver_leased(event)  # the subscriber does not send an email in a final status
     return False

@@ -30,12 +30,12 @@ def unconfirmed() -> QuerySet[Mail]:
 
 
 def rejected() -> QuerySet[Mail]:
-    """Return those with a permanent failure, usually a wrong address."""
+    """Return the emails that failed permanently, usually because of a wrong address."""
     return _ended(Status.REFUSED).exclude(error__startswith=GAVE_UP)
 
 
 def rejected_in_a_row() -> QuerySet[Mail]:
-    """Return the latest emails if all were rejected, which wrong addresses hardly explain."""
+    """Return the latest emails if all were rejected, which suggests a configuration error."""
     latest = Mail.objects.exclude(ended_at=None).order_by("-id").values("id")[:STREAK]
     rows = rejected().filter(id__in=latest)
     return rows if rows.count() == STREAK else rows.none()

@@ -1,4 +1,4 @@
-"""The email that tells managers about an unknown outcome that needs a person."""
+"""Notify managers of an unknown outcome that needs manual resolution."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from orders.mails.write import ACTOR, Letter, link, write_mail
 from orders.models import Mail, Operation
 from orders.payments.outcomes.unresolved import NEEDS_PERSON
 
-# Any other cause, such as an outage at the provider, gets this long to end by itself.
+# Any other cause, such as an outage at the provider, has this long to resolve automatically.
 MAX_WAIT = timedelta(hours=4)
 NOUNS: dict[str, str] = {
     Operation.Type.CHARGE: "payment",
@@ -29,7 +29,7 @@ NOUNS: dict[str, str] = {
 
 
 def held_payment(event: OutboxEvent) -> Rows:
-    """Return one email for each manager, or a later check, or nothing if the outcome is known."""
+    """Return the managers' emails, a postponed event, or nothing if the outcome is known."""
     operation = Operation.objects.get(id=event.payload["operation_id"])
     if operation.status != Operation.Status.INDETERMINATE or operation.is_waiting:
         return []
@@ -52,10 +52,10 @@ def held_payment(event: OutboxEvent) -> Rows:
 
 def _letter(operation: Operation) -> Letter:
     provider, order = provider_name(operation.handler), operation.order
-    what = f"{NOUNS[operation.type]} of {format_amount(operation.amount, operation.currency)}"
-    what += f" for order {order.name}" if order else ""
+    label = f"{NOUNS[operation.type]} of {format_amount(operation.amount, operation.currency)}"
+    label += f" for order {order.name}" if order else ""
     paragraphs = [
-        f"Sarvex cannot confirm the outcome of a {what} at {provider}.",
+        f"Sarvex cannot confirm the outcome of a {label} at {provider}.",
         operation.error_message,
         (
             f"Do not repeat it: the money may have moved. Look for it in your {provider} dashboard,"
@@ -64,7 +64,7 @@ def _letter(operation: Operation) -> Letter:
     ]
     return Letter(
         kind=Mail.Kind.HELD_PAYMENT,
-        subject=f"{what[0].upper()}{what[1:]} needs your attention ({operation.merchant.name})",
+        subject=f"{label[0].upper()}{label[1:]} needs your attention ({operation.merchant.name})",
         is_test=(order or operation).livemode is False,
         context={
             "paragraphs": list(filter(None, paragraphs)),

@@ -1,4 +1,4 @@
-"""Emails in the history of a purchase: what was sent to the buyer, and whether it arrived."""
+"""Buyer emails and their delivery status, for a purchase's history."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ MAY_BE_SENT = (
 
 
 def receipts_of(checkout_id: str) -> QuerySet[Mail]:
-    """Return the receipts of a purchase, oldest first. Mails to staff are not the merchant's."""
+    """Return the receipts of a purchase, oldest first. Emails to staff are excluded."""
     mails = Mail.objects.filter(checkout=checkout_id, kind=Mail.Kind.RECEIPT)
     return mails.order_by("created_at", "id")
 
@@ -45,7 +45,7 @@ def title(mail: Mail) -> str:
 
 
 def detail(mail: Mail) -> str:
-    """Say why an email has not arrived, as far as it is known."""
+    """Explain a failed or unconfirmed delivery."""
     if mail.status != Status.UNKNOWN:
         return mail.error
     resend = ", or send another receipt" if mail.kind == Mail.Kind.RECEIPT else ""

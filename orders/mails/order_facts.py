@@ -1,4 +1,4 @@
-"""The values from other tables that an order's emails need. A batch reads them with its orders."""
+"""Related values that order emails need. Batches load them in the same query as the orders."""
 
 from __future__ import annotations
 
@@ -20,24 +20,24 @@ NUMBER_WAIT = timedelta(minutes=10)
 
 def store_kind(order: Order) -> str:
     """Return the kind of the store that has the order, or ""."""
-    return _fact(order, "mail_store_kind")
+    return _related_value(order, "mail_store_kind")
 
 
 def awaits_number(order: Order) -> bool:
-    return not order.merchant_order_id and bool(_fact(order, "mail_sync_state"))
+    return not order.merchant_order_id and bool(_related_value(order, "mail_sync_state"))
 
 
 def payment_method(order: Order) -> dict[str, Any]:
-    return dict(orjson.loads(_fact(order, "mail_payment_method") or "{}"))
+    return dict(orjson.loads(_related_value(order, "mail_payment_method") or "{}"))
 
 
 def lock_orders(ids: list[str]) -> dict[str, Order]:
-    """Lock these orders, except those that are locked already, and read all their facts."""
+    """Lock and load these orders with their related values, skipping locked rows."""
     orders = {}
     for row in all_rows(_orders_query, ids=" ".join(ids)):
         values = iter(row)
         order = next_object(Order, values)
-        vars(order).update(zip(_facts(), values, strict=False))
+        vars(order).update(zip(_annotations(), values, strict=False))
         order.checkout = next_object(CheckoutSession, values)
         orders[order.id] = order
     merchants = Merchant.objects.in_bulk({order.merchant_id for order in orders.values()})
@@ -46,14 +46,14 @@ def lock_orders(ids: list[str]) -> dict[str, Order]:
     return orders
 
 
-def _fact(order: Order, name: str) -> str:
+def _related_value(order: Order, name: str) -> str:
     if name in vars(order):
         return vars(order)[name] or ""
-    return Order.objects.values_list(_facts()[name], flat=True).get(id=order.id) or ""
+    return Order.objects.values_list(_annotations()[name], flat=True).get(id=order.id) or ""
 
 
 @lru_cache(maxsize=1)
-def _facts() -> dict[str, Subquery]:
+def _annotations() -> dict[str, Subquery]:
     copies = StoreOrder.objects.filter(order=OuterRef("pk")).exclude(state=StoreOrder.State.MISSING)
     syncing = copies.filter(state=StoreOrder.State.PENDING, created_at__gt=Now() - NUMBER_WAIT)
     charges = Operation.objects.filter(
@@ -73,6 +73,6 @@ def _orders_query() -> QuerySet[Any, Any]:
     return (
         Order.objects.select_for_update(of=("self",), no_key=True, skip_locked=True)
         .select_related("checkout")
-        .annotate(**_facts())
+        .annotate(**_annotations())
         .filter(id__in=RawSQL("SELECT unnest(string_to_array(%s, ' '))", [":ids"]))
     )

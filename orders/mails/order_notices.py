@@ -25,14 +25,16 @@ def new_request(order: Order, request: OrderRequest) -> Letter | None:
     result = RequestResult(request)
     name = result.noun
     summary = f"The buyer has requested a {name} for order {order.name}."
-    step = "Accept or decline it on the order's page. Nothing is refunded until you accept."
+    advice = "Accept or decline it on the order's page. Nothing is refunded until you accept."
     if result.waiting_for == "buyer":
         summary = f"Another address was requested for order {order.name}."
-        step = "The buyer has not confirmed it yet. Wait for that, or decline it, before you ship."
+        advice = (
+            "The buyer has not confirmed it yet. Wait for that, or decline it, before you ship."
+        )
     elif result.address:
         summary = f"The buyer has requested another address for order {order.name}."
-        step = "Accept or decline it on the order's page before you ship."
+        advice = "Accept or decline it on the order's page before you ship."
     reasons = [f"Reason: {request.reason}"] if request.reason else []
-    paragraphs = [summary, *result.items, *reasons, step]
+    paragraphs = [summary, *result.items, *reasons, advice]
     subject = f"{name.capitalize()} requested for order {order.name}"
     return order_notice(Mail.Kind.ORDER_REQUEST, order, subject, paragraphs)

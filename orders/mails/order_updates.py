@@ -34,18 +34,18 @@ def shipped(order: Order, parcel: Parcel) -> Letter:
         packed.get(line.index, 0) >= line.ordered - line.removed
         for line in [line for line in lines if line.index not in digital] or lines
     )
-    what = "Your order" if has_everything else "Part of your order"
+    description = "Your order" if has_everything else "Part of your order"
     note = ""
     if "replaces" in parcel:
-        what, note = "A replacement for your order", " There is nothing more to pay."
+        description, note = "A replacement for your order", " There is nothing more to pay."
     elif not parcel["line_items"]:
-        what = "Another box of your order"
+        description = "Another box of your order"
     is_posted = parcel["carrier"] or parcel["tracking_number"] or parcel["tracking_url"]
     has_address = (order.shipping_address or {}).get("line1")
     state = "has shipped" if is_posted or has_address else "has been fulfilled"
     if is_pickup(order, parcel):
         state = "has been collected"
-    subject = f"{what} {order.name} from {order.merchant.name} {state}"
+    subject = f"{description} {order.name} from {order.merchant.name} {state}"
     return _parcel_letter(order, parcel, subject, f"{subject}.{note}")
 
 
@@ -120,7 +120,7 @@ def items_removed(order: Order, items: ItemRefund) -> Letter:
 
 
 def _refunded_items(order: Order, amount: int, items: ItemRefund) -> list[str]:
-    """Give each part its amount only if the parts add up: the merchant can refund less."""
+    """Show item amounts only if they add up to the refund, as the merchant can refund less."""
     names = item_names(order, items["lines"])
     amounts = [line["amount"] for line in items["lines"]]
     if items["shipping_amount"]:

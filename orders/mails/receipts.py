@@ -46,7 +46,7 @@ def receipt(order: Order) -> Letter:
             "buyer": order.buyer.get("name") or "",
             **basket_lines(order.checkout, order),
             "prices": charged_prices(order, with_rates=True),
-            "paid": [(words, money(amount)) for words, amount in paid if amount],
+            "paid": [(label, money(amount)) for label, amount in paid if amount],
             "card": FREE_ORDER if order.is_free else _card_of(order),
         },
     )
@@ -70,7 +70,7 @@ def basket_lines(checkout: CheckoutSession, order: Order | None = None) -> dict[
             }
             for item in purchase.line_items
         ],
-        "extras": [(words, format_amount(amount, currency)) for words, amount in extras if amount],
+        "extras": [(label, format_amount(amount, currency)) for label, amount in extras if amount],
         "total": format_amount(purchase.amount_total, currency),
     }
 
@@ -79,6 +79,6 @@ item_name = line_name  # the released name
 
 
 def _card_of(order: Order) -> str:
-    """Return what the order was paid with, such as `Visa ending in 4242`; "" if not known."""
+    """Describe the payment method, such as `Visa ending in 4242`; "" if not known."""
     name = payment_method_name(payment_method(order), before_digits="ending in")
     return f"Paid with {name}" if name else ""

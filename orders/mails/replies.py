@@ -1,8 +1,8 @@
-"""Decide whether an email that the mail server rejected can be sent later.
+"""Classify SMTP errors as temporary or permanent.
 
-A 5xx reply is permanent only if it blames the recipient or the message. Services also use 5xx for
-missing credentials, an unverified sender and a spent quota, at any step of the conversation.
-Enhanced status codes (RFC 3463) are optional, so the text counts too.
+A 5xx reply is permanent only if it concerns the recipient or the message. Servers also use 5xx for
+missing credentials, an unverified sender and an exceeded quota, in reply to any command.
+Enhanced status codes (RFC 3463) are optional, so the reply text is also matched.
 """
 
 from __future__ import annotations
@@ -28,26 +28,26 @@ _ACCOUNT = re.compile(
 
 
 class NotSent(Exception):
-    """The mail server has certainly not accepted the email, but may accept it later."""
+    """A temporary failure. The email was not accepted and is safe to retry."""
 
 
 class Refused(Exception):
-    """The mail server has certainly not accepted the email, and will not accept it."""
+    """A permanent failure. The email was not accepted."""
 
 
 def rejection(step: Step, code: int, reply: bytes | str) -> NotSent | Refused:
-    """Return the error for a reply. It omits addresses, because logs cannot be erased."""
+    """Return the error for an SMTP reply. Addresses are masked, because logs cannot be erased."""
     text = reply.decode(errors="replace") if isinstance(reply, bytes) else reply
     text = " ".join(text[:1000].replace("\0", "").split())
-    shown = _ADDRESS_OR_URL.sub(lambda match: "[address]" if "@" in match[0] else match[0], text)
+    masked = _ADDRESS_OR_URL.sub(lambda match: "[address]" if "@" in match[0] else match[0], text)
     is_permanent = _is_permanent(step, code, _ADDRESS_OR_URL.sub("", text).lower())
-    return (Refused if is_permanent else NotSent)(f"The mail server said {code} {shown}")
+    return (Refused if is_permanent else NotSent)(f"The mail server said {code} {masked}")
 
 
-def _is_permanent(step: Step, code: int, text: str) -> bool:
-    is_about_session = code in (503, 530, 534, 535, 538)
-    if code < 500 or step == "MAIL" or is_about_session or _SENDER.search(text):
+def _is_permanent(command: Step, code: int, text: str) -> bool:
+    is_session_error = code in (503, 530, 534, 535, 538)
+    if code < 500 or command == "MAIL" or is_session_error or _SENDER.search(text):
         return False
     if _RECIPIENT.search(text) or _MESSAGE.search(text):
         return True
-    return step == "RCPT" and not _ACCOUNT.search(text)
+    return command == "RCPT" and not _ACCOUNT.search(text)

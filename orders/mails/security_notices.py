@@ -39,7 +39,7 @@ def security_notice(
         return []
     merchant = Merchant.objects.filter(id=merchant_id).first()  # a staff account has none
     name, zone = (merchant.name, merchant.time_zone) if merchant else ("Sarvex", "UTC")
-    summary = " ".join(f"{_who(actor)} {change}".split())
+    summary = " ".join(f"{_actor_label(actor)} {change}".split())
     time = f"{now.astimezone(ZoneInfo(zone)):%d %b %Y, %H:%M:%S} ({zone})"
     letter = Letter(
         kind=Mail.Kind.SECURITY,
@@ -76,7 +76,7 @@ def spending_notice(claim: Claim, change: str, *, now: datetime) -> Rows:
     return security_notice(claim.merchant, change, actor=claim.actor, now=now)
 
 
-def _who(actor: str) -> str:
+def _actor_label(actor: str) -> str:
     kind, _, name = actor.partition(":")
     if kind == "staff":
         return f"{name} (Sarvex staff)"

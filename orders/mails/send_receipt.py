@@ -74,6 +74,6 @@ def send_receipt(*, recipient: str, claim: Claim, now: datetime) -> Answer:
 
     try:
         return keys.change_once(claim, send, now=now)
-    except Refusal as refusal:
-        keys.note_refusal(claim, refusal, None, now=now)
+    except Refusal as error:
+        keys.note_refusal(claim, error, None, now=now)
         raise

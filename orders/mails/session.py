@@ -1,4 +1,4 @@
-"""A connection to the mail server that carries many emails and knows how far each one got."""
+"""A reusable SMTP connection that distinguishes unsent emails from unknown outcomes."""
 
 from __future__ import annotations
 
@@ -62,17 +62,17 @@ class Session:
         self._open()
         smtp = backend.connection
         assert smtp is not None
-        steps: tuple[tuple[Step, str, int], ...] = (
+        commands: tuple[tuple[Step, str, int], ...] = (
             ("MAIL", f"FROM:<{message.sender}>", 2),
             ("RCPT", f"TO:<{message.recipient}>", 2),
             ("DATA", "", 3),
         )
         try:
             smtp.ehlo_or_helo_if_needed()
-            for step, argument, expected_class in steps:
-                code, reply = smtp.docmd(step, argument)
+            for command, argument, expected_class in commands:
+                code, reply = smtp.docmd(command, argument)
                 if code // 100 != expected_class:
-                    raise rejection(step, code, reply)
+                    raise rejection(command, code, reply)
         except OSError as error:
             raise NotSent(f"The connection failed before sending: {error_line(error)}") from error
         return smtp

@@ -84,7 +84,7 @@ def write_mail(
 
 
 def was_written(cause: str, recipient: str) -> bool:
-    """Whether the address has, or may have, the mail for this `once_for`."""
+    """Whether the recipient's email for this `once_for` exists and was not rejected."""
     mails = Mail.objects.filter(id=_derived_id(cause, recipient))
     return mails.exclude(status=Mail.Status.REFUSED).exists()
 

@@ -61,7 +61,7 @@ def forbidden(request: HttpRequest, exception: Exception) -> HttpResponse:
 
 def _permission_hint(request: HttpRequest, *, permission: str) -> str:
     app, _, codename = permission.partition(".")
-    if codename and not _is_in_office(request):
+    if codename and not _is_back_office(request):
         return (
             f"Only {'shippers and managers' if permission in SHIPPERS else 'managers'} can do this."
         )
@@ -93,7 +93,7 @@ def not_found(request: HttpRequest) -> HttpResponse:
     return error_page(
         404,
         "Page not found",
-        [NOT_IN_OFFICE if _is_in_office(request) else NOT_YOURS],
+        [NOT_IN_OFFICE if _is_back_office(request) else NOT_YOURS],
         request_id=_request_id(request),
         links=_navigation_links(request, ORDERS | {"What happened to my request?": WHAT_HAPPENED}),
     )
@@ -136,7 +136,7 @@ def _request_id(request: HttpRequest) -> str:
     return getattr(request, "request_id", "")
 
 
-def _is_in_office(request: HttpRequest) -> bool:
+def _is_back_office(request: HttpRequest) -> bool:
     return request.path_info.startswith("/admin")
 
 
@@ -144,6 +144,6 @@ def _navigation_links(
     request: HttpRequest, merchant_links: dict[str, str] = ORDERS
 ) -> dict[str, str]:
     """Return links to the back office or the merchant's orders, depending on the request."""
-    if _is_in_office(request):
+    if _is_back_office(request):
         return {"Go to the back office": "/admin/"}
     return merchant_links

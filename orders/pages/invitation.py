@@ -1,4 +1,4 @@
-"""The page behind an invitation link. Only a POST uses the invitation, so mail scanners cannot."""
+"""The invitation page. Accepting requires POST, so that mail scanners cannot consume the link."""
 
 from __future__ import annotations
 

@@ -102,7 +102,6 @@ class RevokeKey(KeyStep):
         return ["Requests with this key will fail within 5 seconds. You cannot undo this."]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> str:
-        """Revoke it."""
         try:
             revoke_api_key(
                 prefix=self.row.prefix,

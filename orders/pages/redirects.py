@@ -1,4 +1,4 @@
-"""Merchant page URLs of version 0.1.0 that redirect to today's pages."""
+"""Redirects for the merchant page URLs of version 0.1.0."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from orders.ui.viewer import NO_COPY, Viewer
 def confirmation(
     request: HttpRequest, viewer: Viewer, order_id: str, verb: str, intent: str
 ) -> HttpResponse:
-    """Show that the form was sent, or else that it expired: its values were in a 0.1.0 cookie."""
+    """Show a submitted form's result. Others have expired: 0.1.0 kept their values in a cookie."""
     order = viewer.order(order_id)
     if not viewer.may(permission := f"orders.{verb}_order"):
         raise PermissionDenied(permission)

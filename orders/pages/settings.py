@@ -63,14 +63,14 @@ def change_time_zone(request: HttpRequest, member: Member) -> HttpResponse:
     form = TimeZoneForm(request.POST)
     if not form.is_valid():
         return _settings_page(request, member, form=form)
-    chosen = form.cleaned_data["time_zone"]
+    time_zone = form.cleaned_data["time_zone"]
     set_merchant(
         merchant_id=member.merchant_id,
-        changes={"time_zone": chosen},
+        changes={"time_zone": time_zone},
         actor=actor_of(member),
         now=timezone.now(),
     )
-    messages.success(request, f"Time zone changed to {chosen}.")
+    messages.success(request, f"Time zone changed to {time_zone}.")
     return redirect("pages:settings")
 
 
@@ -172,8 +172,8 @@ def change_confirmations(request: HttpRequest, member: Member) -> HttpResponse:
 @for_members
 def password(request: HttpRequest, member: Member) -> HttpResponse:
     """Change the user's password, which ends their other sessions."""
-    given: Any = request.POST if request.method == "POST" else None
-    form = ChangePasswordForm(member.user, given, request=request)
+    submitted: Any = request.POST if request.method == "POST" else None
+    form = ChangePasswordForm(member.user, submitted, request=request)
     form.fields["old_password"].widget.attrs.pop("autofocus", None)
     if form.is_bound and form.is_valid():
         with transaction.atomic():

@@ -49,13 +49,13 @@ def log_of(endpoint: WebhookEndpoint, clock: Clock, asked: Mapping[str, str]) ->
     rows = rows.select_related("endpoint", "event").defer("body", "event__body")
     rows = rows.prefetch_related(Prefetch("log", attempts))
     try:
-        shown, next_cursor = page_of(
+        deliveries, next_cursor = page_of(
             rows, order=order, size=AT_ONCE, after=[older] if older else []
         )
     except Invalid as error:
         raise BadRequest("not a page of this list") from error
     return {
-        "deliveries": [_row(delivery, clock) for delivery in shown],
+        "deliveries": [_row(delivery, clock) for delivery in deliveries],
         "only_undelivered": only_undelivered,
         "is_first": not older,
         "older": urlencode({"only": asked.get("only", ""), "older": next_cursor[0]})
@@ -84,16 +84,16 @@ def _row(delivery: WebhookDelivery, clock: Clock) -> dict[str, Any]:
 @for_members
 def delivery(request: HttpRequest, member: Member, delivery_id: str) -> HttpResponse:
     """Show a delivery's request and the response to each attempt."""
-    shown, clock = delivery_of(member, delivery_id), Clock.of(member.merchant.time_zone)
-    body = shown.masked_body
+    row, clock = delivery_of(member, delivery_id), Clock.of(member.merchant.time_zone)
+    body = row.masked_body
     context = {
-        "delivery": shown,
-        "endpoint": shown.endpoint,
-        "event": shown.event,
-        "state": of_delivery(shown),
-        "is_being_sent": is_being_sent(shown),
-        "created": clock.exact(shown.created_at),
-        "next": next_try(shown, clock),
+        "delivery": row,
+        "endpoint": row.endpoint,
+        "event": row.event,
+        "state": of_delivery(row),
+        "is_being_sent": is_being_sent(row),
+        "created": clock.exact(row.created_at),
+        "next": next_try(row, clock),
         "body": body and json.dumps(json.loads(body), indent=2, ensure_ascii=False),
         "attempts": [
             {
@@ -104,7 +104,7 @@ def delivery(request: HttpRequest, member: Member, delivery_id: str) -> HttpResp
                 "headers": attempt.request_headers.items(),
                 "body": attempt.response_body,
             }
-            for attempt in shown.log.order_by("-id")
+            for attempt in row.log.order_by("-id")
         ],
     }
     return page(request, member, "webhook_delivery.html", context, section="webhooks")
@@ -113,7 +113,7 @@ def delivery(request: HttpRequest, member: Member, delivery_id: str) -> HttpResp
 def delivery_of(member: Member, delivery_id: str) -> WebhookDelivery:
     """Return one of the member's merchant's deliveries. Raises `NotFound`."""
     deliveries = member.merchant.webhook_deliveries.select_related("endpoint", "event")
-    found = deliveries.filter(id=delivery_id).first()
-    if found is None:
+    row = deliveries.filter(id=delivery_id).first()
+    if row is None:
         raise NotFound("No such webhook delivery.")
-    return found
+    return row

@@ -48,7 +48,7 @@ class EndpointForm(forms.Form):
     )
     events = forms.MultipleChoiceField(
         label="Events",
-        choices=[(name, words) for name, words in EVENT_TYPES.items()],
+        choices=[(name, label) for name, label in EVENT_TYPES.items()],
         initial=list(FOR_MERCHANTS),
         widget=forms.CheckboxSelectMultiple,
         error_messages={"required": "Select at least one event."},
@@ -99,13 +99,13 @@ def create(request: HttpRequest, member: Member) -> HttpResponse:
     form, now = EndpointForm(request.POST), timezone.now()
     if not is_confirmed(request, form):
         return _list_page(request, member, form, status=400)
-    chosen = form.cleaned_data["events"]
+    selected = form.cleaned_data["events"]
     try:
         endpoint, secret = create_endpoint(
             merchant_id=member.merchant_id,
             url=form.cleaned_data["url"],
             # Selecting every event type also subscribes to future types.
-            event_types=[] if len(chosen) == len(FOR_MERCHANTS) else sorted(chosen),
+            event_types=[] if len(selected) == len(FOR_MERCHANTS) else sorted(selected),
             actor=actor_of(member),
             now=now,
             endpoint_id=form.cleaned_data["endpoint_id"],

@@ -37,7 +37,7 @@ class Facts:
 
 @dataclass(frozen=True, slots=True)
 class Column:
-    """`width` is a percentage of the page's."""
+    """`width` is a percentage of the page width."""
 
     title: str
     width: int
@@ -56,11 +56,11 @@ class Table:
     currency: str = ""
 
     def shortened(self, limit: int) -> Table:
-        """Keep `limit` rows, and `limit` lines of a cell. One more row has the rest's sum."""
+        """Truncate to `limit` rows and lines per cell. A final row sums the omitted rows."""
         rows = [tuple(_first_lines(cell, limit) for cell in row) for row in self.rows[:limit]]
-        if rest := len(self.rows) - len(rows):
+        if omitted := len(self.rows) - len(rows):
             total = format_amount(sum(self.amounts[limit:]), self.currency) if self.amounts else ""
-            rows.append((f"and {rest} more", *[""] * (len(self.columns) - 2), total))
+            rows.append((f"and {omitted} more", *[""] * (len(self.columns) - 2), total))
         return replace(self, rows=rows)
 
 

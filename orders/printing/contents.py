@@ -33,7 +33,7 @@ class ParcelRow:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RefundRow:
-    """`items` is empty for a refund that names none. `total` and `tax` are text."""
+    """`items` is empty if the refund is not itemised. `total` and `tax` are text."""
 
     refunded_on: str
     items: list[str]
@@ -78,7 +78,7 @@ def _parcel_row(order: Order, parcel: Parcel, dates: Dates) -> ParcelRow:
 
 
 def refund_rows(order: Order, dates: Dates) -> list[RefundRow]:
-    """Return the refunds, oldest first, without the rest of a partial capture."""
+    """Return the refunds, oldest first, excluding amounts released by a partial capture."""
     if not order.amount_refunded:
         return []
     return [
@@ -95,16 +95,16 @@ def refund_rows(order: Order, dates: Dates) -> list[RefundRow]:
 
 def _refunded_items(order: Order, refund: SplitRefund) -> list[str]:
     *lines, shipping = refund.parts
-    named = [
+    items = [
         (f"{part.quantity} × {line_name(item)}", part.amount)
         for item, part in zip(order.line_items, lines, strict=True)
         if part.quantity
     ]
-    if shipping.amount and (named or shipping.amount == refund.amount):
-        named.append(("Shipping", shipping.amount))
-    if named and (rest := refund.amount - sum(amount for _, amount in named)):
-        named.append(("Other", rest))
-    return [f"{name} ({format_amount(amount, order.currency)})" for name, amount in named]
+    if shipping.amount and (items or shipping.amount == refund.amount):
+        items.append(("Shipping", shipping.amount))
+    if items and (remainder := refund.amount - sum(amount for _, amount in items)):
+        items.append(("Other", remainder))
+    return [f"{name} ({format_amount(amount, order.currency)})" for name, amount in items]
 
 
 def payment_method(order: Order) -> str:

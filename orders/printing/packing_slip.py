@@ -1,4 +1,4 @@
-"""The packing slip of an order: what is left to ship, or one parcel. It has no prices."""
+"""The packing slip for an order's unshipped items or for one parcel. It has no prices."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from orders.printing.contents import Dates, parcel_rows
 def packing_slip_context(order: Order, *, parcel: str = "") -> dict[str, Any]:
     """Return the context of `documents/packing_slip.html`.
 
-    `parcel` is a position, counted from 1. Without one, the slip has what is left to ship, or else
+    `parcel` is a position, counted from 1. Without one, the slip has the unshipped items, or else
     the newest parcel. Raises `NotFound` for a parcel that the order does not have.
     """
     pricing, dates = order.checkout.pricing, Dates.of(order)
@@ -25,10 +25,10 @@ def packing_slip_context(order: Order, *, parcel: str = "") -> dict[str, Any]:
     positions = [str(position) for position in range(1, len(parcels) + 1)]
     if parcel and parcel not in positions:
         raise NotFound("No such parcel.")
-    left = _goods(left_to_ship(order), order) if order.status in Order.UNSHIPPED else {}
-    packed_at = [place for place, each in enumerate(parcels, start=1) if each["line_items"]]
-    position = int(parcel) if parcel else 0 if left else max(packed_at, default=0)
-    quantities = left
+    unshipped = _goods(left_to_ship(order), order) if order.status in Order.UNSHIPPED else {}
+    packed_at = [number for number, each in enumerate(parcels, start=1) if each["line_items"]]
+    position = int(parcel) if parcel else 0 if unshipped else max(packed_at, default=0)
+    quantities = unshipped
     if position:
         packed = parcels[position - 1]["line_items"]
         quantities = _goods({item["index"]: item["quantity"] for item in packed}, order)
@@ -43,7 +43,7 @@ def packing_slip_context(order: Order, *, parcel: str = "") -> dict[str, Any]:
         "position": position,
         "parcel": parcel_rows(order, dates)[position - 1] if position else None,
         "positions": positions,
-        "has_rest": bool(left),
+        "has_rest": bool(unshipped),
         "lines": [
             {
                 "name": line_name(item),

@@ -35,7 +35,7 @@ def receipt_context(order: Order) -> dict[str, Any]:
 
 
 def unpaid_notice(order: Order) -> str:
-    """Say why a document must not call the order paid; empty if it may."""
+    """Return the notice for an unpaid or unconfirmed order, or "" if it is paid."""
     if order.provider_differs.startswith(CAPTURE_FAILED):
         return "Not paid. The payment could not be collected."
     if order.provider_differs:

@@ -1,4 +1,4 @@
-"""The state of a purchase as its buyer reads it, from the same facts as the merchant's."""
+"""The purchase status shown to the buyer, derived from the same data as the merchant's."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ Status = CheckoutSession.Status
 DO_NOT_PAY = "Do not pay again."
 RETURN_TO_AGENT = "To finish this purchase, return to the app where you started it."
 MERCHANT_ONLY = {Sign.FRAUD_WARNING, Sign.REFUND_TO_APPROVE, Sign.RESTORING}
-# Other states keep the word and tone that the merchant sees.
+# Other states keep the label and tone that the merchant sees.
 ORDER_TITLES = {
     Sign.AUTHORISED: ("Order received", "good"),
     Sign.OUT_OF_STOCK: ("Order received", "warn"),
@@ -69,7 +69,7 @@ class BuyerStatus:
 
     @property
     def last_payment(self) -> str:
-        """For an open checkout: why its last payment made no order; empty if there was none."""
+        """The reason that an open checkout's last payment failed, or "" if there was none."""
         return self.message if self.tone == "bad" or self.message != words.NO_MONEY_TAKEN else ""
 
 
@@ -123,23 +123,23 @@ def order_status(facts: PurchaseFacts, zone: ZoneInfo) -> BuyerStatus:
     has_failed_capture = facts.differs.startswith(CAPTURE_FAILED)
     if is_restoring and (Sign.CANCELLED in facts.signs or has_failed_capture):
         return CONFIRMING  # the restore may have lost a later payment
-    # `is_unshipped` only adds "do not ship" to the words.
+    # `is_unshipped` only adds "do not ship" to the message.
     visible = replace(facts, signs=facts.signs - MERCHANT_ONLY, is_unshipped=False)
     state = state_of(visible, zone=zone)
-    sign = Sign(state.code)
-    if sign == Sign.DIFFERS_AT_PROVIDER and not has_failed_capture:
+    flag = Sign(state.code)
+    if flag == Sign.DIFFERS_AT_PROVIDER and not has_failed_capture:
         return replace(CONFIRMING, message="The shop is checking this payment.", is_pending=False)
-    title, tone = ORDER_TITLES.get(sign, (state.word, state.tone))
-    if sign in FULFILLING and facts.progress.label:
+    title, tone = ORDER_TITLES.get(flag, (state.word, state.tone))
+    if flag in FULFILLING and facts.progress.label:
         title = f"Order {facts.progress.label.lower()}"
     advice = "Contact the shop about this order." if tone == "bad" else ""
     return BuyerStatus(
         title=title,
         tone=tone,
-        code=sign.value,
+        code=flag.value,
         message=_to_buyer(state.headline),
         advice="Recent changes may not be shown yet." if is_restoring else advice,
-        is_pending=sign in (Sign.BEING_CHECKED, Sign.WAITING_FOR_PROVIDER, Sign.UNDER_WAY),
+        is_pending=flag in (Sign.BEING_CHECKED, Sign.WAITING_FOR_PROVIDER, Sign.UNDER_WAY),
     )
 
 

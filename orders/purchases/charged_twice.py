@@ -48,27 +48,27 @@ class Answer:
 
     @property
     def has_finding(self) -> bool:
-        """Whether there is more to report than a plain no."""
+        """Whether the check found a problem or a similar order."""
         return self.tone != "good" or bool(self.similar) or not self.sentence.startswith("No. ")
 
 
 def was_charged_twice(purchase: Purchase) -> Answer:
-    """Return whether the buyer paid twice: for this purchase, or for another one just like it."""
+    """Return whether the buyer paid twice: for this purchase, or for a likely duplicate."""
     verdict = checkout_verdict(purchase.checkout)
     buyer_result = buyer_verdict(purchase.order) if purchase.order else None
     summary = _sentence(verdict, purchase.order)
-    severest = _most_severe(verdict, buyer_result)
+    most_severe = _most_severe(verdict, buyer_result)
     if buyer_result is None:
         sentences = [summary]
-    elif severest == buyer_result.verdict or (buyer_result.is_reversed and not severest):
+    elif most_severe == buyer_result.verdict or (buyer_result.is_reversed and not most_severe):
         own = summary.removeprefix("No. ")
         sentences = [buyer_result.sentence, buyer_result.detail, f"This order: {own}"]
-    elif severest and buyer_result.verdict != LIKELY_DUPLICATES:
+    elif most_severe and buyer_result.verdict != LIKELY_DUPLICATES:
         sentences = [summary]  # omit the buyer's less severe verdict
     else:
         sentences = [summary, buyer_result.sentence]
     return Answer(
-        tone=TONES.get(severest, "good"),
+        tone=TONES.get(most_severe, "good"),
         sentence=sentences[0],
         besides=" ".join(filter(None, sentences[1:])),
         similar=buyer_result.similar if buyer_result else [],
@@ -80,8 +80,8 @@ def was_charged_twice(purchase: Purchase) -> Answer:
 def _most_severe(verdict: Verdict, buyer_result: BuyerVerdict | None) -> str:
     """Return the more severe verdict, or "" if neither needs attention."""
     verdicts = [verdict.verdict, *([buyer_result.verdict] if buyer_result else [])]
-    severest = max(verdicts, key=lambda each: GRAVITY.get(each, 0))
-    return severest if severest in GRAVITY else ""
+    most_severe = max(verdicts, key=lambda each: GRAVITY.get(each, 0))
+    return most_severe if most_severe in GRAVITY else ""
 
 
 def _sentence(verdict: Verdict, order: Order | None) -> str:

@@ -190,8 +190,11 @@ def _success_text(operation: Operation, checkout: CheckoutSession, money: str) -
     is_authorisation = checkout.capture == CheckoutSession.Capture.MANUAL
     if operation.type == Type.CHARGE and is_authorisation:
         return f"{money} authorised"
-    if operation.type == Type.CAPTURE and (rest := checkout.amount_total - operation.amount) > 0:
-        return f"{money} captured, {format_amount(rest, operation.currency)} released"
+    if (
+        operation.type == Type.CAPTURE
+        and (released := checkout.amount_total - operation.amount) > 0
+    ):
+        return f"{money} captured, {format_amount(released, operation.currency)} released"
     return DONE[Type(operation.type)].format(money=money)
 
 

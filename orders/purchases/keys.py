@@ -179,7 +179,7 @@ def _stored_under(principal: Principal, key: str) -> tuple[list[_Request], str]:
 
 
 def _sent_with(principal: Principal, uses: list[KeyUse]) -> list[_Request]:
-    """Return the requests that a sent key began or repeated, newest first."""
+    """Return the requests that were created or replayed with the client's key, newest first."""
     keys = sorted({use.key for use in uses if not use.was_rejected})
     by_key: dict[str, list[IdempotencyRecord]] = defaultdict(list)
     for record in _records(principal, keys).order_by("-id"):
@@ -267,7 +267,7 @@ def _lost_payment(principal: Principal, uses: list[KeyUse]) -> str:
 def lost_sent_key_warning(merchant_id: str) -> str:
     """Return a warning if the merchant has lost payment requests, which no sent key can find.
 
-    The keys stay lost whatever staff do, so the warning stays too. Its date rules out later keys.
+    Lost keys cannot be recovered, so the warning is permanent. Its date rules out later keys.
     """
     charges = OrphanCharge.without_request().filter(merchant_id=merchant_id)
     latest = charges.aggregate(latest=Max("made_at"))["latest"]

@@ -1,4 +1,4 @@
-"""Load the rows of one page of purchases, without the ORM's cost for each of them."""
+"""Load the rows of one page of purchases, without the ORM's per-row overhead."""
 
 from __future__ import annotations
 
@@ -37,6 +37,6 @@ def _statement(model: Listed) -> str:
             " JOIN orders_merchant merchant ON merchant.id = listed.merchant_id"
         )
     return (
-        f"SELECT {columns} FROM {model._meta.db_table} listed {joins}"  # noqa: S608 (ours)
+        f"SELECT {columns} FROM {model._meta.db_table} listed {joins}"  # noqa: S608 (no input)
         f" WHERE listed.{model._meta.pk.column} = ANY(%s)"
     )

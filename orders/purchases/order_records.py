@@ -75,28 +75,28 @@ def provider_events(
     payments = {order.payment_reference for order in orders} - {""}
     references = (payments | {row.reference for row in operations}) - {""}
     events = ProviderEvent.objects.filter(merchant_id=checkout.merchant_id)
-    about_order = [
+    matches = [
         *events.filter(reference__in=sorted(references))[:MOST],
         *events.filter(payment__in=sorted(payments))[:MOST],
         *events.filter(operation_id__in=[row.id for row in operations])[:MOST],
     ]
-    return list({event.id: event for event in about_order}.values())
+    return list({event.id: event for event in matches}.values())
 
 
 def shown_evidence(event: ProviderEvent) -> dict[str, Any]:
-    """Return an event's facts without the customer under which a buyer's method is saved."""
+    """Return an event's evidence without the customer id of a saved payment method."""
     return {name: value for name, value in event.evidence.items() if not name.endswith("customer")}
 
 
 def webhooks_of(events: Iterable[OutboxEvent]) -> defaultdict[str, list[WebhookDelivery]]:
     """Return the deliveries of events to the merchant's endpoints, by the event's id."""
-    found: defaultdict[str, list[WebhookDelivery]] = defaultdict(list)
+    by_event: defaultdict[str, list[WebhookDelivery]] = defaultdict(list)
     deliveries = WebhookDelivery.objects.filter(
         event__event_id__in=[event.event_id for event in events], order_id=""
     )
     for delivery in deliveries.select_related("endpoint", "event").prefetch_related("log"):
-        found[delivery.event.event_id].append(delivery)
-    return found
+        by_event[delivery.event.event_id].append(delivery)
+    return by_event
 
 
 def events_out(orders: Iterable[Order], operations: Iterable[Operation]) -> list[OutboxEvent]:

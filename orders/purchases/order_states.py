@@ -137,7 +137,7 @@ def orders_in(
     `merchants` names the owners of `rows`, or is None for all. It never widens `rows`.
     `for_shipping` disregards a failed refund of part of the payment.
     """
-    signs = [sign for sign in signs if sign in ORDER_SIGNS]
+    signs = [flag for flag in signs if flag in ORDER_SIGNS]
     if not signs:
         return rows.none()
     ids = rare_ids(signs, merchants)
@@ -148,13 +148,13 @@ def orders_in(
     return rows.filter(_is_in(signs, for_shipping))
 
 
-def _is_in(signs: Iterable[Sign], for_shipping: bool) -> Q:
-    return reduce(or_, [has_state(sign, for_shipping=for_shipping) for sign in signs])
+def _is_in(flags: Iterable[Sign], for_shipping: bool) -> Q:
+    return reduce(or_, [has_state(flag, for_shipping=for_shipping) for flag in flags])
 
 
 def rare_ids(signs: Sequence[Sign], merchants: Merchants) -> list[str] | None:
-    """Return the orders that may be in these states, or None unless they are few."""
-    if not all(sign in RARE for sign in signs):
+    """Return the orders that may be in these states, or None if there could be too many."""
+    if not all(flag in RARE for flag in signs):
         return None
     if Sign.RESTORING in signs:  # its query names the merchants that are being restored now
         rows = list(_candidates(merchants, *signs))
@@ -164,10 +164,10 @@ def rare_ids(signs: Sequence[Sign], merchants: Merchants) -> list[str] | None:
     return list(ids) if len(ids) <= FEW else None
 
 
-def _candidates(merchants: Merchants, *signs: Sign) -> Ids:
+def _candidates(merchants: Merchants, *flags: Sign) -> Ids:
     first, *others = [
         of_merchants(candidates, merchants).order_by()[: FEW + 1]
-        for find in dict.fromkeys(RARE[sign] for sign in signs)
+        for find in dict.fromkeys(RARE[flag] for flag in flags)
         for candidates in find()
     ]
     return first.union(*others, all=True) if others else first
@@ -181,20 +181,20 @@ def count_orders_in(
     for_shipping: bool = False,
 ) -> int:
     """Count the orders shown in one of these states, up to a limit."""
-    signs = [each for each in (sign, *others) if each in ORDER_SIGNS]
-    ids = rare_ids(signs, merchants) if signs else []
+    flags = [each for each in (sign, *others) if each in ORDER_SIGNS]
+    ids = rare_ids(flags, merchants) if flags else []
     if ids is None:
-        return count_of(_shown_in, merchants, for_shipping, *signs, limit=limit)
-    return count_of(_shown_among, None, *signs, limit=limit, ids=ids) if ids else 0
+        return count_of(_shown_in, merchants, for_shipping, *flags, limit=limit)
+    return count_of(_shown_among, None, *flags, limit=limit, ids=ids) if ids else 0
 
 
-def _shown_in(merchants: Merchants, for_shipping: bool, *signs: Sign) -> Ids:
+def _shown_in(merchants: Merchants, for_shipping: bool, *flags: Sign) -> Ids:
     return (
-        of_merchants(Order.objects.filter(IS_COUNTED, _is_in(signs, for_shipping)), merchants)
+        of_merchants(Order.objects.filter(IS_COUNTED, _is_in(flags, for_shipping)), merchants)
         .order_by()
         .values("pk")
     )
 
 
-def _shown_among(merchants: Merchants, *signs: Sign) -> Ids:
-    return _shown_in(merchants, False, *signs).filter(IsAnyOf(F("pk"), ids_parameter("ids")))
+def _shown_among(merchants: Merchants, *flags: Sign) -> Ids:
+    return _shown_in(merchants, False, *flags).filter(IsAnyOf(F("pk"), ids_parameter("ids")))

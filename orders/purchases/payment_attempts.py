@@ -1,4 +1,4 @@
-"""Which charges count as declined, and which logged requests as retries of a payment."""
+"""Query conditions for declined charges and payment retries."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ from orders.core.checkouts import COMPLETING
 from orders.handlers.base import BY_HAND, Result
 from orders.models import Operation
 
-# Conditions on `Operation`. A charge that was never sent, was made in error or was settled by hand
-# got no decline.
+# Conditions on `Operation`. A charge that was never sent, was made in error or was resolved
+# manually does not count as declined.
 IS_CHARGE = Q(type=Inline(Operation.Type.CHARGE))
 IS_DECLINED = Q(status=Inline(Operation.Status.FAILED), mismatch_amount=None) & ~Q(
     error_code__in=[Result.NOT_SENT.value, BY_HAND]

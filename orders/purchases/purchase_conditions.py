@@ -54,7 +54,7 @@ def _disputes(status: str) -> Exists:
 
 
 def failed_refunds() -> QuerySet[Operation]:
-    """Return the failed and reversed refunds of orders on which later refunds fall short."""
+    """Return the failed and reversed refunds that later refunds do not fully cover."""
     has_failed = Q(reversed_at__isnull=False) | Q(status=Inline(Status.FAILED))
     refunds = Operation.objects.filter(has_failed, type=Inline(Type.REFUND))
     return refunds.filter(GreaterThan(UncoveredRefunds("order_id"), 0))
@@ -88,7 +88,7 @@ ORDER_SIGNS: dict[Sign, Q] = {
     | Q(Exists(second_payments().filter(checkout=OuterRef("checkout_id"))))
     | Q(Exists(OrphanCharge.held().filter(checkout_session_id=OuterRef("checkout_id")))),
     Sign.DISPUTED: Q(_disputes(ExternalMovement.Status.OPEN), amount_disputed__gt=Inline(0)),
-    # A lost dispute is final, so it must not hide trouble with the refund of the rest.
+    # A lost dispute is final, so it must not hide a problem with refunding the remainder.
     Sign.DISPUTE_LOST: Q(amount_disputed__gt=Inline(0))
     & ~OWES_REFUND
     & ~(Q(dispute_allows_refund=True) & _has_operation(IS_UNKNOWN, order=OuterRef("pk"))),

@@ -61,7 +61,7 @@ class Events:
 
 
 class OrderEvents(Events):
-    """Events that are a time on the listed order itself."""
+    """Events whose timestamp is a column of the order."""
 
     def of_outer_row(self, since: datetime | None, before: datetime | None) -> Q:
         return self._during(since, before)
@@ -99,7 +99,7 @@ def _union(queries: list[QuerySet[Any]]) -> QuerySet[Any]:
 
 
 def dated_disputes() -> QuerySet[ExternalMovement]:
-    """Return the disputes that took money, with when they did as `at`. An inquiry takes none."""
+    """Return the disputes that withdrew funds, with the time as `at`. Inquiries are excluded."""
     # The audit log is pruned. It dates only rows that the previous release wrote after migrating.
     withdrawals = MutationAttempt.objects.filter(
         order_id=OuterRef("order_id"),

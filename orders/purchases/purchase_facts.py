@@ -91,20 +91,20 @@ def checkout_has_state(sign: Sign) -> Q:
     return _first_true(sign, CHECKOUT_SIGNS)
 
 
-def _first_true(sign: Sign, signs: Mapping[Sign, Q]) -> Q:
+def _first_true(flag: Sign, flags: Mapping[Sign, Q]) -> Q:
     """Return the condition that a flag is set and no more severe flag is."""
-    if sign not in signs:
+    if flag not in flags:
         return Q(pk__in=[])
-    more_severe = [signs[other] for other in takewhile(sign.__ne__, Sign) if other in signs]
+    more_severe = [flags[other] for other in takewhile(flag.__ne__, Sign) if other in flags]
     if not more_severe:
-        return signs[sign]
+        return flags[flag]
     # PostgreSQL estimates that each condition matches half of the rows. Combined into one value
     # they count as one condition, so the planner correctly expects a scan of the newest rows to end
     # early.
     is_most_severe = Case(
         When(reduce(or_, more_severe), then=False), default=True, output_field=BooleanField()
     )
-    return signs[sign] & Q(is_most_severe)
+    return flags[flag] & Q(is_most_severe)
 
 
 def states_of_orders(orders: Iterable[Order], *, zone: ZoneInfo = UTC) -> dict[str, PurchaseState]:
@@ -147,17 +147,17 @@ def facts_of_orders(orders: Iterable[Order]) -> dict[str, PurchaseFacts]:
     """Return the facts of each order by its id, as the database has them now."""
     rows = list(orders)
     prefetch_related_objects(rows, "checkout")
-    signs, modes = _signs_of(Order, [row.id for row in rows])
-    unsettled = [row.id for row in rows if signs[row.id] & WITH_OPERATIONS]
+    flags, modes = _flags_of(Order, [row.id for row in rows])
+    unsettled = [row.id for row in rows if flags[row.id] & WITH_OPERATIONS]
     operations = _operations(unsettled, by="order_id")
-    authorised = _capture_dues([row.id for row in rows if Sign.AUTHORISED in signs[row.id]])
-    charged_twice = [row.checkout_id for row in rows if Sign.CHARGED_TWICE in signs[row.id]]
+    authorised = _capture_deadlines([row.id for row in rows if Sign.AUTHORISED in flags[row.id]])
+    charged_twice = [row.checkout_id for row in rows if Sign.CHARGED_TWICE in flags[row.id]]
     late_charges, lost = _operations(charged_twice, by="checkout_id"), _lost_charges(charged_twice)
-    movements = _disputes([row.id for row in rows if signs[row.id] & WITH_DISPUTE])
-    requests = _requests([row.id for row in rows if Sign.REFUND_TO_APPROVE in signs[row.id]])
-    owed = amounts_owed([row.id for row in rows if Sign.REFUND_FAILED in signs[row.id]])
+    disputes = _disputes([row.id for row in rows if flags[row.id] & WITH_DISPUTE])
+    requests = _requests([row.id for row in rows if Sign.REFUND_TO_APPROVE in flags[row.id]])
+    owed = amounts_owed([row.id for row in rows if Sign.REFUND_FAILED in flags[row.id]])
     failures = latest_failures({order_id: operations[order_id] for order_id in owed})
-    elsewhere = pending_elsewhere(rows)
+    external_pending = pending_elsewhere(rows)
     unfunded = amounts_unfunded(
         [row.id for row in rows if row.amount_refund_pending or row.amount_refunded_externally]
     )
@@ -165,16 +165,16 @@ def facts_of_orders(orders: Iterable[Order]) -> dict[str, PurchaseFacts]:
     facts = {}
     for row in rows:
         charges = [each for each in late_charges[row.checkout_id] if each.contradicted_by]
-        dispute = movements.get(row.id)
+        dispute = disputes.get(row.id)
         facts[row.id] = PurchaseFacts(
-            signs=signs[row.id],
+            signs=flags[row.id],
             currency=row.currency,
             amount_total=row.amount_total,
             amount_captured=row.amount_captured,
             is_test=modes[row.id].is_test,
             is_excluded=modes[row.id].is_excluded,
-            amount_refunded=row.amount_refunded - elsewhere.get(row.id, 0),
-            amount_refund_pending=row.amount_refund_pending + elsewhere.get(row.id, 0),
+            amount_refunded=row.amount_refunded - external_pending.get(row.id, 0),
+            amount_refund_pending=row.amount_refund_pending + external_pending.get(row.id, 0),
             amount_disputed=row.amount_disputed,
             amount_refund_failed=owed.get(row.id, 0),
             amount_to_approve=requests.get(row.id, 0),
@@ -209,11 +209,11 @@ def facts_of_orders(orders: Iterable[Order]) -> dict[str, PurchaseFacts]:
 def facts_of_checkouts(checkouts: Iterable[CheckoutSession]) -> dict[str, PurchaseFacts]:
     """Return the facts of each checkout that has no order, by its id."""
     rows = list(checkouts)
-    signs, modes = _signs_of(CheckoutSession, [row.id for row in rows])
-    charges = _operations([row.id for row in rows if signs[row.id] & CHARGED], by="checkout_id")
+    flags, modes = _flags_of(CheckoutSession, [row.id for row in rows])
+    charges = _operations([row.id for row in rows if flags[row.id] & CHARGED], by="checkout_id")
     return {
         row.id: PurchaseFacts(
-            signs=signs[row.id],
+            signs=flags[row.id],
             currency=row.currency,
             amount_total=row.amount_total,
             release=_release(charges[row.id]),
@@ -227,18 +227,18 @@ def facts_of_checkouts(checkouts: Iterable[CheckoutSession]) -> dict[str, Purcha
     }
 
 
-def _signs_of(
+def _flags_of(
     model: type[Order | CheckoutSession], ids: list[str]
 ) -> tuple[dict[str, frozenset[Sign]], dict[str, _Mode]]:
     """Return each row's status flags, and its mode."""
-    signs, modes = {}, {}
-    for row_id, is_test, is_live, *flags in fetch(_statement(model), [ids]) if ids else ():
-        signs[row_id] = frozenset(compress(_signs(model), flags))
+    flags, modes = {}, {}
+    for row_id, is_test, is_live, *values in fetch(_statement(model), [ids]) if ids else ():
+        flags[row_id] = frozenset(compress(_flag_conditions(model), values))
         modes[row_id] = _Mode(is_test=bool(is_test), is_excluded=bool(is_test and is_live))
-    return signs, modes
+    return flags, modes
 
 
-def _signs(model: type[Order | CheckoutSession]) -> dict[Sign, Q]:
+def _flag_conditions(model: type[Order | CheckoutSession]) -> dict[Sign, Q]:
     return ORDER_SIGNS if model is Order else CHECKOUT_SIGNS
 
 
@@ -247,8 +247,8 @@ def _statement(model: type[Order | CheckoutSession]) -> str:
     """Return the SQL that selects all status flags of the given rows."""
     mode = {"test": IS_TEST if model is Order else IS_TEST_CHECKOUT, "live": MERCHANT_IS_LIVE}
     conditions: dict[str, Any] = {
-        f"is_{sign}": ExpressionWrapper(condition, output_field=BooleanField())
-        for sign, condition in (*mode.items(), *_signs(model).items())
+        f"is_{flag}": ExpressionWrapper(condition, output_field=BooleanField())
+        for flag, condition in (*mode.items(), *_flag_conditions(model).items())
     }
     text = sql_of(model.objects.order_by().values_list("pk").annotate(**conditions))
     return f"SELECT * FROM ({text}) AS purchase (id) WHERE id = ANY(%s)"  # noqa: S608 (ours)
@@ -266,7 +266,7 @@ def _operations(ids: Sequence[str], *, by: str) -> Operations:
     return grouped
 
 
-def _capture_dues(order_ids: list[str]) -> dict[str, datetime]:
+def _capture_deadlines(order_ids: list[str]) -> dict[str, datetime]:
     """Return the capture deadlines that the provider has reported."""
     if not order_ids:
         return {}
@@ -296,7 +296,7 @@ def _unknown(operations: Sequence[Operation], *, amount: int = 0) -> dict[str, A
 
 
 def _error_charge(charges: Sequence[Operation]) -> dict[str, Any]:
-    """Return the newest payment made in error, unless another charge matters more."""
+    """Return the newest payment made in error, unless another charge is still unresolved."""
     in_error = error_charges_among(charges)
     is_overshadowed = any(
         (not charge.is_final or (charge.contradicted_by and not charge.contradiction_ended_at))
@@ -352,7 +352,7 @@ def _disputes(order_ids: list[str]) -> dict[str, ExternalMovement]:
         rows.order_by("created_at", "id"),
         key=lambda row: (row.is_undecided, row.is_undecided and not row.is_under_review),
     )
-    return {movement.order_id: movement for movement in urgent_last}
+    return {dispute.order_id: dispute for dispute in urgent_last}
 
 
 def _requests(order_ids: list[str]) -> dict[str, int]:

@@ -86,7 +86,7 @@ class PurchaseFilters:
     def signs(self) -> tuple[Sign, ...]:
         """The allowed states, or empty for any state."""
         first, *others = self._state_choices or [()]
-        return tuple(sign for sign in first if all(sign in other for other in others))
+        return tuple(flag for flag in first if all(flag in other for other in others))
 
     @property
     def is_contradictory(self) -> bool:
@@ -100,7 +100,7 @@ class PurchaseFilters:
     @property
     def _state_choices(self) -> list[tuple[Sign, ...]]:
         state, queue = (self.state,) if self.state else (), self.queue.signs if self.queue else ()
-        return [signs for signs in (state, queue, self.without_order) if signs]
+        return [flags for flags in (state, queue, self.without_order) if flags]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -226,7 +226,7 @@ def _capped(number: int, at_most: int) -> Count:
 
 
 def _resolved(filters: PurchaseFilters) -> PurchaseFilters:
-    """Return the filters with the look-ups done that several queries share."""
+    """Run the look-ups that several queries share, and store the results in the filters."""
     if filters.text and filters.matches is None:
         _, matches = purchase_matches(filters.text, Scope.of(filters.merchants, filters.time_zone))
         filters = replace(filters, matches=matches)
@@ -351,20 +351,20 @@ def _held_checkouts(merchants: Merchants, limit: int) -> QuerySet[OrphanCharge, 
 def _payment_attempts(filters: PurchaseFilters) -> list[QuerySet[Operation]]:
     """Return the newest charge of each checkout, where that has led to no order."""
     wanted: list[tuple[Sign | None, Q]] = [
-        (sign, kind) for sign in filters.signs for kind in KINDS_OF.get(sign, ())
+        (flag, kind) for flag in filters.signs for kind in KINDS_OF.get(flag, ())
     ]
     if not filters.signs:
         wanted = [(None, kind) for kind in KINDS]
     if filters.orders or not wanted:
         return []
     rare = rare_charges(filters.merchants, limit=FEW)
-    wanted = [(sign, kind) for sign, kind in wanted if rare.get(kind) != []]
+    wanted = [(flag, kind) for flag, kind in wanted if rare.get(kind) != []]
     if not wanted:
         return []
     charges = _charges(filters)
     return [
-        rows.filter(_is_shown_in(sign)) if sign else rows
-        for sign, kind in wanted
+        rows.filter(_is_shown_in(flag)) if flag else rows
+        for flag, kind in wanted
         for rows in _of_kind(charges, kind, rare.get(kind))
     ]
 
@@ -380,9 +380,9 @@ def _charges(filters: PurchaseFilters) -> QuerySet[Operation]:
     return charges
 
 
-def _is_shown_in(sign: Sign) -> Q:
+def _is_shown_in(flag: Sign) -> Q:
     """Return the condition that a charge's checkout is shown in a state."""
-    checkout = CheckoutSession.objects.filter(checkout_has_state(sign), pk=OuterRef("checkout"))
+    checkout = CheckoutSession.objects.filter(checkout_has_state(flag), pk=OuterRef("checkout"))
     return exists_per_row(checkout)
 
 

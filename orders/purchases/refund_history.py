@@ -1,4 +1,4 @@
-"""Describe the items that a refund pays back."""
+"""Describe a refund's items."""
 
 from __future__ import annotations
 

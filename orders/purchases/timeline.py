@@ -77,9 +77,9 @@ def purchase_timeline(checkout: CheckoutSession) -> list[HistoryEntry]:
     subjects = [checkout.id, *(order.id for order in orders)]
     records = IdempotencyRecord.objects.filter(merchant=checkout.merchant_id, subject__in=subjects)
     first = list(records.defer("answer_body", "answer_headers").order_by("id")[:MOST])
-    arrivals = Arrival.objects.filter(merchant=checkout.merchant_id, subject__in=subjects)
-    later = list(arrivals.order_by("id")[:MOST])
-    keys = {record.key for record in first} | {arrival.key for arrival in later}
+    retries = Arrival.objects.filter(merchant=checkout.merchant_id, subject__in=subjects)
+    later = list(retries.order_by("id")[:MOST])
+    keys = {record.key for record in first} | {retry.key for retry in later}
     keys |= {row.idempotency_key for row in operations}
     challenged = [row.planned_order_id for row in operations if row.action_expires_at]
     audit_entries = trail_lines(checkout, orders, keys, challenged)
@@ -88,7 +88,7 @@ def purchase_timeline(checkout: CheckoutSession) -> list[HistoryEntry]:
         for audit_entry in audit_entries
         if audit_entry.mutation_type == REQUEST_REFUND
     }
-    refused = {
+    rejected = {
         audit_entry.request_id for audit_entry in audit_entries if _was_above_limit(audit_entry)
     }
     is_erased = any(audit_entry.mutation_type == "erase_buyer" for audit_entry in audit_entries)
@@ -97,7 +97,7 @@ def purchase_timeline(checkout: CheckoutSession) -> list[HistoryEntry]:
         _opened(checkout),
         *_requests(
             [*creation_records(checkout), *(row for row in first if row.key not in to_approve)],
-            [arrival for arrival in later if arrival.request_id not in refused],
+            [retry for retry in later if retry.request_id not in rejected],
         ),
         *_sent(operations),
         *_from_audit_log(audit_entries, checkout, orders, operations),
@@ -142,7 +142,7 @@ def _opened(checkout: CheckoutSession) -> HistoryEntry:
 
 
 def _requests(
-    records: Iterable[IdempotencyRecord], arrivals: Iterable[Arrival]
+    records: Iterable[IdempotencyRecord], retries: Iterable[Arrival]
 ) -> Iterator[HistoryEntry]:
     for record in records:
         yield HistoryEntry(
@@ -158,20 +158,20 @@ def _requests(
             platform=record.platform,
             data={"generation": record.generation, "state": record.state},
         )
-    for group in _group_retries(arrivals):
+    for group in _group_retries(retries):
         yield _retry_entry(group)
 
 
-def _group_retries(arrivals: Iterable[Arrival]) -> Iterator[list[Arrival]]:
+def _group_retries(retries: Iterable[Arrival]) -> Iterator[list[Arrival]]:
     """Group identical requests that have the same outcome and are close in time."""
     groups: dict[tuple[str, ...], list[Arrival]] = {}
-    for arrival in sorted(arrivals, key=lambda arrival: arrival.arrived_at):
-        request = (arrival.key, arrival.sent_key, arrival.platform, arrival.actor, arrival.outcome)
+    for retry in sorted(retries, key=lambda retry: retry.arrived_at):
+        request = (retry.key, retry.sent_key, retry.platform, retry.actor, retry.outcome)
         group = groups.setdefault(request, [])
-        if group and arrival.arrived_at - group[-1].arrived_at > CLOSE:
+        if group and retry.arrived_at - group[-1].arrived_at > CLOSE:
             yield list(group)
             group.clear()
-        group.append(arrival)
+        group.append(retry)
     yield from groups.values()
 
 
@@ -180,7 +180,7 @@ def _retry_entry(group: list[Arrival]) -> HistoryEntry:
     first, count = group[0], len(group)
     data: dict[str, Any] = {}
     if count > 1:
-        data["requests"] = [arrival.request_id for arrival in group]
+        data["requests"] = [retry.request_id for retry in group]
         data["until"] = group[-1].arrived_at.isoformat()
     return HistoryEntry(
         at=first.arrived_at,
@@ -255,7 +255,7 @@ def _from_audit_log(
 
 
 def _is_interim(audit_entry: MutationAttempt) -> bool:
-    """A different amount at the provider is a problem of its own, whatever the result."""
+    """An amount mismatch is never interim, because it needs attention whatever the result."""
     if audit_entry.local_status == "indeterminate":
         return not history_words.MISMATCH.match(audit_entry.error_message)
     return (audit_entry.mutation_type, audit_entry.to_status) == ("external_refund", "pending")

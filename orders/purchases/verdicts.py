@@ -66,7 +66,7 @@ class Verdict:
 class BuyerVerdict:
     """Whether the buyer ordered the same items under another key within a day.
 
-    `is_reversed` says that a duplicate was refunded or voided, which answers the question.
+    `is_reversed` means that a duplicate was refunded or voided.
     """
 
     verdict: str

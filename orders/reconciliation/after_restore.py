@@ -91,7 +91,7 @@ class Progress:
 
 
 class NotComparable(Exception):
-    """A merchant stays closed; the message says why."""
+    """Reconciliation could not finish, so the merchant stays closed."""
 
 
 def close_merchants(since: datetime, *, actor: str, now: datetime) -> int:
@@ -163,11 +163,11 @@ def compare_merchant(
 ) -> Iterator[Progress]:
     """Reconcile a closed merchant's payments slice by slice, and let it move money again.
 
-    Every orphan is held before the slice counts as compared. The handlers in `skip` are not
-    compared, which the audit log records. The last `Progress` names the active mandates.
+    Every orphan is held before the slice counts as reconciled. The handlers in `skip` are not
+    reconciled, which the audit log records. The last `Progress` names the active mandates.
 
     Raises:
-        NotComparable: the provider's list could not be read to its end, is not the right one, or
+        NotComparable: the provider's list is incomplete, belongs to another account, or
             does not cover the lost period yet.
     """
     handlers = [name for name in _handlers_of(merchant) if name not in skip]
@@ -181,7 +181,7 @@ def compare_merchant(
     for operation_id in waiting.values_list("id", flat=True):
         _assume_submitted(operation_id, merchant, actor=actor)
     begin = merchant.compared_until
-    assert begin is not None, "a closed merchant says how far it was compared"
+    assert begin is not None, "a closed merchant has a reconciliation cursor"
     now, is_last = database_now(), False
     while not is_last:
         until = begin + SLICE
@@ -198,11 +198,11 @@ def compare_merchant(
     last.findings.extend(review_mandates(merchant, suspend=suspend_mandates, actor=actor))
     last.findings.extend(uncounted_payments(merchant))
     yield last
-    _note_unread(merchant, skip, actor=actor)
+    _queue_skipped_providers(merchant, skip, actor=actor)
     _open(merchant, skipped=sorted(skip), actor=actor)
 
 
-def _note_unread(merchant: Merchant, skip: Collection[str], *, actor: str) -> None:
+def _queue_skipped_providers(merchant: Merchant, skip: Collection[str], *, actor: str) -> None:
     """Queue the skipped providers for a worker. Mandates can resume once none is left."""
     assert merchant.restored_since is not None, "only closed merchants are compared"
     assert merchant.closed_at is not None
@@ -320,9 +320,9 @@ def reconcile_unfinished(
 
 
 def check_account(merchant: Merchant, handler: str) -> None:
-    """Raise `NotComparable` unless the provider knows the newest payment that the merchant has.
+    """Raise `NotComparable` unless the provider has the merchant's newest payment.
 
-    The list of another account would be read to its end as well, and prove nothing.
+    Otherwise, listing a different account would succeed without verifying any payment.
     """
     orders = Order.objects.filter(merchant=merchant, payment_handler=handler)
     references = orders.order_by("-created_at", "-id").values_list("payment_reference", flat=True)
@@ -347,7 +347,7 @@ def check_account(merchant: Merchant, handler: str) -> None:
 def _open(merchant: Merchant, *, skipped: list[str], actor: str) -> None:
     """Reopen the merchant, and make the work that was deferred meanwhile due now."""
     locked = locks.merchant(merchant.id)
-    assert locked is not None, "merchants stay"
+    assert locked is not None, "merchants are never deleted"
     if locked.closed_at != merchant.closed_at:
         raise NotComparable(CLOSED_ANEW)
     # An event older than three days is dead-lettered at its first failure.
@@ -361,7 +361,7 @@ def _open(merchant: Merchant, *, skipped: list[str], actor: str) -> None:
     now = database_now()
     since = merchant.restored_since and merchant.restored_since.isoformat()
     facts = {"since": since, **({"skipped_handlers": skipped} if skipped else {})}
-    line = audit_lines.noted(
+    entry = audit_lines.noted(
         "open_after_restore", actor=actor, now=now, facts=facts, merchant_id=merchant.id
     )
-    record([line])
+    record([entry])

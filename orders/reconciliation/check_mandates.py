@@ -32,7 +32,7 @@ SELECT mandate_id, min(day), count(*) FROM (
 
 @transaction.atomic
 def check_mandates(merchant: Merchant) -> list[Difference]:
-    """Record a finding for each mandate whose sums are wrong, and end the others' findings."""
+    """Record a finding for each mandate whose sums are wrong, and resolve outdated findings."""
     now = database_now()
     with connection.cursor() as cursor:
         cursor.execute(f"SET LOCAL statement_timeout = '{STATEMENT_TIMEOUT}'")

@@ -68,9 +68,9 @@ def compare_day(run: ComparisonRun, *, actor: str) -> Iterator[Difference | Comp
         step = next_step(step, took=timedelta(seconds=time.monotonic() - began))
     look_again(merchant=run.merchant, handler=run.handler, seen_before=run_began, actor=actor)
     recheck_reviews(run.merchant, run.handler, actor=actor)
-    for difference in check_mandates(run.merchant):
+    for discrepancy in check_mandates(run.merchant):
         run.for_a_person += 1
-        yield difference
+        yield discrepancy
     if end < day_end:
         raise NotListedYet(
             f"{label_of(run.handler)} has only listed payments up to {end:%F %H:%M} UTC."

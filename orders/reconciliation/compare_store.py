@@ -48,10 +48,10 @@ class StoreCounts:
 def compare_store(store: Store, *, window: timedelta = WINDOW) -> Iterator[StoreCounts]:
     """Reconcile the orders of the last `window` and those with an open finding.
 
-    Yields the same counts as they grow, and last when the run is complete.
+    Yields the running counts after each batch and when the run is complete.
 
     Raises:
-        StoreError: the run is incomplete. What it found is recorded, and no finding has ended.
+        StoreError: the run is incomplete. New findings are recorded, but none is resolved.
     """
     return _Run(store, window).run()
 
@@ -97,14 +97,14 @@ class _Run:
         return {*recent.values_list("pk", flat=True), *unsynced.values_list("pk", flat=True)}
 
     def _compare_batch(self, order_ids: list[str]) -> None:
-        # An order that belongs to another store or merchant is known, and not this run's concern.
+        # An order that belongs to another store or merchant is known, but is not checked here.
         known = set(Order.objects.filter(id__in=order_ids).values_list("id", flat=True))
         rows = self._store.orders.select_related("order__checkout").in_bulk(known)
         for order_id in order_ids:
             if order_id not in known:
                 copies = self._read_copies(order_id)
-                found = extra_copies.unknown(self._store, order_id, copies)
-                self._record_copies(STORE_ORDER_UNKNOWN, order_id, found)
+                finding = extra_copies.unknown(self._store, order_id, copies)
+                self._record_copies(STORE_ORDER_UNKNOWN, order_id, finding)
                 continue
             self._record_copies(STORE_ORDER_UNKNOWN, order_id, None)
             if row := rows.get(order_id):
@@ -134,12 +134,12 @@ class _Run:
     def _look_for_duplicates(self, row: StoreOrder, snapshot: OrderSnapshot) -> None:
         if row.state == State.PENDING:
             return
-        found = None
+        finding = None
         if self._copies[row.order_id].keys() - {row.stored_id}:
             if row.stored_id:
                 self._copies[row.order_id].setdefault(row.stored_id, None)
-            found = extra_copies.doubled(row, snapshot, self._read_copies(row.order_id))
-        self._record_copies(STORE_ORDER_DOUBLED, row.order_id, found)
+            finding = extra_copies.doubled(row, snapshot, self._read_copies(row.order_id))
+        self._record_copies(STORE_ORDER_DOUBLED, row.order_id, finding)
 
     def _read_copies(self, order_id: str) -> list[StoredOrder]:
         """Return the order's live copies as they are now."""
@@ -150,11 +150,11 @@ class _Run:
         ]
         return [copy for copy in copies if copy and extra_copies.is_live(copy)]
 
-    def _record_copies(self, kind: str, order_id: str, found: Finding | None) -> None:
-        if found:
-            found.occurred_at = self._began_at
-            see([found], now=self._began_at)
-            self._report(kind, found.subject, found.detail)
+    def _record_copies(self, kind: str, order_id: str, finding: Finding | None) -> None:
+        if finding:
+            finding.occurred_at = self._began_at
+            see([finding], now=self._began_at)
+            self._report(kind, finding.subject, finding.detail)
         elif earlier := self._findings.get((kind, order_id)):
             # Unless a later run has seen it meanwhile.
             unseen = Finding.present().filter(id=earlier.id, last_seen_at__lt=self._began_at)

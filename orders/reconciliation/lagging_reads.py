@@ -1,4 +1,4 @@
-"""Detect a read of a payment that is older than the event that caused it."""
+"""Detect stale provider reads that do not yet reflect a webhook event."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""Read days again whose sales or refunds were stored without fees.
+"""Backfill fees for days whose sales or refunds were stored without them.
 
-Each run reads the newest of those days, whose fees are the most likely to come. A cursor then
+Each run reads the newest of those days, whose fees are the most likely to arrive. A cursor then
 continues through the older ones. Some accounts never get their fees, so both passes end after a
 few days without any.
 """
@@ -47,7 +47,7 @@ def add_late_fees(
 def _read_days(
     reading: BalanceReading, handler: Handler, day: datetime | None, to_row: ToRow
 ) -> tuple[datetime | None, bool]:
-    """Read backwards from a day. Return the next one, and whether to continue at once."""
+    """Read backwards from a day. Return the next one, and whether to continue immediately."""
     started, misses, reason = Stopwatch.now(), 0, reading.fee_error
     while day and misses < MAX_DAYS_WITHOUT_FEES and started.ago() < schedule.BATCH_DURATION:
         connection.close()  # the provider can be slow

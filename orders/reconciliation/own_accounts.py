@@ -9,7 +9,7 @@ from orders.payments.outcomes.accounts import known_account
 
 
 def why_only_staff(operation: Operation) -> str:
-    """Return "" if the operation is a purchase's, at an account that only its merchant uses.
+    """Return "" for a purchase operation at a provider account that no other merchant shares.
 
     Sarvex must still have access to that account, or it would miss a late charge there. This may
     ask the provider for the account's id, so no transaction may be open.

@@ -102,10 +102,10 @@ def why_not(operation: Operation, verdict: str, outcome: Outcome) -> ProviderSay
             violations=["The provider's transaction is assigned to another operation."],
         )
     if not differs and SAME.get(outcome.result, verdict) != verdict:
-        mention = f" ({outcome.reference})" if outcome.reference else ""
+        suffix = f" ({outcome.reference})" if outcome.reference else ""
         state = "succeeded" if succeeded else "failed"
         return ProviderSaysOtherwise(
-            f"The provider reports that it {state}{mention}. Check its status to record that.",
+            f"The provider reports that it {state}{suffix}. Check its status to record that.",
             violations=[f"The provider reports that it {state}."],
         )
     return None

@@ -68,7 +68,7 @@ def receive_events(
     now: datetime,
     has_room: bool = True,
 ) -> str:
-    """Do `receive_event` for one webhook's events, storing all before any is applied.
+    """Like `receive_event`, for all events of one webhook, storing all before any is applied.
 
     A worker applies all but the first few, so that the provider gets its response in time.
     """

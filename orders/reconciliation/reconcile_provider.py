@@ -54,10 +54,10 @@ def reconcile_provider(
         counts.read += 1
         counts.ours += payment.is_made_for(merchant.id)
         compare = partial(compare_payment, merchant, handler, payment, actor=actor)
-        for difference in noted(merchant, payment.reference, compare):
-            if difference.kind == ORDER_DIFFERED:
+        for discrepancy in noted(merchant, payment.reference, compare):
+            if discrepancy.kind == ORDER_DIFFERED:
                 synced.add(payment.reference)
-            yield difference
+            yield discrepancy
     # Events about older payments can be lost too, and the payment list shows no disputes.
     changed = set(provider.payments_reversed(begin, end))
     changed |= _exclude_ended_authorisations(
@@ -93,23 +93,23 @@ def noted(
 ) -> Iterator[Difference]:
     """Reconcile one payment. Report an exception as a discrepancy, so that the run continues."""
     try:
-        difference = compare()
+        discrepancy = compare()
     except Exception:
         log.exception("payment_not_compared", merchant=merchant.id, reference=reference)
-        difference = Difference(
+        discrepancy = Difference(
             kind=NOT_COMPARED,
             reference=reference,
             detail="The payment could not be reconciled. See the log for details.",
         )
-    if difference is not None:
+    if discrepancy is not None:
         log.warning(
             "provider_differs",
             merchant=merchant.id,
-            kind=difference.kind,
-            reference=difference.reference,
-            mended=difference.mended,
+            kind=discrepancy.kind,
+            reference=discrepancy.reference,
+            mended=discrepancy.mended,
         )
-        yield difference
+        yield discrepancy
 
 
 def _missing(

@@ -28,7 +28,7 @@ def reconcile_spending(
     """Yield a period's payout and card discrepancies, and sync them where possible.
 
     Raises:
-        ProviderUnreadable: a list could not be read to its end.
+        ProviderUnreadable: a list is incomplete.
     """
     # A restore can have lost a merchant's first beneficiary, and with it every payout's reference.
     is_restored = merchant.restored_since is not None

@@ -38,16 +38,16 @@ def record_comparison(
         ProviderUnreadable: the list is incomplete. Findings recorded so far are kept.
     """
     now = database_now()
-    differences = reconcile_provider(
+    discrepancies = reconcile_provider(
         merchant=merchant, handler=handler, begin=begin, end=end, actor=actor, counts=counts
     )
     spending = reconcile_spending(
         merchant=merchant, handler=handler, begin=begin, end=end, actor=actor
     )
-    for difference in chain(differences, spending):
-        _record(difference, merchant, handler, now=now)
-        counts.count(difference)
-        yield difference
+    for discrepancy in chain(discrepancies, spending):
+        _record(discrepancy, merchant, handler, now=now)
+        counts.count(discrepancy)
+        yield discrepancy
 
 
 def look_again(*, merchant: Merchant, handler: str, seen_before: datetime, actor: str) -> None:
@@ -71,25 +71,25 @@ def look_again(*, merchant: Merchant, handler: str, seen_before: datetime, actor
 
 
 @transaction.atomic
-def _record(difference: Difference, merchant: Merchant, handler: str, *, now: datetime) -> None:
+def _record(discrepancy: Difference, merchant: Merchant, handler: str, *, now: datetime) -> None:
     """Store a finding, unless the anomaly checks already detect the discrepancy."""
-    if difference.is_in_rows:
+    if discrepancy.is_in_rows:
         return
     finding = Finding(
         merchant=merchant,
-        kind=difference.kind,
-        subject=difference.reference,
-        detail=difference.detail,
+        kind=discrepancy.kind,
+        subject=discrepancy.reference,
+        detail=discrepancy.detail,
         evidence={
             "handler": handler,
-            "order_ids": [difference.order_id] if difference.order_id else [],
-            "operation_ids": [difference.operation_id] if difference.operation_id else [],
-            **({"resource": difference.resource} if difference.resource else {}),
+            "order_ids": [discrepancy.order_id] if discrepancy.order_id else [],
+            "operation_ids": [discrepancy.operation_id] if discrepancy.operation_id else [],
+            **({"resource": discrepancy.resource} if discrepancy.resource else {}),
         },
         occurred_at=now,
     )
     see([finding], now=now)
-    if difference.mended:
+    if discrepancy.mended:
         present = Finding.present().filter(merchant=merchant, subject=finding.subject)
         present.filter(kind=finding.kind).update(ended_at=now, ended_as=Finding.End.MENDED)
 
@@ -104,8 +104,8 @@ def _recheck(
     compare = partial(compare_payment, merchant, handler, payment, actor=actor)
     present = Finding.present().filter(id=finding.id)
     if all(
-        difference.mended or difference.is_in_rows
-        for difference in noted(merchant, finding.subject, compare)
+        discrepancy.mended or discrepancy.is_in_rows
+        for discrepancy in noted(merchant, finding.subject, compare)
     ):
         present.update(ended_at=now, ended_as=Finding.End.GONE)
     else:

@@ -113,13 +113,13 @@ def resolve_operation(
             now=now,
         )
         response = keys.change_once(claim, resolve, now=now)
-    except (NotIndeterminate, OnlyStaff, ProviderSaysOtherwise) as refusal:
+    except (NotIndeterminate, OnlyStaff, ProviderSaysOtherwise) as rejection:
         with transaction.atomic(durable=True):
             entry = audit_lines.refused(
                 claim,
                 mutation_type="resolve_operation",
-                code=refusal.code,
-                reason=refusal.detail,
+                code=rejection.code,
+                reason=rejection.detail,
                 preconditions=[{"name": "indeterminate", "passed": False}],
                 operation=operation,
                 now=now,
@@ -185,8 +185,8 @@ def _ask_provider(operation: Operation, verdict: str, reference: str) -> Outcome
     is_mistaken = outcome.code == NO_SUCH_ID and provider_reference not in ("", operation.reference)
     if outcome.code == OTHER_PAYMENT or is_mistaken:
         raise Invalid(outcome.message, errors={"reference": [outcome.message]})
-    if (refusal := why_not(operation, verdict, outcome)) is not None:
-        raise refusal
+    if (rejection := why_not(operation, verdict, outcome)) is not None:
+        raise rejection
     return outcome
 
 

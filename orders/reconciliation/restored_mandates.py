@@ -58,12 +58,12 @@ def mark_counted(merchant: Merchant, *, actor: str) -> None:
 
 
 def review_mandates(merchant: Merchant, *, suspend: bool, actor: str) -> list[Difference]:
-    """Return a line for each mandate that has not ended, after suspending it if asked to."""
+    """Report each active or suspended mandate, suspending it first if `suspend` is set."""
     if suspend:
         suspend_mandates(merchant, actor=actor)
     mandates = list(Mandate.unended(merchant.id, database_now()).order_by("id"))
     usages = read_usages([mandate.id for mandate in mandates], now=database_now())
-    lines = []
+    findings = []
     for mandate in mandates:
         held, spent = (
             format_amount(amount, mandate.currency) for amount in usages[mandate.id].total
@@ -73,23 +73,23 @@ def review_mandates(merchant: Merchant, *, suspend: bool, actor: str) -> list[Di
             " or revocation that no log has is lost."
         )
         kind = ACTIVE if mandate.status == Mandate.Status.ACTIVE else SUSPENDED
-        lines.append(Difference(kind=kind, reference=mandate.id, detail=detail))
-    return lines
+        findings.append(Difference(kind=kind, reference=mandate.id, detail=detail))
+    return findings
 
 
 def uncounted_payments(merchant: Merchant) -> list[Difference]:
-    """Return a line for each lost payment that may have had a mandate, but counts towards none."""
+    """Report each lost payment that may have had a mandate, but counts towards none."""
     if not merchant.mandates.exists():
         return []
     orphans: list[Orphan] = [
         *OrphanCharge.held().filter(merchant=merchant),
         *OrphanPayout.held().filter(merchant=merchant),
     ]
-    lines = []
+    findings = []
     for orphan in orphans:
         digits = mandate_digits(orphan.operation_name)
         if digits != "" and mandate_of(orphan) is None:
             cause = "its mandate was lost too" if digits else "an earlier release named none"
             detail = f"No mandate counts {format_amount(orphan.amount, orphan.currency)}: {cause}."
-            lines.append(Difference(kind=NOT_COUNTED, reference=str(orphan), detail=detail))
-    return lines
+            findings.append(Difference(kind=NOT_COUNTED, reference=str(orphan), detail=detail))
+    return findings

@@ -24,7 +24,7 @@ def search_before_creating(merchant_ids: Sequence[str]) -> None:
 def recheck_stores(merchant: Merchant) -> None:
     """Schedule a sync of a paused merchant's recent orders, and a reconciliation of its stores."""
     assert merchant.restored_since is not None, "only paused merchants are reopened"
-    # The comparison with the provider may have created orders again.
+    # Reconciliation with the provider may have recreated orders.
     search_before_creating([merchant.id])
     rows = StoreOrder.objects.filter(store__merchant=merchant)
     StoreOrder.wake(rows.filter(created_at__gte=merchant.restored_since - RECENT))

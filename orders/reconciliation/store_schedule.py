@@ -55,7 +55,7 @@ def reconcile_due_stores(*, at_most: timedelta) -> None:
 
 
 def _claim_due() -> Store | None:
-    """Return the store that is due longest. It is due again after `RETRY_DELAY` if this fails."""
+    """Return the most overdue store. It is due again after `RETRY_DELAY` if this fails."""
     is_due = Q(reconcile_due_at__lte=Now()) | Q(reconcile_due_at__gt=Now() + MAX_DELAY)
     due = stores_in_use().filter(is_due, merchant__restored_since=None)
     if store := due.order_by("reconcile_due_at").first():
@@ -70,7 +70,7 @@ def _reconcile(store: Store) -> None:
             *_, counts = compare_store(store)
     except StoreError as error:
         log.warning("store_not_reconciled", **context, error=str(error))
-    except Exception:  # the other stores still get their turn
+    except Exception:  # one failure must not block the other stores
         log.exception("store_not_reconciled", **context)
     else:
         Store.objects.filter(id=store.id).update(reconcile_due_at=next_night(database_now()))

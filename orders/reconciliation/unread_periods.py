@@ -30,7 +30,7 @@ def read_skipped() -> list[str]:
 
 
 def end_period(period: UnreadPeriod, *, is_read: bool) -> None:
-    """The row goes last, so that the next run finishes an interrupted one."""
+    """Delete the period last, so that an interrupted run can be resumed."""
     period.merchant.refresh_from_db()
     others = UnreadPeriod.objects.filter(merchant=period.merchant).exclude(id=period.id)
     if not (others.exists() or period.merchant.restored_since):

@@ -92,7 +92,7 @@ def attempt_counts(merchant: Merchant, *, first: date, last: date, now: datetime
 
 
 def new_cursor(merchant: Merchant) -> AttemptRollupCursor:
-    """Return an unsaved cursor that stands before the merchant's first operation."""
+    """Return an unsaved cursor positioned before the merchant's first operation."""
     times = merchant.operations.order_by("created_at").values_list("created_at", flat=True)
     first = min(times.first() or merchant.created_at, merchant.created_at)
     begin = first.replace(minute=0, second=0, microsecond=0)

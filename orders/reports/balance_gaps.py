@@ -1,4 +1,4 @@
-"""What is missing from each provider's fees and bank payouts for a period, in plain words."""
+"""Describe the gaps in each provider's fees and bank payouts for a period."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from orders.reports.period_totals import Period
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BalanceGaps:
-    """`missing` says why the figures are incomplete, and `limits` what else to know about them."""
+    """`missing` lists why the figures are incomplete. `limits` describes other caveats."""
 
     missing: list[str]
     limits: str = ""
@@ -31,7 +31,7 @@ class BalanceGaps:
 
 
 def balance_gaps(period: Period, *, now: datetime) -> dict[str, BalanceGaps]:
-    """Return them for each handler that has money in the period, or could still report some."""
+    """Return the gaps of each handler that has, or may yet report, transactions in the period."""
     merchant = period.merchant
     readings = {each.handler: each for each in BalanceReading.objects.filter(merchant=merchant)}
     configured = configured_handlers(merchant.id)

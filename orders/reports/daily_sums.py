@@ -1,4 +1,4 @@
-"""Sum one source of money movements by day, with its sales tax if that is wanted."""
+"""Sum one source of money movements by day, optionally with sales tax."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ class Entry(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Source:
-    """Rows that move money at the time in the field `at`. Those with a `rollup` are many."""
+    """Transactions dated by the field `at`. Large sources have a `rollup`."""
 
     rows: Callable[[str], QuerySet[Any]]
     at: str

@@ -1,6 +1,6 @@
 """Sum the tax of payments, refunds or disputes by day, country and rate.
 
-PostgreSQL adds up the rows that move a whole order. Only the others need their order's account.
+PostgreSQL sums the rows for an order's full amount. Partial amounts need the order's `Account`.
 """
 
 from __future__ import annotations
@@ -49,15 +49,15 @@ def daily_taxes(
             known[0] += sign * taxed.net
             known[1] += sign * taxed.tax
 
-    places, order_ids = {}, set()
+    bucket_by_id, order_ids = {}, set()
     are_disputes, are_offline = kind == "dispute", kind == OFFLINE_REFUND
     for group in _groups(rows, columns, splits_all=are_disputes or are_offline):
         day, (country, lines, whole_total, tax, count, total, ids, orders) = group[:-8], group[-8:]
         lines = orjson.loads(lines or "[]")
         if whole_total is None and (tax or lines):
-            # What the accounts do not explain has no tax, such as a refund in another currency.
+            # Unallocated amounts have no tax, such as a refund in another currency.
             add(day, country, {UNTAXED: Taxed(total)})
-            places.update(dict.fromkeys(map(str, ids), (day, country)))
+            bucket_by_id.update(dict.fromkeys(map(str, ids), (day, country)))
             order_ids.update(orders)
         else:
             whole = Taxed(total - tax * count, tax * count)
@@ -67,9 +67,9 @@ def daily_taxes(
         batch = ids[start : start + BATCH_SIZE]
         splits = offline_taxes(batch) if are_offline else _split(batch, sign * are_disputes)
         for row_id, amount, rates in splits:
-            if row_id in places:
-                add(*places[row_id], rates)
-                add(*places[row_id], {UNTAXED: Taxed(-amount)})
+            if row_id in bucket_by_id:
+                add(*bucket_by_id[row_id], rates)
+                add(*bucket_by_id[row_id], {UNTAXED: Taxed(-amount)})
     return {
         day: [RateSum(*key, net, tax) for key, (net, tax) in rates.items() if net or tax]
         for day, rates in sums.items()

@@ -1,4 +1,4 @@
-"""The tax that disputes take and return, by the rule of Money movements."""
+"""The tax in opened and won disputes, calculated as in the Money movements export."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ TAKEN, RETURNED = -1, 1
 def dispute_taxes(
     order: Order, account: Account, rates: OrderRates, disputes: Sequence[Any]
 ) -> Iterator[tuple[str, int, int, ByRate]]:
-    """Yield a dispute's id, `TAKEN` or `RETURNED`, how much of it is the sale's, and its rates.
+    """Yield a dispute's id, `TAKEN` or `RETURNED`, its amount capped at the sale, and its rates.
 
-    `disputes` are all of the order's `dated_disputes`. A bank can take more than refunds have left.
+    `disputes` are all of the order's `dated_disputes`. A dispute can exceed the unrefunded amount.
     """
-    ours = [dispute for dispute in disputes if dispute.currency == order.currency]
-    won = [dispute for dispute in ours if dispute.status == ExternalMovement.Status.WON]
-    events = [(each.at, TAKEN, each) for each in (*account.refunds, *ours)]
+    same_currency = [dispute for dispute in disputes if dispute.currency == order.currency]
+    won = [dispute for dispute in same_currency if dispute.status == ExternalMovement.Status.WON]
+    events = [(each.at, TAKEN, each) for each in (*account.refunds, *same_currency)]
     events += [(max(each.updated_at, each.at), RETURNED, each) for each in won]
     total, step = (
         order.amount_captured or order.amount_total,

@@ -92,8 +92,8 @@ def _items(order: Order) -> list[Block]:
 
 
 def _delivery(order: Order, delivery: dict[str, Any]) -> list[Block]:
-    places = destinations(order.checkout.pricing, order.shipping_address)
-    facts = {heading: _lines(*lines) for heading, lines in places.items()}
+    addresses = destinations(order.checkout.pricing, order.shipping_address)
+    facts = {heading: _lines(*lines) for heading, lines in addresses.items()}
     blocks: list[Block] = [Heading("Delivery"), _facts(facts or {"Address": "none was given"})]
     zone = order.merchant.time_zone  # in UTC, a date that a user entered can be a day off
     day = Dates(ZoneInfo(zone), _day.pattern)
@@ -202,15 +202,16 @@ def _timeline(history: list[dict[str, Any]]) -> list[Block]:
 
 
 def _verification(evidence: dict[str, Any]) -> list[Block]:
-    lines = evidence["trail"]["lines"]
-    proven = sum(line["link"] is not None for line in lines)
+    entries = evidence["trail"]["lines"]
+    proven = sum(entry["link"] is not None for entry in entries)
     return [
         Heading("Verification"),
         Text(
-            f"{proven} of {len(lines)} audit log entries have a proof that they are unchanged since"
-            " they were sealed. The merchant's signed evidence archive has them in evidence.json,"
-            " with the requests that arrived, the calls to the payment provider and its events."
-            " The command “sarvex verify_evidence FILE” verifies the archive, without a database."
+            f"{proven} of {len(entries)} audit log entries have a proof that they are unchanged"
+            " since they were sealed. The merchant's signed evidence archive has them in"
+            " evidence.json, with the requests that arrived, the calls to the payment provider and"
+            " its events. The command “sarvex verify_evidence FILE” verifies the archive, without a"
+            " database."
         ),
         *(Text(f"Not included: {sentence}") for sentence in evidence["missing"]),
     ]

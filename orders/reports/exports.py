@@ -203,8 +203,8 @@ def operation_rows(
     `external` are those made at the provider, newest first. A bounced refund shows as failed.
     """
     yield list(OPERATION_COLUMNS)
-    ours = (row for batch in portions(rows, NEWEST_FIRST) for row in batch)
-    merged = heapq.merge(ours, external, key=attrgetter("created_at"), reverse=True)
+    internal = (row for batch in portions(rows, NEWEST_FIRST) for row in batch)
+    merged = heapq.merge(internal, external, key=attrgetter("created_at"), reverse=True)
     while batch := list(islice(merged, AT_ONCE)):
         numbers = _order_numbers(row.order_id for row in batch)
         payout_ids = {row.payout_id for row in batch if row.payout_id}

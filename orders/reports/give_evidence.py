@@ -53,9 +53,9 @@ def give_evidence(order: Order, *, now: datetime, as_pdf: bool = False) -> Evide
     pdf = render_pdf(title, blocks, max_pages=MAX_PAGES)
     if as_pdf:
         return EvidenceFile(f"{name}.pdf", pdf, "application/pdf")
-    members = {
+    files = {
         JSON: orjson.dumps(evidence, option=orjson.OPT_INDENT_2),
         PAGE: render_to_string("evidence.html", {"title": title, "blocks": blocks}).encode(),
         PDF: pdf,
     }
-    return EvidenceFile(f"{name}.zip", seal(members))
+    return EvidenceFile(f"{name}.zip", seal(files))

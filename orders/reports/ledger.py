@@ -1,4 +1,4 @@
-"""A merchant's money by day, each movement on its own date.
+"""A merchant's daily totals, by transaction date.
 
 Sarvex's records give payments, refunds and disputes at every provider, as soon as they happen.
 Balance transactions give the provider's view of the same money, and fees and payouts.
@@ -109,7 +109,7 @@ RECORDS = (
         kind=REFUND,
         tax_sign=-1,
     ),
-    # Money that comes back counts on the day it does, so that the earlier day stays as it was.
+    # A reversal counts on its own date, so that the original day's total does not change.
     Source(rows=_refunds, at="reversed_at", amount=F("amount"), kind=REFUND, tax_sign=1),
     Source(
         rows=lambda merchant: external_refunds(merchant).filter(status=External.FAILED),
@@ -221,7 +221,7 @@ def entries(
 
 
 def _without_cheap_untaxed(rolled_up: list[Entry]) -> list[Entry]:
-    """Drop the rollups from the first without tax rates on, if few enough rows are behind them."""
+    """Drop the first rollup without tax rates and all later ones, if they cover few rows."""
     since = min((entry.day for entry in rolled_up if entry.tax_by_rate is None), default=date.max)
     if sum(entry.count for entry in rolled_up if entry.day >= since) > MAX_UNTAXED_ROWS:
         return rolled_up

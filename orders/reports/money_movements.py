@@ -179,13 +179,13 @@ def movement_rows(
     """
     yield list(COLUMNS)
     handlers: set[str] = set()
-    for portion in portions(rows, OLDEST_FIRST):
-        handlers.update(row.handler for row in portion)
-        orders = _orders_of(portion)
+    for batch in portions(rows, OLDEST_FIRST):
+        handlers.update(row.handler for row in batch)
+        orders = _orders_of(batch)
         taxes = tax_by_transaction(orders)
-        sale_taxes = taxes | _taxes_before_conversion(portion, orders)
-        payouts = payouts_behind(portion)
-        for row in portion:
+        sale_taxes = taxes | _taxes_before_conversion(batch, orders)
+        payouts = payouts_behind(batch)
+        for row in batch:
             order = orders.get((row.merchant_id, row.payment))
             for side in _both_payouts(row) if row.kind == PAYOUT else [row]:
                 yield [
@@ -208,9 +208,9 @@ def movement_rows(
         yield [f"Not complete: movements since {until:%Y-%m-%d %H:%M %Z} may be missing."]
 
 
-def _orders_of(portion: list[BalanceTransaction]) -> dict[tuple[str, str], Order]:
-    payments = {row.payment for row in portion if row.payment}
-    merchants = {row.merchant_id for row in portion}
+def _orders_of(batch: list[BalanceTransaction]) -> dict[tuple[str, str], Order]:
+    payments = {row.payment for row in batch if row.payment}
+    merchants = {row.merchant_id for row in batch}
     orders = Order.objects.filter(payment_reference__in=payments, merchant__in=merchants)
     return {
         (order.merchant_id, order.payment_reference): order
@@ -219,11 +219,11 @@ def _orders_of(portion: list[BalanceTransaction]) -> dict[tuple[str, str], Order
 
 
 def _taxes_before_conversion(
-    portion: list[BalanceTransaction], orders: dict[tuple[str, str], Order]
+    batch: list[BalanceTransaction], orders: dict[tuple[str, str], Order]
 ) -> dict[int, int]:
     converted = {
         key: orders[key]
-        for row in portion
+        for row in batch
         if (key := (row.merchant_id, row.payment)) in orders
         and orders[key].currency != row.currency
     }

@@ -13,7 +13,7 @@ from orders.reports.month_taxes import RateLine
 
 
 def month_rows(report: MonthReport, *, spelling: Spelling) -> Iterator[list[str]]:
-    """Yield the header, the providers and totals, what is in none of them, and the tax rates."""
+    """Yield the header, the provider and total rows, the excluded amounts, and the tax rates."""
     yield list(MONTH_COLUMNS)
     month = f"{report.period.begin:%Y-%m}"
     for cells in _rows(report, spelling):

@@ -76,7 +76,7 @@ class CurrencyReport:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class MonthReport:
-    """`gaps` is by provider, also for one without activity. The last three are in no figure."""
+    """`gaps` covers idle providers too. Totals omit supplier payouts and both refund fields."""
 
     period: Period
     currencies: list[CurrencyReport]
@@ -133,23 +133,23 @@ def _lines(period: Period, handler: str, gaps: BalanceGaps) -> Iterable[Line]:
     reported = [entry for entry in period.reported if entry.handler == handler]
     for totals in totals_of(replace(period, recorded=recorded, reported=reported, pending=[])):
         currency, amounts = totals.currency, totals.total
-        ours = [entry for entry in recorded if entry.currency == currency]
-        theirs = [entry for entry in reported if entry.currency == currency]
+        own_entries = [entry for entry in recorded if entry.currency == currency]
+        provider_entries = [entry for entry in reported if entry.currency == currency]
         provider = label_of(handler)
-        taxes = _taxes(ours)
-        notes = [] if all(entry.tax_by_rate is not None for entry in ours) else [TAX_PENDING]
-        if gaps.is_complete and not theirs:
+        taxes = _taxes(own_entries)
+        notes = [] if all(entry.tax_by_rate is not None for entry in own_entries) else [TAX_PENDING]
+        if gaps.is_complete and not provider_entries:
             notes.append(
                 f"{provider} reported nothing in {currency.upper()} for this month. Its fees may"
                 " be in the currency that it settles in, or in the next month."
             )
-        if any(entry.unknown_fees for entry in theirs):
+        if any(entry.unknown_fees for entry in provider_entries):
             notes.append(f"{provider} did not state the fees of some or all movements.")
         figures = {
             "sales": Figure(amounts.gross),
             "refunds": Figure(amounts.refunds),
             "disputes": Figure(amounts.disputes),
-            **_balance_figures(amounts, theirs, is_complete=gaps.is_complete),
+            **_balance_figures(amounts, provider_entries, is_complete=gaps.is_complete),
             **taxes,
         }
         yield Line(

@@ -17,9 +17,9 @@ LAST = datetime.max.replace(tzinfo=UTC)
 
 
 def offline_taxes(order_ids: Collection[str]) -> Iterator[tuple[str, int, ByRate]]:
-    """Yield each one's id, how much of it is the sale's, and its rates.
+    """Yield each offline refund's id, its amount capped at the sale, and its rates.
 
-    An account knows only their sum, so each gets the tax that it adds to the earlier ones.
+    An `Account` stores only their sum, so each gets the tax that it adds to the earlier ones.
     """
     refunds = defaultdict(list)
     for refund in OfflineRefund.objects.filter(order__in=order_ids).order_by("created_at", "id"):

@@ -25,9 +25,9 @@ Kind = BalanceTransaction.Kind
 class Amounts:
     """Minor units of one currency.
 
-    `refunds` and `disputes` are positive where money left, and less what came back. `fees` is None
+    `refunds` and `disputes` are positive for outgoing money, net of reversals. `fees` is None
     where money moved and the provider has reported nothing; unless `fees_complete`, more fees
-    and payouts may follow. `payouts` went to the merchant's bank. The last three have not moved.
+    and payouts may follow. `payouts` went to the merchant's bank. The last three are pending.
     """
 
     payments: int = 0
@@ -107,7 +107,7 @@ def read_period(merchant: Merchant, *, first: date, last: date, with_tax: bool =
 
 
 def offline_refunds_of(period: Period) -> dict[str, int]:
-    """Sum by currency the refunds recorded as paid another way. They are in no total."""
+    """Sum by currency the refunds recorded as paid another way. Totals exclude them."""
     refunds = OFFLINE_REFUNDS.counted(period.merchant).filter(
         created_at__gte=period.begin, created_at__lt=period.end
     )

@@ -23,7 +23,7 @@ REFUND_STATUSES: dict[str, str] = {
 
 
 def provider_operations(*filters: Q, **lookups: Any) -> Iterator[Operation]:
-    """Yield them as unsaved operations without an id, newest first.
+    """Yield external transactions as unsaved operations without an id, newest first.
 
     The arguments filter on `merchant`, `livemode` and `at`, the time of the movement.
     """
@@ -75,7 +75,7 @@ def _voids(conditions: Q) -> Iterator[Operation]:
 
 
 def _of_orders(orders: QuerySet[Any], kind: str, amount: str) -> Iterator[Operation]:
-    ours = Operation.objects.filter(order=OuterRef("pk"), type=kind, status=Status.SUCCEEDED)
+    internal = Operation.objects.filter(order=OuterRef("pk"), type=kind, status=Status.SUCCEEDED)
     columns = {
         "merchant_id": "merchant_id",
         "amount": amount,
@@ -87,7 +87,7 @@ def _of_orders(orders: QuerySet[Any], kind: str, amount: str) -> Iterator[Operat
         "reference": "payment_reference",
     }
     at: datetime
-    rows = orders.exclude(Exists(ours)).order_by("-at").values_list("at", *columns.values())
+    rows = orders.exclude(Exists(internal)).order_by("-at").values_list("at", *columns.values())
     for at, *values in rows:
         fields = dict(zip(columns, values, strict=True))
         yield Operation(type=kind, status=Status.SUCCEEDED, created_at=at, settled_at=at, **fields)

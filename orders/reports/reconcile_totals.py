@@ -91,7 +91,7 @@ def _not_reported(period: Period) -> Iterator[Difference]:
 
 
 def _recorded_late(period: Period) -> Iterator[Difference]:
-    """Undo `_not_reported` for what the provider reported before Sarvex recorded it."""
+    """Undo `_not_reported` for transactions that were reported before Sarvex recorded them."""
     for handler in period.read_until.keys() & {entry.handler for entry in period.reported}:
         reason = NOT_REPORTED.format(label_of(handler))
         since = max(period.read_until[handler], period.begin)
@@ -133,12 +133,12 @@ def _transactions(period: Period) -> QuerySet[BalanceTransaction]:
 
 
 def _pending_refunds(period: Period) -> Iterator[Difference]:
-    """Find them by their payment: a refund of unknown outcome has no provider id yet."""
+    """Match pending refunds by payment: a refund of unknown outcome has no provider id yet."""
     merchant_id = period.merchant.id
-    ours = open_operations(merchant_id).filter(type=Operation.Type.REFUND)
-    theirs = external_refunds(merchant_id).filter(status=Inline(PENDING))
+    internal = open_operations(merchant_id).filter(type=Operation.Type.REFUND)
+    external = external_refunds(merchant_id).filter(status=Inline(PENDING))
     columns = ("order", "order__payment_reference")
-    payments = dict([*ours.values_list(*columns), *theirs.values_list(*columns)])
+    payments = dict([*internal.values_list(*columns), *external.values_list(*columns)])
     if not payments:
         return
     ended = Operation.objects.filter(order__in=payments, status__in=Operation.FINAL)

@@ -102,7 +102,7 @@ def _in_sale_currency(
 ) -> Iterator[tuple[BalanceTransaction, int, int]]:
     """Yield each row with its signed amount and tax.
 
-    A refund that Sarvex knows has its own tax. Any other row has its share of what is left.
+    A recorded refund has its own tax. Other rows get a proportional share of the remaining tax.
     """
     total = order.amount_captured or order.amount_total
     tax = account.tax_captured if account else order.checkout.tax_amount

@@ -1,4 +1,4 @@
-"""Payouts to suppliers, from Sarvex's own records. A bank payout is the provider's, instead."""
+"""Payouts to suppliers, from Sarvex's own records. Bank payouts come from provider reports."""
 
 from __future__ import annotations
 

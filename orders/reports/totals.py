@@ -1,4 +1,4 @@
-"""Each day's orders, with their present amounts. `period_totals` dates each movement itself."""
+"""Current order amounts by order date. For totals by transaction date, see `period_totals`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Words that people put around the value they search for: `order no.`, `Mrs`, `euros`."""
+"""Strip labels from search queries: `order no.`, `Mrs`, `euros`."""
 
 from __future__ import annotations
 
@@ -69,8 +69,8 @@ _NAMED_AMOUNT = re.compile(r"(?P<before>\D*?) ?(?P<number>\d[\d .,']*?) ?(?P<aft
 def without_id_label(text: str) -> str:
     """Return `1002` for `Order no. 1002` or `#1002`; "" if the text is not a labelled number."""
     label = _ID_LABEL.match(text)
-    rest = text[label.end() :].strip().rstrip(".,?") if label else ""
-    return rest if any(map(str.isdigit, rest)) else ""
+    number = text[label.end() :].strip().rstrip(".,?") if label else ""
+    return number if any(map(str.isdigit, number)) else ""
 
 
 def without_amount_label(text: str) -> str:

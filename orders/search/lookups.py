@@ -181,8 +181,8 @@ def checkouts_of_buyer(email: str, *, merchants: Merchants) -> list[CheckoutSess
         probing(merchants),
     )
     # With ORDER BY, PostgreSQL may scan all charges in that order.
-    tried = set(charges.order_by().values_list("checkout_id", flat=True)[:MOST_OF_BUYER])
-    condition = has_email(email, merchants=merchants) | Q(id__in=sorted(tried))
+    attempted_ids = set(charges.order_by().values_list("checkout_id", flat=True)[:MOST_OF_BUYER])
+    condition = has_email(email, merchants=merchants) | Q(id__in=sorted(attempted_ids))
     return _unsettled_first(CheckoutSession.objects.filter(condition))
 
 
@@ -290,7 +290,7 @@ def _lost_refunds(keys: list[str], merchants: Merchants) -> list[ExternalMovemen
 
 
 def _key_digests(keys: list[str], lost: QuerySet[Row], merchants: Merchants) -> list[str]:
-    """Return each key's digest at each merchant with `lost` rows: all that is left of the key."""
+    """Return each key's digest at each merchant with `lost` rows, which keep only the digest."""
     if merchants is None:
         merchants = list(lost.order_by().values_list("merchant", flat=True).distinct())
     return [
@@ -319,16 +319,16 @@ def _touched(trace: _Trace, merchants: Merchants, others: Sequence[Model] = ()) 
 
 def _trace(text: str, merchants: Merchants) -> _Trace:
     entries = lines_of_request(text, merchants=merchants, at_most=MOST)
-    arrivals = Arrival.objects.all()
+    requests = Arrival.objects.all()
     # A key whose requests were all rejected appears only in the request log.
-    by_key = arrivals.filter(probing(merchants), key__in=_expanded(text, merchants))
-    row_sets = [arrivals.filter(owned_by(merchants), request_id=text)[:MOST], by_key[:MOST]]
-    return _trace_of(entries, [arrival for rows in row_sets for arrival in rows])
+    by_key = requests.filter(probing(merchants), key__in=_expanded(text, merchants))
+    row_sets = [requests.filter(owned_by(merchants), request_id=text)[:MOST], by_key[:MOST]]
+    return _trace_of(entries, [request for rows in row_sets for request in rows])
 
 
-def _trace_of(entries: list[MutationAttempt], arrivals: list[Arrival]) -> _Trace:
-    subjects = {arrival.subject for arrival in arrivals}
-    keys = {entry.idempotency_key for entry in entries} | {arrival.key for arrival in arrivals}
+def _trace_of(entries: list[MutationAttempt], requests: list[Arrival]) -> _Trace:
+    subjects = {request.subject for request in requests}
+    keys = {entry.idempotency_key for entry in entries} | {request.key for request in requests}
     return _Trace(
         operation_ids={entry.operation_id for entry in entries} - {""},
         checkout_ids={entry.checkout_session_id for entry in entries} - {""} | subjects,

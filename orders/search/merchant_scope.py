@@ -1,4 +1,4 @@
-"""Limit a query to some merchants, or with None to none: staff search all of them.
+"""Limit a query to some merchants. None means all merchants, for staff.
 
 No query carries the list of all merchants, so its cost in Python and in planning stays constant.
 """

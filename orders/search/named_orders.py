@@ -29,8 +29,8 @@ def orders_by_name(
     wanted = {name for name in names if name}
     rows = Order.objects.select_related("merchant", "checkout").filter(owned_by(merchants))
     ids = {name.lower(): name for name in wanted if ORDER_ID.fullmatch(name.lower())}
-    found = {ids[order.id]: [order] for order in rows.filter(pk__in=sorted(ids))}
-    numbers = wanted - found.keys()
+    matches = {ids[order.id]: [order] for order in rows.filter(pk__in=sorted(ids))}
+    numbers = wanted - matches.keys()
     probed = rows.filter(probing(merchants))
     own: dict[str | None, list[Order]] = defaultdict(list)
     for order in probed.filter(merchant_order_id__in=sorted({*numbers, *map(respelt, numbers)})):
@@ -42,30 +42,32 @@ def orders_by_name(
     for order in probed.filter(serial__in=sorted(serials), store_order=None):
         if not order.merchant_order_id:
             by_serial[order.serial].append(order)
-    ends = {name.lower() for name in numbers - own.keys() if END_OF_ID.fullmatch(name.lower())}
-    by_end: dict[str, list[Order]] = defaultdict(list)
-    for order, end in _by_id_suffix(rows, ends):
-        by_end[end].append(order)
+    suffixes = {name.lower() for name in numbers - own.keys() if END_OF_ID.fullmatch(name.lower())}
+    by_suffix: dict[str, list[Order]] = defaultdict(list)
+    for order, suffix in _by_id_suffix(rows, suffixes):
+        by_suffix[suffix].append(order)
     for name in numbers:
-        orders = own.get(name) or [*own[respelt(name)], *by_end[name.lower()]]
+        orders = own.get(name) or [*own[respelt(name)], *by_suffix[name.lower()]]
         if orders := list(dict.fromkeys([*orders, *by_serial[serial_in(name)]])):
-            found[name] = orders
-    return found
+            matches[name] = orders
+    return matches
 
 
-def _by_id_suffix(rows: QuerySet[Order], ends: Iterable[str]) -> list[tuple[Order, str]]:
+def _by_id_suffix(rows: QuerySet[Order], suffixes: Iterable[str]) -> list[tuple[Order, str]]:
     """Return the orders to ship whose ids have these suffixes, each with its suffix."""
-    lengths = sorted({len(end) for end in ends})
+    lengths = sorted({len(suffix) for suffix in suffixes})
     if not lengths:
         return []
     condition = Q()
     for length in lengths:
         rows = rows.annotate(**{f"end_{length}": Right("id", length)})
-        condition |= Q(**{f"end_{length}__in": [end for end in ends if len(end) == length]})
+        condition |= Q(
+            **{f"end_{length}__in": [suffix for suffix in suffixes if len(suffix) == length]}
+        )
     waiting = rows.filter(condition, status=Inline(Order.Status.CONFIRMED))
     return [
         (order, order.id[-length:])
         for order in waiting
         for length in lengths
-        if order.id[-length:] in set(ends)
+        if order.id[-length:] in set(suffixes)
     ]

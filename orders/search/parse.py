@@ -45,9 +45,9 @@ def readings(text: str, *, today: date) -> Iterator[Reading]:
         yield Reading(words=number, is_number=number.isdigit())
     if (bare := without_amount_label(text)) != text:
         yield from (reading for reading in _literal_readings(bare, today) if reading.amounts)
-    phone, rest = split_phone(number or text)
+    phone, remaining = split_phone(number or text)
     if phone and not spans(text, today=today):
-        yield Reading(words=rest, phone=phone)
+        yield Reading(words=remaining, phone=phone)
     if not number:
         yield from (Reading(words=words, postcode=code) for code, words in postcodes_in(text))
 
@@ -66,24 +66,24 @@ def _literal_readings(text: str, today: date) -> Iterator[Reading]:
         return
     yield Reading(words=text)
     if 1 < len(parts) <= MOST_WORDS:
-        rest, days = _without_days(parts, today)
+        remaining, days = _without_days(parts, today)
         if days:
-            amounts = spoken_amounts(" ".join(rest))
-            yield Reading(words="" if amounts else " ".join(rest), amounts=amounts, days=days)
-        rest, amounts = _without_amount(rest)
-        if rest and amounts:
-            yield Reading(words=" ".join(rest), amounts=amounts, days=days)
+            amounts = spoken_amounts(" ".join(remaining))
+            yield Reading(words="" if amounts else " ".join(remaining), amounts=amounts, days=days)
+        remaining, amounts = _without_amount(remaining)
+        if remaining and amounts:
+            yield Reading(words=" ".join(remaining), amounts=amounts, days=days)
 
 
 def _without_days(parts: list[str], today: date) -> tuple[list[str], list[Span]]:
     """Extract dates from the parts. Return the remaining parts and the dates."""
     for length in range(min(LONGEST_DAY, len(parts) - 1), 0, -1):
         for start in range(len(parts) - length + 1):
-            rest = parts[:start] + parts[start + length :]
+            remaining = parts[:start] + parts[start + length :]
             words = " ".join(parts[start : start + length])
-            beside_amount = bool(spoken_amounts(" ".join(rest)))
-            if days := spans(words, today=today, has_amount=beside_amount):
-                return rest, days
+            has_amount = bool(spoken_amounts(" ".join(remaining)))
+            if days := spans(words, today=today, has_amount=has_amount):
+                return remaining, days
     return parts, []
 
 

@@ -25,19 +25,24 @@ MAX_POSTCODES = 3  # each costs a search two queries
 
 
 def postcodes_in(text: str) -> list[tuple[str, str]]:
-    """Return what may be a postcode, in lower case without separators, and the other words."""
+    """Return candidate postcodes, in lower case without separators, each with the other words."""
     return list(islice(_candidates(text.replace(", ", " ").split()), MAX_POSTCODES))
 
 
 def _candidates(parts: list[str]) -> Iterator[tuple[str, str]]:
     for length in (3, 2, 1):
         for start in range(len(parts) - length + 1):
-            written, rest = parts[start : start + length], parts[:start] + parts[start + length :]
-            if length > 1 and (max(map(len, written)) > LONGEST_PART or (length > 2 and rest)):
+            candidate, remaining = (
+                parts[start : start + length],
+                parts[:start] + parts[start + length :],
+            )
+            if length > 1 and (
+                max(map(len, candidate)) > LONGEST_PART or (length > 2 and remaining)
+            ):
                 continue
-            code = "".join(plain_words(" ".join(written)))
-            if WRITTEN.fullmatch(" ".join(written)) and POSTCODE.fullmatch(code):
-                yield code, " ".join(rest)
+            code = "".join(plain_words(" ".join(candidate)))
+            if WRITTEN.fullmatch(" ".join(candidate)) and POSTCODE.fullmatch(code):
+                yield code, " ".join(remaining)
 
 
 def postcode_query(code: str) -> str:

@@ -1,4 +1,4 @@
-"""Orders by a number that a buyer reads out: the order number, or a refund's bank reference."""
+"""Find orders by order number or by a refund's bank reference."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def find_named(text: str, *, merchants: Merchants) -> tuple[Named, bool]:
     """Return the rows that match the text as an id, and whether it is labelled as an id."""
     named, number = named_by(text, merchants=merchants), without_id_label(text)
     if number and not named:
-        # A shop may store its order numbers with the sign.
+        # A shop may store its order numbers with a leading #.
         named = named_by(number, merchants=merchants, order_numbers=[f"#{number}"])
     named.order_ids.update(_refunded_under(number or text, merchants))
     is_labelled = bool(number and (named.order_ids or named.checkout_ids))
@@ -35,7 +35,7 @@ def _numbered(number: str, merchants: Merchants) -> list[tuple[str, str, bool]]:
     """Return the id and checkout of each order with a number, and whether it shows that number.
 
     A store's own number comes first. A serial that a store's number has replaced comes last,
-    because the buyer was told it. An order that its merchant numbered never showed its serial.
+    because the buyer has seen it. An order that its merchant numbered never showed its serial.
     """
     serial = serial_in(number)
     if serial is None:

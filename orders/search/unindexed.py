@@ -23,8 +23,8 @@ from orders.models.checkouts import AWAITS_INDEXING
 from orders.search.merchant_scope import Merchants, is_among
 from orders.search.searchable_fields import buyer_names, checkout_search, order_search
 
-MAX_MATCHED = 500  # rows of a table whose terms one search builds
-MAX_SCANNED = 5_000  # rows of all merchants among which it looks for them
+MAX_MATCHED = 500  # unindexed rows per table that a search matches
+MAX_SCANNED = 5_000  # unindexed rows, of all merchants, that it scans to find them
 MAX_ATTEMPTS = 20  # latest payment attempts by which a checkout is found
 
 _VERSION = RawSQL("xmin::text", ())

@@ -40,14 +40,14 @@ class EmailForm(PasswordForm):
 def own_email(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     """Show the address; POST changes it."""
     user = cast("User", request.user)
-    given: Any = request.POST if request.method == "POST" else None
-    form = EmailForm(given, request=request, initial={"email": user.email})
+    submitted: Any = request.POST if request.method == "POST" else None
+    form = EmailForm(submitted, request=request, initial={"email": user.email})
     if form.is_valid():
         email = form.cleaned_data["email"]
         merchant_id = viewer.merchant.id if viewer.merchant else ""
         set_email(user, email, actor=viewer.actor, now=timezone.now(), merchant_id=merchant_id)
-        done = f"Your email is now {email}." if email else "Your email was removed."
-        messages.success(request, done)
+        message = f"Your email is now {email}." if email else "Your email was removed."
+        messages.success(request, message)
         return redirect(viewer.address("email"))
     status = 422 if form.is_bound else 200
     return viewer.page(

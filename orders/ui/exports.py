@@ -280,7 +280,7 @@ def send_file(
 
 
 def recent_months(today: date) -> list[tuple[str, str]]:
-    """Return this month and those before it, by name."""
+    """Return choices for the current and previous months."""
     months: list[tuple[str, str]] = []
     first = today.replace(day=1)
     for _ in range(MONTHS):

@@ -47,12 +47,12 @@ class Menu:
     @classmethod
     def grouped(cls, items: list[MenuItem], groups: Mapping[str, Sequence[str]]) -> Menu:
         """Return a menu with these groups, each defined by its items' labels."""
-        rest = {item.words: item for item in items}
-        taken = [
-            MenuGroup(heading, [rest.pop(label) for label in members if label in rest])
-            for heading, members in groups.items()
+        ungrouped = {item.words: item for item in items}
+        dropdowns = [
+            MenuGroup(heading, [ungrouped.pop(label) for label in labels if label in ungrouped])
+            for heading, labels in groups.items()
         ]
-        return cls(list(rest.values()), [], taken)
+        return cls(list(ungrouped.values()), [], dropdowns)
 
     @classmethod
     def of(cls, items: list[MenuItem], *, shown: int) -> Menu:

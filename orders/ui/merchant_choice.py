@@ -15,7 +15,7 @@ MAX_CANDIDATES = 10
 
 
 class MerchantField(forms.CharField):
-    """A merchant by its id or name. The browser suggests only some of many merchants."""
+    """A merchant by its id or name. Autocomplete lists only the first `SUGGESTED`."""
 
     def __init__(self, **options: Any) -> None:
         attrs = {"list": "merchants", "autocomplete": "off", "spellcheck": "false"}

@@ -1,4 +1,4 @@
-"""Find the tabs that a merchant has no use for yet."""
+"""Find a merchant's empty tabs."""
 
 from __future__ import annotations
 

@@ -15,7 +15,7 @@ export interface Attempt {
   save?: boolean;
   /** Set with `CardFields.needs_billing_address`. */
   billing?: Address;
-  /** Reject with a `TimeoutError` if the provider stays silent. Never use it for a challenge. */
+  /** Reject with a `TimeoutError` if the provider does not respond. Never use it for a challenge. */
   inTime<T>(step: Promise<T>): Promise<T>;
 }
 

@@ -19,7 +19,7 @@ def text_field(label: str, help_text: str = "", *, required: bool = False) -> fo
 
 
 class SettingsForm(StepForm):
-    """Has the fields that its step names."""
+    """A form whose fields are supplied by its action."""
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)

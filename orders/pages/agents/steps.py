@@ -31,7 +31,7 @@ APPLIES = "The change applies within 5 seconds."
 
 
 class AgentsStep(Step[Merchant]):
-    """Acts once, so a form that is sent again cannot undo a later change."""
+    """An idempotent action, so a resubmitted form cannot undo a later change."""
 
     section, about, button_words = "settings", "Agent protocols", "Save"
 

@@ -70,7 +70,7 @@ def checklist(request: HttpRequest, member: Member) -> HttpResponse:
 @require_POST
 @for_managers
 def purchase(request: HttpRequest, member: Member) -> HttpResponse:
-    """Make a test purchase, or open the buyer's page for one. A repeated form makes one."""
+    """Make a test purchase, or open the buyer's page for one. Resubmitting is safe."""
     handler, intent = request.POST.get("handler", ""), request.POST.get("intent", "")
     if not (is_intent(intent) and handler.isprintable()):
         raise BadRequest("not a form of the checklist")

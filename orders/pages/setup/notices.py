@@ -1,4 +1,4 @@
-"""The test mode banner and the setup prompt in the frame of a merchant's pages."""
+"""The test mode banner and the setup prompt in the merchant layout."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from orders.merchants.providers import Modes, modes_of
 from orders.merchants.setup_progress import unfinished_setup
 from orders.models import Merchant
 
-# The orders page, and the pages on which a step ends.
+# The orders page, and the pages shown after a setup step.
 PROMPT_PAGES = ("purchases", "store", "products", "keys")
 # No index finds live orders, so only this many of the newest are checked.
 RECENT_ORDERS = 500

@@ -1,4 +1,4 @@
-"""A manager checks that a host serves the merchant's UCP profile."""
+"""Check that a host serves the merchant's UCP profile."""
 
 from __future__ import annotations
 

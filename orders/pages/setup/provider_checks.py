@@ -17,7 +17,7 @@ class LastCheck:
     handler: str
     is_test: bool
     run: ProbeRun | None = None
-    is_current: bool = False  # it used today's credentials
+    is_current: bool = False  # the run used the current credentials
     features: list[tuple[FeatureResult, str]] = field(default_factory=list)  # with their tones
 
 

@@ -1,4 +1,4 @@
-"""A manager connects a payment provider."""
+"""The form that connects a payment provider."""
 
 from __future__ import annotations
 

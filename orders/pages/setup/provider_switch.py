@@ -1,4 +1,4 @@
-"""A manager takes a payment provider out of use, or back into use."""
+"""Disable or enable a payment provider."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def connected_provider(viewer: Viewer, handler: str) -> ProviderCredential:
 
 
 class SwitchProvider(Step[ProviderCredential]):
-    """Acts once, so a form that is sent again cannot undo a later change."""
+    """An idempotent action, so a resubmitted form cannot undo a later change."""
 
     permission, section, about = "orders.set_provider", SECTION, "Setup"
     disables: ClassVar[bool]

@@ -1,4 +1,4 @@
-"""A manager connects a store, or returns to the built-in catalogue."""
+"""Connect a store, or switch to the built-in catalogue."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Create, edit and delete catalogue entries. Each form acts once, however often it is sent."""
+"""Idempotent forms that create, edit and delete catalogue entries."""
 
 from __future__ import annotations
 
@@ -51,8 +51,8 @@ class EntryPages:
         return serve(request, SaveEntry(viewer, self, None))
 
     def edit(self, request: HttpRequest, viewer: Viewer, entry_id: str) -> HttpResponse:
-        step = SaveEntry(viewer, self, self._find(viewer, entry_id))
-        return with_pictures(serve)(request, step) if step.picture else serve(request, step)
+        action = SaveEntry(viewer, self, self._find(viewer, entry_id))
+        return with_pictures(serve)(request, action) if action.picture else serve(request, action)
 
     def delete(self, request: HttpRequest, viewer: Viewer, entry_id: str) -> HttpResponse:
         try:
@@ -139,7 +139,7 @@ class SaveEntry(EntryStep):
         return self.form_class.values_of(self.entry) if self.entry else {}
 
     def button(self, form: StepForm) -> Button:
-        """Ask again if an amount can be read in two ways."""
+        """Ask for confirmation if an amount is ambiguous."""
         assert isinstance(form, EntryForm)
         if amounts := form.ambiguous_amounts():
             return Button(
@@ -159,7 +159,7 @@ class SaveEntry(EntryStep):
         return f"The {self.pages.noun} is saved."
 
     def next_url(self, response: Answer | str, claim: Claim) -> str:
-        """Return to the page of products that has this one, among however many."""
+        """Return the URL of the list page that contains the saved product."""
         assert isinstance(response, Answer)
         sku = orjson.loads(response.body)["sku"]
         if sku and self.row.products.filter(sku__lt=sku)[PAGE_SIZE - 1 :].exists():

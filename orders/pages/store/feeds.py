@@ -26,7 +26,7 @@ from orders.ui.viewer import NO_COPY, Viewer
 
 PLATFORMS = {"openai": "OpenAI", "google": "Google Merchant Center"}
 TIMEOUT = 50  # seconds, for all requests to a connected store; many proxies wait for 60
-# An export occupies a thread for long, and purchases need the others.
+# Limit concurrent exports, which are slow, so that threads stay free for purchases.
 _slots = BoundedSemaphore(2)
 
 
@@ -55,7 +55,7 @@ class FeedForm(forms.Form):
 
 @require_http_methods(["GET", "HEAD", "POST"])
 def product_feed(request: HttpRequest, viewer: Viewer) -> HttpResponseBase:
-    """Report what a feed would leave out, and with `download` send it."""
+    """Report the products that a feed omits, or send the feed if `download` is set."""
     merchant = own_merchant(viewer)
     if not viewer.may(PERMISSION):
         raise PermissionDenied(PERMISSION)

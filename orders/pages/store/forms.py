@@ -1,4 +1,4 @@
-"""Forms for catalogue entries. They parse what was typed; the catalogue checks the values."""
+"""Forms for catalogue entries. They parse the input, and the catalogue validates it."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from orders.ui.forms.step_forms import StepForm
 from orders.ui.spending.mandate_form import TIME_FORMAT, TimeField
 
 COUNT = re.compile(r"-?([0-9]{1,15}|[0-9]{1,3}([.,'\s][0-9]{3}){1,4})")
-# One separator before three digits: thousands to some people, decimals to others.
+# A single separator before three digits can mark thousands or decimals, depending on the locale.
 AMBIGUOUS = re.compile(r"\D*[0-9]{1,3}[.,][0-9]{3}\D*")
 
 
@@ -84,7 +84,7 @@ class OnByDefaultField(forms.BooleanField):
 
 
 class EntryForm(StepForm):
-    """An edit form carries the values that it first showed, so only changed fields are saved."""
+    """An edit form includes its initial values, so only changed fields are saved."""
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
@@ -114,7 +114,7 @@ class EntryForm(StepForm):
         return values | {"entry": str(entry.pk) if entry else ""}
 
     def typed(self) -> dict[str, Any]:
-        """Start an edit again from the stored values: typed ones would count as unchanged."""
+        """Restart an edit from the stored values, as prefilled input would count as unchanged."""
         if self.step.entry:
             return {}
         # A browser does not send a cleared checkbox.
@@ -122,7 +122,7 @@ class EntryForm(StepForm):
         return dict.fromkeys(shown, False) | super().typed()
 
     def ambiguous_amounts(self) -> list[str]:
-        """Return how amounts such as `1.000` in USD were read."""
+        """Return the parsed values of ambiguous amounts, such as `1.000` in USD."""
         currency = self.step.row.currency
         if row_of(currency).decimals == 0 or not self.is_valid():
             return []
@@ -136,7 +136,7 @@ class EntryForm(StepForm):
 
     @classmethod
     def values_of(cls, entry: Entry) -> dict[str, Any]:
-        """Return an entry's values as they are typed."""
+        """Return an entry's values, formatted for the form."""
         merchant, values = entry.merchant, {}
         for name, field in cls.base_fields.items():
             value = getattr(entry, name, None)

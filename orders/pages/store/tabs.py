@@ -33,7 +33,7 @@ OPTIONAL_TABS: dict[str, type[Model]] = {
 
 
 def with_pictures(view: Callable[P, HttpResponse]) -> Callable[P, HttpResponse]:
-    """Let a page load images from any host: product pictures are on merchants' own."""
+    """Allow images from any host, because merchants host their own product images."""
     decorate: Any = csp_update({"img-src": ["*"]})  # typed for views without arguments
     decorated: Callable[P, HttpResponse] = decorate(view)
     return decorated

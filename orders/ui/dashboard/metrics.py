@@ -21,7 +21,7 @@ class Figures:
 
 @dataclass(frozen=True, slots=True)
 class Reading:
-    """A metric's value in the unit of its axis, None if nothing is behind it, and as text."""
+    """A metric's value in the unit of its axis, or None without data, and its text."""
 
     value: float | None
     text: str

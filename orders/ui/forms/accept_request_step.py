@@ -55,35 +55,35 @@ class AcceptForm(MessageForm):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        step: AcceptRequest = self.step
-        is_new = step.request.status == OrderRequest.Status.PENDING
-        has_stock = step.row.checkout.pricing is not None and step.plan.items is not None
+        action: AcceptRequest = self.step
+        is_new = action.request.status == OrderRequest.Status.PENDING
+        has_stock = action.row.checkout.pricing is not None and action.plan.items is not None
         self.ask_only_if("message", is_asked=is_new)
-        self.ask_only_if("restock", is_asked=has_stock and not step.is_resend)
-        self.ask_only_if("refund_shipping", is_asked=step.with_shipping > step.plan.amount)
-        total = step.money(step.with_shipping)
+        self.ask_only_if("restock", is_asked=has_stock and not action.is_resend)
+        self.ask_only_if("refund_shipping", is_asked=action.with_shipping > action.plan.amount)
+        total = action.money(action.with_shipping)
         self.fields["refund_shipping"].label = f"Refund the shipping too: {total} in total"
-        self.expected = units_to_return(step.request)
+        self.expected = units_to_return(action.request)
         has_several = is_new and sum(self.expected.values()) > 1
-        if has_several or step.plan.needs_choice:  # the total depends on other fields
-            shipping = step.money(step.with_shipping - step.plan.amount)
+        if has_several or action.plan.needs_choice:  # the total depends on other fields
+            shipping = action.money(action.with_shipping - action.plan.amount)
             self.fields["refund_shipping"].label = f"Refund the shipping too: {shipping}"
-        names = {f"{RECEIVED}{item['index']}": item["index"] for item in step.request.line_items}
+        names = {f"{RECEIVED}{item['index']}": item["index"] for item in action.request.line_items}
         for name, index in names.items():
             maximum = self.expected.get(index, 0)
             self.fields[name] = forms.IntegerField(
-                label=line_name(step.row.line_items[index]),
+                label=line_name(action.row.line_items[index]),
                 help_text=f"Units to refund, up to {maximum}",
                 initial=maximum,
                 min_value=0,
                 max_value=maximum if has_several else None,
             )
             self.ask_only_if(name, is_asked=has_several)
-        self._offer_deduction(step.plan)
+        self._offer_deduction(action.plan)
         # The choice can matter for fewer units, even if it does not for all of them.
-        can_matter = step.plan.needs_choice or (has_several and step.plan.doubtful > 0)
-        self.fields["deduct"].required = step.plan.needs_choice
-        self.ask_only_if("deduct", is_asked=can_matter and not step.obstacles())
+        can_matter = action.plan.needs_choice or (has_several and action.plan.doubtful > 0)
+        self.fields["deduct"].required = action.plan.needs_choice
+        self.ask_only_if("deduct", is_asked=can_matter and not action.obstacles())
         self.order_fields([*names, "deduct", "restock", "refund_shipping", "message"])
 
     def _offer_deduction(self, plan: Acceptance) -> None:
@@ -218,7 +218,7 @@ class AcceptRequest(RequestStep):
         return sentences
 
     def button(self, form: StepForm) -> Button:
-        """Use what the form showed, so that the label of a repeated form still matches."""
+        """Use the displayed amounts, so that a resubmitted form's label still matches."""
         if form.is_valid() and (plan := self.adjusted_plan(form.cleaned_data)):
             if not is_open(self.request):
                 return Button(words=form.data.get("says") or "Accept")

@@ -1,4 +1,4 @@
-"""The form that records what a refund by amount, or the rest of a partial capture, was for."""
+"""The form that assigns a refund by amount, or an uncaptured remainder, to items."""
 
 from __future__ import annotations
 
@@ -61,7 +61,7 @@ class AssignForm(ItemFields):
 
 
 class Assign(OrderStep):
-    """Assign an amount to units, or call it goodwill."""
+    """Assign an amount to units, or mark it as goodwill."""
 
     verb, route, permission = "assign", "assign_amount", WITHOUT_LIMIT
     title, form_class, template = "Assign amount", AssignForm, "people/assign.html"

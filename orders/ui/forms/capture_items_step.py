@@ -63,9 +63,9 @@ class CaptureItems(Capture):
         with suppress(Refusal):  # pressing the button shows why
             if form.is_valid():
                 money = format_amount(self.amount(form.cleaned_data), self.row.currency)
-                rest = released_by(self.row, chosen_items(self.row, form.cleaned_data))
-                rest = replace(rest, is_goodwill=False)
-                released = "nothing" if rest.is_everything else rest.describe(self.row)
+                remainder = released_by(self.row, chosen_items(self.row, form.cleaned_data))
+                remainder = replace(remainder, is_goodwill=False)
+                released = "nothing" if remainder.is_everything else remainder.describe(self.row)
                 return Button(words=f"Capture {money}", explanation=f"This releases {released}.")
         return Button(words="Calculate capture")
 

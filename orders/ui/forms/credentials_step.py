@@ -184,8 +184,8 @@ class CredentialsStep(Step[Merchant]):
                 for name, problems in error.message_dict.items()
             }
             raise Invalid("The credentials are not valid.", errors=errors) from None
-        except NeedsConfirmation as doubt:
-            warning = " ".join(warnings_of(doubt, self.handler))
+        except NeedsConfirmation as unconfirmed:
+            warning = " ".join(warnings_of(unconfirmed, self.handler))
             raise Unconfirmed(self._with_labels(warning)) from None
         except (CredentialsRefused, KeyReplacedMeanwhile) as error:
             message = self._with_labels(str(error).rstrip("."))

@@ -79,7 +79,7 @@ class ItemStep(Refund):
         return {name: value for name, value in super().initial().items() if name != "amount"}
 
     def amount(self, form_data: dict[str, Any]) -> int:
-        """Return what would be refunded now; zero if the refund would be rejected."""
+        """Return the amount to refund; zero if the refund would be rejected."""
         with suppress(Refusal):
             amount = amount_for_items(self.row, self.items(form_data), form_data.get("amount"))
             return amount or self.row.amount_refundable
@@ -128,9 +128,9 @@ class RefundItems(ItemStep):
             return f"{items.describe(self.row)} taken off the order."
         try:
             return super().do(form_data, claim)
-        except PerhapsPaid as doubt:
-            errors = {"despite_unassigned": doubt.members["violations"]}
-            raise Invalid(doubt.detail, errors=errors) from doubt
+        except PerhapsPaid as error:
+            errors = {"despite_unassigned": error.members["violations"]}
+            raise Invalid(error.detail, errors=errors) from error
 
     def button(self, form: StepForm) -> Button:
         if form.is_valid() and are_free(self.row, free := self.items(form.cleaned_data)):
@@ -157,7 +157,7 @@ class RefundItems(ItemStep):
 
 
 class CancelOrder(ItemStep):
-    """Refund all that is left of an order that has not shipped."""
+    """Refund the remaining balance of an order that has not shipped."""
 
     verb, title, form_class = "cancel-order", "Cancel order", CancelForm
     template = "people/step.html"

@@ -12,10 +12,10 @@ from orders.ui.forms.steps import Step
 
 
 class OperationForm(Step[Operation]):
-    """It returns to the operation's purchase, unless a subclass has another page."""
+    """An action on an operation. By default, it redirects to the purchase page."""
 
     section = "orders"
-    begins: tuple[str, ...] = ()  # the statuses in which it can be used
+    begins: tuple[str, ...] = ()  # the statuses that allow the action
 
     @property
     def back(self) -> str:

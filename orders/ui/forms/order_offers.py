@@ -51,24 +51,24 @@ class Offer:
 
 def steps_for(viewer: Viewer, order: Order) -> list[Offer]:
     """Return the order's available actions for this viewer, the likeliest first."""
-    kinds = [*OFFERED, RefundItems] if order.is_free else OFFERED  # it has no Refund form
-    possible = [step for kind in kinds if not (step := kind(viewer, order)).obstacles()]
-    allowed = [step for step in possible if step.may()]
-    leading = [step for step in allowed if step.verb in LEADS_ON]
-    main = next((step for step in leading if not step.warning()), None)
+    classes = [*OFFERED, RefundItems] if order.is_free else OFFERED  # it has no Refund form
+    possible = [action for cls in classes if not (action := cls(viewer, order)).obstacles()]
+    allowed = [action for action in possible if action.may()]
+    fulfilling = [action for action in allowed if action.verb in LEADS_ON]
+    main = next((action for action in fulfilling if not action.warning()), None)
     offers = [
         Offer(
-            words=step.title,
-            address=viewer.address(step.verb, order_id=order.id),
-            is_main=step is main,
-            is_grave=step.is_grave,
+            words=action.title,
+            address=viewer.address(action.verb, order_id=order.id),
+            is_main=action is main,
+            is_grave=action.is_grave,
         )
-        for step in allowed
+        for action in allowed
     ]
     others: dict[str, list[str]] = {}
-    for step in possible:
-        if not step.may():
-            others.setdefault(step.who, []).append(step.phrase or step.verb)
+    for action in possible:
+        if not action.may():
+            others.setdefault(action.who, []).append(action.phrase or action.verb)
     return offers + [
         Offer(words=f"{role} can {get_text_list([*dict.fromkeys(verbs)], 'or')} this.")
         for role, verbs in others.items()

@@ -141,7 +141,7 @@ class Capture(OrderStep):
 
     @property
     def may_release(self) -> bool:
-        """Whether the user may capture a part. That gives up the rest, which shippers may not."""
+        """Whether the user may capture partially. Shippers may not: it releases the remainder."""
         return self.viewer.is_staff or self.viewer.may(Void.permission)
 
     @property
@@ -178,8 +178,8 @@ class Capture(OrderStep):
 
     def done(self, form_data: dict[str, Any]) -> str:
         amount = self.amount(form_data)
-        rest = self.row.amount_total - amount
-        released = f", {format_amount(rest, self.row.currency)} released" if rest else ""
+        remainder = self.row.amount_total - amount
+        released = f", {format_amount(remainder, self.row.currency)} released" if remainder else ""
         return f"{format_amount(amount, self.row.currency)} captured{released}."
 
     def unknown(self, form_data: dict[str, Any]) -> str:

@@ -14,7 +14,7 @@ from orders.ui.forms.step_forms import StepForm
 
 
 def _text_field(label: str, max_length: int) -> forms.CharField:
-    """Without `maxlength`, with which a browser silently cuts what is pasted."""
+    """Omit `maxlength`, which makes browsers silently truncate pasted text."""
     field = forms.CharField(label=label, required=False, max_length=max_length)
     del field.widget.attrs["maxlength"]
     return field

@@ -90,7 +90,7 @@ class ParcelStep(OrderStep):
         return [*self.identity(), (f"Parcel {self.position}", items)]
 
     def changes(self, form_data: dict[str, Any]) -> dict[str, Any]:
-        """A date is stored as its noon, but not before the shipment that day, nor after now."""
+        """Store a date as noon, clamped between that day's shipment time and now."""
         day, shipped_at = form_data["delivered_on"], self.parcel["shipped_at"]
         if day is None:
             return {"delivered_at": None}

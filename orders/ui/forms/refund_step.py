@@ -141,9 +141,9 @@ class Refund(OrderStep):
 
     def sentences(self) -> list[str]:
         """Explain the refund's effects and the viewer's limit."""
-        return [self._authority(), *(self._about_owed() if self.verb == Refund.verb else ())]
+        return [self._limit_notice(), *(self._owed_notices() if self.verb == Refund.verb else ())]
 
-    def _authority(self) -> str:
+    def _limit_notice(self) -> str:
         if self.viewer.may(WITHOUT_LIMIT):
             return "The refund goes to the original payment method. It cannot be undone."
         if not self.alone:
@@ -154,7 +154,7 @@ class Refund(OrderStep):
             " A larger refund needs approval from finance."
         )
 
-    def _about_owed(self) -> Iterator[str]:
+    def _owed_notices(self) -> Iterator[str]:
         order = self.row
         if not (owed := amounts_owed([order.id])[order.id]):
             return

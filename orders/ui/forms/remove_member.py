@@ -15,7 +15,7 @@ REMOVAL_EFFECTS = (
 
 
 class EndAccessForm(StepForm):
-    """Whether the API keys that the person has seen are still needed."""
+    """Choose whether to keep the API keys that the member created."""
 
     keep_keys = forms.BooleanField(
         label="Keep the API keys that this person created",

@@ -1,4 +1,4 @@
-"""The forms for the decisions on a buyer's request that move no money."""
+"""Forms that decline a buyer's request, approve a return or accept an address change."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ class RequestStep(OrderStep):
 
     @classmethod
     def of(cls, viewer: Viewer, order: Order, request_id: str) -> RequestStep:
-        """Return the step for the request's type."""
+        """Return the action for the request's type."""
         return cls(viewer, order, request_id)
 
     def read(self) -> None:

@@ -35,11 +35,11 @@ CHECKBOXES = {code: f"despite_{code}" for code in Code if code not in BINDING} |
     Code.LIKELY_DUPLICATE: "despite_duplicate",
 }
 FINGERPRINTED = (Code.DISPUTED, Code.REFUND_PENDING, Code.FRAUD_WARNING, Code.CAPTURE_FAILED)
-_UNASKED = forms.BooleanField(required=False, widget=forms.HiddenInput)
+_HIDDEN = forms.BooleanField(required=False, widget=forms.HiddenInput)
 
 
 def units_version(order: Order) -> str:
-    """Return a digest that changes with what is left to ship."""
+    """Return a digest of the unshipped quantities."""
     counts = [(line.unshipped, line.to_ship) for line in units_of(order)]
     return sha256(repr(counts).encode()).hexdigest()[:32]
 
@@ -74,13 +74,13 @@ def hold_checkbox(hold: Hold) -> forms.BooleanField:
 class ShipForm(ParcelForm):
     """The parcel, and a checkbox for each reason not to ship.
 
-    A form without quantities, such as one from an earlier release, ships what is left.
+    A form without quantities, such as one from an earlier release, ships all remaining units.
     """
 
     tracking_url = link_field()
     # Always in the form, so that sending it again has the same fingerprint.
-    despite_dispute = despite_refund = despite_failed_capture = _UNASKED
-    despite_fraud_warning = despite_duplicate = _UNASKED
+    despite_dispute = despite_refund = despite_failed_capture = _HIDDEN
+    despite_fraud_warning = despite_duplicate = _HIDDEN
     seen_disputed = SeenAmount()
     seen_units = forms.CharField(widget=forms.HiddenInput, required=False, max_length=32)
 

@@ -104,6 +104,6 @@ def _address(values: dict[str, Any]) -> dict[str, str]:
 
 
 def _changes_address(order: Order, values: dict[str, Any]) -> bool:
-    """The form trims its fields, which is no change to the address."""
+    """Ignore surrounding whitespace, which the form trims."""
     stored = (order.shipping_address or {}).items()
     return _address(values) != {name: value.strip() for name, value in stored if value.strip()}

@@ -77,7 +77,7 @@ class Step(Generic[Row]):
     form_class: ClassVar[type[StepForm]] = StepForm
     section: ClassVar[str] = ""  # the active menu item
     template: ClassVar[str] = "people/step.html"
-    # Set it if the step redirects money or grants access. Its action must call `notify_managers`.
+    # Set it if the action redirects money or grants access. It must then call `notify_managers`.
     needs_password: ClassVar[bool] = False
     exemption_help: ClassVar[str] = ""  # tells the user when `only_restricts` applies
 

@@ -9,5 +9,5 @@ from zoneinfo import available_timezones
 @cache
 def time_zone_choices() -> list[tuple[str, str]]:
     """Return UTC and the IANA database's place names, without abbreviations."""
-    places = {name for name in available_timezones() if "/" in name and not name.startswith("Etc/")}
-    return [(name, name) for name in ["UTC", *sorted(places)]]
+    zones = {name for name in available_timezones() if "/" in name and not name.startswith("Etc/")}
+    return [(name, name) for name in ["UTC", *sorted(zones)]]

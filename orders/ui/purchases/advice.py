@@ -1,4 +1,4 @@
-"""Fit a purchase's advice to its reader: say whom to ask for an action that they cannot take."""
+"""Adapt a purchase's advice to the viewer, naming the role to ask for restricted actions."""
 
 from __future__ import annotations
 
@@ -53,22 +53,22 @@ def fit_advice(advice: str, viewer: Viewer, actions: dict[str, Action] = ACTIONS
 
 
 def _delegated(sentence: str, actions: dict[str, Action], viewer: Viewer) -> str:
-    named_people = set[str]()
+    named_roles = set[str]()
 
     def reword(match: re.Match[str]) -> str:
         phrase = match[0]
-        if not (person := _person_to_ask(actions[phrase], viewer)):
+        if not (role := _role_to_ask(actions[phrase], viewer)):
             return phrase
-        if person in named_people:
+        if role in named_roles:
             return f"to {phrase}"
-        named_people.add(person)
+        named_roles.add(role)
         ask = "Ask" if phrase[0].isupper() else "ask"
-        return f"{ask} {person} to {phrase[0].lower()}{phrase[1:]}"
+        return f"{ask} {role} to {phrase[0].lower()}{phrase[1:]}"
 
     return _PHRASE.sub(reword, sentence)
 
 
-def _person_to_ask(action: Action, viewer: Viewer) -> str:
+def _role_to_ask(action: Action, viewer: Viewer) -> str:
     if not (viewer.is_staff or action.is_for_members):
         return "Sarvex staff"
     if viewer.may(action.permission):

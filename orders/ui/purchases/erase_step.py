@@ -86,7 +86,7 @@ class EraseCustomer(Step[CheckoutSession]):
             return Preview(obstacles=[f"The preview did not finish in time. {USE_COMMAND}"])
 
     def counts(self) -> list[tuple[str, int]]:
-        """For the template, in which a `Counter` answers `items` with 0."""
+        """Return a list, because templates resolve `Counter.items` as a missing key."""
         return list(self.preview.erasure.counts.items()) if self.preview.erasure else []
 
     def obstacles(self) -> list[str]:

@@ -48,7 +48,7 @@ def export(request: HttpRequest, viewer: Viewer) -> HttpResponseBase:
         statuses = _stored_statuses(form) & form.status_condition()
         filters = replace(filters, orders=statuses, mode=form.cleaned_data["mode"])
     has_only_orders = is_short and form.given.keys() <= FIRST_RELEASE_FILTERS
-    # Asked first: the indexer may catch up while the rows are read.
+    # Check first: the indexer may catch up while the rows are read.
     is_incomplete = bool(filters.text) and is_index_behind(filters.merchants)
     with planned_for_a_page():
         queries = [orders_that_meet(filters)] if has_only_orders else purchase_queries(filters)

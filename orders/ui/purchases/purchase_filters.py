@@ -82,8 +82,8 @@ def word_of(sign: Sign) -> str:
 
 @cache
 def _states() -> list[tuple[str, str]]:
-    signs = [sign for sign in Sign if sign not in {*NOT_LISTED, *MOVED_STATES}]
-    return [("", "Any"), *((sign.value, word_of(sign)) for sign in signs)]
+    flags = [flag for flag in Sign if flag not in {*NOT_LISTED, *MOVED_STATES}]
+    return [("", "Any"), *((flag.value, word_of(flag)) for flag in flags)]
 
 
 def _status_field(label: str, statuses: dict[str, StatusFilter]) -> forms.ChoiceField:
@@ -91,9 +91,9 @@ def _status_field(label: str, statuses: dict[str, StatusFilter]) -> forms.Choice
     return forms.ChoiceField(label=label, required=False, choices=choices, widget=PlainSelect)
 
 
-def _upgraded(given: Any) -> dict[str, str]:
+def _upgraded(query: Any) -> dict[str, str]:
     """Return the parameters with a moved `state` under its new name."""
-    parameters = dict(given.items())
+    parameters = dict(query.items())
     if name := MOVED_STATES.get(parameters.get("state", "")):
         state = parameters.pop("state")
         parameters[name] = parameters.get(name) or state

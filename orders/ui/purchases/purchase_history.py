@@ -40,13 +40,17 @@ class Entry:
 
 
 def history_of(checkout: CheckoutSession, viewer: Viewer) -> dict[str, list[Entry]]:
-    """Return a line for each action, the automatic emails, and a log of all other entries."""
+    """Return an entry for each action, the automatic emails, and a log of all other entries."""
     timeline = purchase_timeline(checkout)
     actions = group_actions([entry for entry in timeline if not _is_only_logged(entry)])[::-1]
     results = {id(action.result) for action in actions}
     return {
-        "history": [_line(each, viewer) for each in actions if not _is_routine_email(each.result)],
-        "emails": [_line(each, viewer) for each in actions if _is_routine_email(each.result)],
+        "history": [
+            _action_entry(each, viewer) for each in actions if not _is_routine_email(each.result)
+        ],
+        "emails": [
+            _action_entry(each, viewer) for each in actions if _is_routine_email(each.result)
+        ],
         "messages_between": [
             _entry(entry, viewer) for entry in reversed(timeline) if id(entry) not in results
         ],
@@ -62,20 +66,20 @@ def _is_routine_email(entry: HistoryEntry) -> bool:
     return entry.actor == MAILER and entry.data.get("status") == Mail.Status.SENT
 
 
-def _line(action: Action, viewer: Viewer) -> Entry:
+def _action_entry(action: Action, viewer: Viewer) -> Entry:
     result = action.result
-    notes = (_note(step, result) for step in action.steps if step.kind != MAIL)
+    notes = (_note(entry, result) for entry in action.steps if entry.kind != MAIL)
     return replace(
         _entry(result, viewer), at=viewer.clock.brief(result.at), notes=tuple(dict.fromkeys(notes))
     )
 
 
-def _note(step: HistoryEntry, result: HistoryEntry) -> str:
-    """Name the step's actor too: a worker often records the result of a user's action."""
-    is_implied = step.actor == result.actor or step.actor.startswith("system:")
-    actor = "" if is_implied else actor_name(step.actor)
+def _note(entry: HistoryEntry, result: HistoryEntry) -> str:
+    """Include the entry's actor: a worker often records the result of a user's action."""
+    is_implied = entry.actor == result.actor or entry.actor.startswith("system:")
+    actor = "" if is_implied else actor_name(entry.actor)
     # The detail of an interim status is advice that no longer applies.
-    parts = ["Earlier", step.title] if step.is_interim else [step.title, step.detail]
+    parts = ["Earlier", entry.title] if entry.is_interim else [entry.title, entry.detail]
     return " · ".join(filter(None, [*parts, actor]))
 
 

@@ -44,8 +44,8 @@ def purchases(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     filters = form.purchase_filters()
     context["is_index_behind"] = bool(filters.text) and is_index_behind(filters.merchants)
     with planned_for_a_page():
-        shown, links, count = _paginate(filters, request)
-        rows = purchase_rows(shown, viewer)
+        page, links, count = _paginate(filters, request)
+        rows = purchase_rows(page, viewer)
         tabs = tabs_of(filters, merchant=form.given.get("merchant", ""))
         hides_tests = _hides_tests(form, filters)
     context |= {

@@ -13,8 +13,8 @@ def purchase_named(viewer: Viewer, purchase_id: str) -> Purchase:
     checkout = rows.filter(id=checkout_id_of(purchase_id)).first()
     if checkout is None:
         raise NotFound("No such purchase.")
-    [found] = purchases_of([checkout], zone=viewer.clock.zone)
-    return found
+    [purchase] = purchases_of([checkout], zone=viewer.clock.zone)
+    return purchase
 
 
 def title_of(purchase: Purchase) -> str:

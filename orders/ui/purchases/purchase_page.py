@@ -118,10 +118,10 @@ def _offers(viewer: Viewer, order: Order, state: PurchaseState) -> list[Offer]:
     if waiting is None or not viewer.is_staff:
         return offers
     may_approve = viewer.may("orders.decide_refundrequest") and waiting.asked_by != viewer.actor
-    label, step = (
+    label, action = (
         ("Approve refund", "approve") if may_approve else ("View refund request", "change")
     )
-    url = reverse(f"admin:orders_refundrequest_{step}", args=[waiting.id])
+    url = reverse(f"admin:orders_refundrequest_{action}", args=[waiting.id])
     decide = Offer(words=label, address=url, is_main=True)
     return [decide, *(replace(offer, is_main=False) for offer in offers)]
 

@@ -68,8 +68,8 @@ def _row(purchase: ListedPurchase, facts: PurchaseFacts, viewer: Viewer) -> Purc
     order, checkout = purchase.order, purchase.checkout
     source = order or checkout
     state = state_of(facts, zone=viewer.clock.zone)
-    back = facts.amount_refunded
-    is_part = 0 < back < facts.amount_captured
+    refunded = facts.amount_refunded
+    is_partial = 0 < refunded < facts.amount_captured
     return PurchaseRow(
         name=name_of(order, checkout),
         address=address_of(purchase, viewer),
@@ -85,7 +85,7 @@ def _row(purchase: ListedPurchase, facts: PurchaseFacts, viewer: Viewer) -> Purc
         or _hidden_status(facts, state),
         holds=", ".join(hold.noun for hold in _other_holds(state)).capitalize(),
         money=format_amount(source.amount_total, source.currency),
-        refunded=format_amount(back, source.currency) if is_part else "",
+        refunded=format_amount(refunded, source.currency) if is_partial else "",
         order_id=order.id if order and _awaits_shipping(facts, state) else "",
     )
 
@@ -118,7 +118,7 @@ def _captured_in_part(facts: PurchaseFacts) -> str:
 
 
 def _hidden_status(facts: PurchaseFacts, state: PurchaseState) -> str:
-    """Return the fulfilment or payment status that the displayed status does not tell."""
+    """Return the fulfilment or payment status if the displayed status omits it."""
     progress = facts.progress
     if progress.label and progress.label != state.word:
         return progress.label

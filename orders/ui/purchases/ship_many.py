@@ -42,7 +42,7 @@ Status = ShipmentLine.Status
 
 @require_http_methods(["GET", "HEAD", "POST"])
 def ship_many(request: HttpRequest, viewer: Viewer) -> HttpResponse:
-    """Take rows, ask for their columns if those are unclear, and redirect to the preview."""
+    """Read the rows, prompt for any ambiguous columns, and redirect to the preview."""
     _require_permission(viewer)
     if request.method != "POST":
         form = LinesForm(initial={"lines": _initial_text(request, viewer)})
@@ -68,16 +68,16 @@ def ship_many(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     else:
         try:
             lines = table.lines(table.columns(partial(find_orders, viewer)))
-        except UnclearColumns as unclear:
-            choice = ColumnsForm(table=table, known=unclear.known)
-            return _columns_page(request, viewer, choice, text=text, reason=str(unclear))
+        except UnclearColumns as error:
+            choice = ColumnsForm(table=table, known=error.known)
+            return _columns_page(request, viewer, choice, text=text, reason=str(error))
     batch = save_preview(lines, viewer, source=text)
     return redirect(viewer.address("shipment", intent=str(batch.id)))
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
 def shipment(request: HttpRequest, viewer: Viewer, intent: uuid.UUID) -> HttpResponse:
-    """Show what each row will do, or has done; a POST ships those that are ready or ticked."""
+    """Show each row's preview or result. POST ships the rows that are ready or ticked."""
     _require_permission(viewer)
     batch = _batches(viewer).filter(id=intent).defer("source").first()
     if batch is None:
@@ -96,7 +96,7 @@ def shipment(request: HttpRequest, viewer: Viewer, intent: uuid.UUID) -> HttpRes
         return redirect(request.path)
     lines = sorted(
         batch.lines.select_related("order__checkout").order_by("number"),
-        key=lambda line: line.status not in (Status.LEFT_OUT, Status.REFUSED),  # those first
+        key=lambda line: line.status not in (Status.LEFT_OUT, Status.REFUSED),  # problems first
     )
     counts = {status.value: sum(line.status == status for line in lines) for status in Status}
     held = sum(line.status == Status.LEFT_OUT and bool(line.warning) for line in lines)
@@ -138,8 +138,8 @@ def _written_name(order: Order, named: list[Order] | None) -> str:
     return order.name if is_one_cell and named == [order] else order.id
 
 
-def _form_page(request: HttpRequest, viewer: Viewer, **given: forms.Form) -> HttpResponse:
-    context = {"form": LinesForm(), "file_form": FileForm(), **given}
+def _form_page(request: HttpRequest, viewer: Viewer, **overrides: forms.Form) -> HttpResponse:
+    context = {"form": LinesForm(), "file_form": FileForm(), **overrides}
     status = 400 if request.method == "POST" else 200
     return viewer.page(request, "people/ship_many.html", context, section="orders", status=status)
 

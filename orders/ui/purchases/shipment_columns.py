@@ -49,7 +49,7 @@ HEADINGS = {
 MAX_HEADING_LENGTH = 60
 _DATE_OR_AMOUNT = re.compile(r"\d{1,4}([-/.])\d\d?\1\d{2,4}(?:[ T].*)?|\D{0,3}\d{1,4}[.,]\d\d")
 
-# Returns the orders that each name means.
+# Returns the orders that match each name.
 FindOrders = Callable[[set[str]], Mapping[str, Sequence[Any]]]
 
 
@@ -87,22 +87,22 @@ def columns_by_heading(
 ) -> Columns:
     """Match headings to fields. `values` holds each column's cells. Raises `UnclearColumns`."""
     known: dict[str, int | None] = {}
-    questions = []
+    problems = []
     for field in HEADINGS:
-        found = _candidates(field, headings, values)
-        if field == "order" and len(found) > 1:
-            found = _agreeing(found, values, find_orders)
+        candidates = _candidates(field, headings, values)
+        if field == "order" and len(candidates) > 1:
+            candidates = _agreeing(candidates, values, find_orders)
         label = "SKU" if field == "sku" else field.replace("_", " ")
-        if len(found) > 1:
-            names = " or ".join(f"“{headings[index]}”" for index in found)
-            questions.append(f"The {label} could be in {names}.")
-        elif not found and _may_be_elsewhere(field, headings, values):
-            questions.append(f"No heading names the {label}.")
+        if len(candidates) > 1:
+            names = " or ".join(f"“{headings[index]}”" for index in candidates)
+            problems.append(f"The {label} could be in {names}.")
+        elif not candidates and _may_be_elsewhere(field, headings, values):
+            problems.append(f"No heading names the {label}.")
         else:
-            known[field] = found[0] if found else None
+            known[field] = candidates[0] if candidates else None
     order = known.get("order")
-    if questions or order is None:
-        raise UnclearColumns(" ".join(questions), known)
+    if problems or order is None:
+        raise UnclearColumns(" ".join(problems), known)
     del known["order"]
     return Columns(order=order, **known)
 
@@ -148,7 +148,7 @@ def _candidates(field: str, headings: Sequence[str], values: Sequence[Sequence[s
 def _agreeing(
     candidates: list[int], values: Sequence[Sequence[str]], find_orders: FindOrders
 ) -> list[int]:
-    """Return the one column that finds every order that the others find, or all of them."""
+    """Return the column whose matches include all the others', or else every candidate."""
     orders = find_orders({cell for index in candidates for cell in values[index]})
     matches = {
         index: {
@@ -161,7 +161,7 @@ def _agreeing(
 
 
 def _may_be_elsewhere(field: str, headings: Sequence[str], values: Sequence[Sequence[str]]) -> bool:
-    """Whether a field without a heading needs a question: tracking may be in any other column."""
+    """Whether the user must choose a column for a field that has no heading."""
     if field != "tracking_number":
         return field == "order"
     filled = {index for index, cells in enumerate(values) if any(cells)}

@@ -149,7 +149,7 @@ def read_table(text: str) -> ShipmentTable:
 
 
 def written_lines(text: str) -> list[WrittenLine]:
-    """Read rows by their headings, or as order, tracking number and carrier, without a question.
+    """Read rows by their headings, or as order, tracking number and carrier, without prompting.
 
     Raises:
         UnreadableFile, UnclearColumns

@@ -53,13 +53,13 @@ def find_orders(viewer: Viewer, names: set[str]) -> dict[str, list[Order]]:
 def save_preview(written: list[WrittenLine], viewer: Viewer, *, source: str) -> ShipmentBatch:
     """Store a new batch, with one line for all the rows of an order."""
     orders = find_orders(viewer, {line.order for line in written})
-    matched = [found[0] for found in orders.values() if len(found) == 1]
+    matched = [matches[0] for matches in orders.values() if len(matches) == 1]
     states = states_of_orders(matched)
     batch = ShipmentBatch.objects.create(id=uuid.uuid4(), actor=viewer.actor, source=source)
     groups: dict[str | int, list[WrittenLine]] = defaultdict(list)
     for row in written:
-        found = orders.get(row.order, [])
-        groups[found[0].id if len(found) == 1 else row.number].append(row)
+        matches = orders.get(row.order, [])
+        groups[matches[0].id if len(matches) == 1 else row.number].append(row)
     lines = [_line(batch, rows, orders.get(rows[0].order, []), states) for rows in groups.values()]
     for line in lines:
         line.detail = fit_advice(line.detail, viewer)
@@ -71,12 +71,12 @@ def save_preview(written: list[WrittenLine], viewer: Viewer, *, source: str) -> 
 def _line(
     batch: ShipmentBatch,
     rows: list[WrittenLine],
-    found: list[Order],
+    matches: list[Order],
     states: dict[str, PurchaseState],
 ) -> ShipmentLine:
     """An order ships with all of its rows or with none."""
     row = next((row for row in rows if row.error), rows[0])
-    order = found[0] if len(found) == 1 else None
+    order = matches[0] if len(matches) == 1 else None
     line = ShipmentLine(
         batch=batch,
         number=row.number,
@@ -85,7 +85,7 @@ def _line(
         carrier=row.carrier[:LONGEST_CARRIER],
         tracking_number=row.tracking_number[:LONGEST_TRACKING_NUMBER],
         status=Status.LEFT_OUT,
-        detail=_problem(row, found, states),
+        detail=_problem(row, matches, states),
     )
     if order is None or line.detail:
         return line
@@ -96,8 +96,8 @@ def _line(
         return line
     first, holds = plan.parcels[0], states[order.id].holds
     line.carrier, line.tracking_number = first["carrier"] or "", first["tracking_number"] or ""
-    is_rest = first["line_items"] and quantities_of(first["line_items"]) == left_to_ship(order)
-    line.parcels = None if is_rest and len(plan.parcels) == 1 else plan.parcels
+    is_remainder = first["line_items"] and quantities_of(first["line_items"]) == left_to_ship(order)
+    line.parcels = None if is_remainder and len(plan.parcels) == 1 else plan.parcels
     line.holds = [hold.code for hold in holds]
     line.warning = " ".join([*map(str, holds), *plan.warnings])
     line.status = Status.LEFT_OUT if line.warning else Status.READY
@@ -168,19 +168,19 @@ def _parcels_by_number(order: Order) -> dict[str, Parcel]:
     return {plain_number(number): parcel for number, parcel in by_number.items() if number}
 
 
-def _problem(line: WrittenLine, found: list[Order], states: dict[str, PurchaseState]) -> str:
+def _problem(line: WrittenLine, matches: list[Order], states: dict[str, PurchaseState]) -> str:
     if line.error:
         return f"Row {line.number}: {line.error}"
     if not line.order:
         return f"Row {line.number}: The order number is missing."
-    if not found:
+    if not matches:
         cause = damage(line.order)
         return f"Row {line.number}: The order number {cause}" if cause else "Order not found."
-    if len(found) > 1:
+    if len(matches) > 1:
         return "Several orders have this number. Use the order ID."
-    if found[0].status == Order.Status.SHIPPED:
-        return EXCLUDED if found[0].is_excluded else ""  # it can still get another box
-    return _obstacle(found[0], states[found[0].id])
+    if matches[0].status == Order.Status.SHIPPED:
+        return EXCLUDED if matches[0].is_excluded else ""  # it can still get another box
+    return _obstacle(matches[0], states[matches[0].id])
 
 
 def _obstacle(order: Order, state: PurchaseState) -> str:

@@ -117,14 +117,14 @@ class Enrolment(View):
 
     def post(self, request: HttpRequest) -> HttpResponse:
         """Dispatch on the submitted button."""
-        steps = {
+        actions = {
             "begin": self.begin,
             "confirm": self.confirm,
             "renew": self.renew,
             "give-up": self.give_up,
         }
-        step = steps.get(request.POST.get("step", ""))
-        return self.shown(request) if step is None else step(request)
+        action = actions.get(request.POST.get("step", ""))
+        return self.shown(request) if action is None else action(request)
 
     def begin(self, request: HttpRequest) -> HttpResponse:
         """Start setup, unless the user already has a second factor."""

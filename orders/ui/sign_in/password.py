@@ -76,7 +76,7 @@ class SignInForm(AuthenticationForm):
 
 
 class ChangePasswordForm(PasswordChangeForm):
-    """Counts a wrong old password, or an open session could guess it here without a limit."""
+    """Count a wrong old password towards the lockout, to prevent unlimited guessing."""
 
     def __init__(self, *args: Any, request: HttpRequest, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)

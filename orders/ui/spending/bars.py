@@ -10,7 +10,7 @@ from orders.core.rules.mandate_rules import PERIODS
 from orders.currencies import format_amount
 from orders.models import Mandate
 
-# The least width of a part, in percent, so that a small amount stays visible.
+# The minimum width of a segment, in percent, so that a small amount stays visible.
 MIN_WIDTH = 1.0
 
 
@@ -35,7 +35,7 @@ class Bar:
 
 
 def bars_of(mandate: Mandate, usage: Usage) -> list[Bar]:
-    """Return a bar for each limit that purchases add up to, the shortest period first."""
+    """Return a bar for each cumulative limit, the shortest period first."""
     limits = [limit for limit in limits_of(mandate, usage) if limit.type != PER_PURCHASE]
     return [_bar(mandate, usage, limit) for limit in reversed(limits)]
 

@@ -91,7 +91,7 @@ def _frozen_because(card: Card) -> str:
 
 
 def _row(authorization: CardAuthorization, currency: str) -> OperationRow:
-    """Describe a purchase. The amount is what it uses now, or else what was first requested."""
+    """Describe a purchase with its held and captured amount, or else its requested amount."""
     held, entries = authorization.total_held, authorization.entries.values()
     amount = held + authorization.captured or next((entry.amount for entry in entries), 0)
     state = STATES[Status.PENDING if held else authorization.status]

@@ -119,7 +119,7 @@ class LimitsForm(StepForm):
 
 
 class MandateForm(LimitsForm):
-    """The fields of `Terms`. The step's row is the merchant, or the mandate to replace."""
+    """The fields of `Terms`. The action's row is the merchant, or the mandate to replace."""
 
     agent = forms.ChoiceField(help_text="The name of the agent's API key or platform.")
     description = forms.CharField(label="Description (optional)", max_length=200, required=False)

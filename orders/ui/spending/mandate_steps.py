@@ -57,7 +57,7 @@ CAN_COMPLETE = (
 
 
 def _button(label: str, form: StepForm) -> Button:
-    """Ask again if no amount is limited, or if one can be read in two ways, such as 1.000."""
+    """Ask for confirmation if there is no amount limit, or one is ambiguous, such as 1.000."""
     if not form.is_valid():
         return Button(words=label)
     assert isinstance(form, LimitsForm)
@@ -179,7 +179,7 @@ class ChangeLimits(MandateStep):
 
 
 class ReportedStep(MandateStep):
-    """An action that stops the mandate and then shows what still went through."""
+    """An action that stops the mandate and then reports the payments that it could not stop."""
 
     def next_url(self, response: Answer | str, claim: Claim) -> str:
         """Return this request's report, or the latest one if the mandate was already stopped."""

@@ -52,7 +52,7 @@ def reservations_of(mandate: Mandate) -> QuerySet[Reservation]:
 
 
 def reservation_row(reservation: Reservation) -> OperationRow:
-    """Describe a reservation. The amount is what it uses now, or what it released."""
+    """Describe a reservation with its held and spent amount, or else its released amount."""
     operation = reservation.operation
     used = reservation.held + reservation.total_spent
     return OperationRow(

@@ -16,7 +16,7 @@ from orders.ui.forms.steps import Row, Step
 from orders.ui.spending.links import PAGES, url_of
 from orders.ui.viewer import Viewer
 
-# The permission for everything that lets more be spent. Only a merchant's managers have it.
+# The permission for actions that allow more spending. Only a merchant's managers have it.
 WIDEN = "orders.add_mandate"
 
 
@@ -91,9 +91,9 @@ def offers(
     viewer: Viewer, row: Model | None, kinds: Iterable[type[SpendingStep[Any]]]
 ) -> list[Offer]:
     """Return the actions that the viewer can take on the row now."""
-    steps = [kind(viewer, row) for kind in kinds] if row else []
+    actions = [kind(viewer, row) for kind in kinds] if row else []
     return [
-        Offer(words=step.title, address=step.url, is_main=isinstance(step, CreateStep))
-        for step in steps
-        if step.is_offered()
+        Offer(words=action.title, address=action.url, is_main=isinstance(action, CreateStep))
+        for action in actions
+        if action.is_offered()
     ]

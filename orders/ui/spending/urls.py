@@ -29,11 +29,12 @@ APPROVAL = "approvals/<ci-id:intent_id>"
 
 
 def _actions(
-    base: str, steps: Iterable[type[SpendingStep[Any]]], find: Callable[..., Any]
+    base: str, actions: Iterable[type[SpendingStep[Any]]], find: Callable[..., Any]
 ) -> list[Route]:
-    """Return a route for each step, named by the verb that its URL name begins with."""
+    """Return a route for each action, named by the verb that its URL name begins with."""
     return [
-        (f"{base}/{step.name.partition('-')[0]}", step.name, StepView(step, find)) for step in steps
+        (f"{base}/{action.name.partition('-')[0]}", action.name, StepView(action, find))
+        for action in actions
     ]
 
 
