@@ -6,23 +6,7 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import TypeVar
 
-from django.db.models import Q, QuerySet
-
-from orders.models import (
-    Card,
-    ExternalMovement,
-    Finding,
-    Mandate,
-    Operation,
-    Order,
-    OrphanCharge,
-    OrphanPayout,
-    Payout,
-    Product,
-    ProviderEvent,
-    Store,
-    StoreOrder,
-)
+from django.db.models import Model, Q, QuerySet
 
 TWO_ORDERS = "two_orders_for_one_key"
 TWO_CHARGES = "two_charges_for_one_checkout"
@@ -108,22 +92,7 @@ KINDS = (
 
 # The search window for likely duplicates and repeated payments. Other kinds have no time limit.
 LOOKED_BACK = timedelta(days=7)
-Row = TypeVar(
-    "Row",
-    Order,
-    Operation,
-    ExternalMovement,
-    OrphanCharge,
-    Finding,
-    Mandate,
-    OrphanPayout,
-    Payout,
-    Card,
-    Store,
-    StoreOrder,
-    Product,
-    ProviderEvent,
-)
+Row = TypeVar("Row", bound=Model)
 # The maximum number of related rows listed with an anomaly.
 MOST_OTHERS = 20
 

@@ -6,76 +6,48 @@ import re
 from datetime import datetime
 from typing import Annotated, Any, Literal
 
+from orders.anomalies import anomaly_kinds
 from orders.anomalies.anomalies import anomalies
-from orders.anomalies.anomaly_kinds import (
-    CAPTURED_MORE,
-    CARD_WRITE_FAILING,
-    CHARGE_WITHOUT_ORDER,
-    COMPARED,
-    EVENT_NOT_CONFIRMED,
-    INDETERMINATE,
-    KINDS,
-    LATE_PAYOUT,
-    LATE_SPENDING,
-    LATE_WRITE,
-    LIKELY_DUPLICATE,
-    LIKELY_DUPLICATE_PAYOUT,
-    MANDATE_OVER_LIMIT,
-    NEGATIVE_STOCK,
-    ORPHAN_CHARGE,
-    ORPHAN_PAYOUT,
-    OVERLAPPING_REFUND,
-    PROVIDER_DIFFERS,
-    REFUND_NEEDS_FUNDS,
-    STORE_NOT_SYNCING,
-    STUCK_SUBMITTING,
-    TWO_CHARGES,
-    TWO_ORDERS,
-    TWO_PAYMENTS,
-    UNAPPROVED_CARD_SPENDING,
-    UNSYNCED,
-    WAITING_TOO_LONG,
-    Anomaly,
-)
+from orders.anomalies.anomaly_kinds import KINDS, Anomaly
 from orders.base.json_documents import Document, source
 from orders.core.paging import in_utc, limit_of, own_cursors_only, read_cursor, spell_cursor
 
 OF_ORDERS = (
-    TWO_ORDERS,
-    TWO_PAYMENTS,
-    LIKELY_DUPLICATE,
-    PROVIDER_DIFFERS,
-    CAPTURED_MORE,
-    REFUND_NEEDS_FUNDS,
-    *UNSYNCED,
+    anomaly_kinds.TWO_ORDERS,
+    anomaly_kinds.TWO_PAYMENTS,
+    anomaly_kinds.LIKELY_DUPLICATE,
+    anomaly_kinds.PROVIDER_DIFFERS,
+    anomaly_kinds.CAPTURED_MORE,
+    anomaly_kinds.REFUND_NEEDS_FUNDS,
+    *anomaly_kinds.UNSYNCED,
 )
 OF_OPERATIONS = (
-    TWO_CHARGES,
-    CHARGE_WITHOUT_ORDER,
-    INDETERMINATE,
-    STUCK_SUBMITTING,
-    WAITING_TOO_LONG,
-    UNAPPROVED_CARD_SPENDING,
-    LATE_SPENDING,
-    LATE_PAYOUT,
-    LATE_WRITE,
+    anomaly_kinds.TWO_CHARGES,
+    anomaly_kinds.CHARGE_WITHOUT_ORDER,
+    anomaly_kinds.INDETERMINATE,
+    anomaly_kinds.STUCK_SUBMITTING,
+    anomaly_kinds.WAITING_TOO_LONG,
+    anomaly_kinds.UNAPPROVED_CARD_SPENDING,
+    anomaly_kinds.LATE_SPENDING,
+    anomaly_kinds.LATE_PAYOUT,
+    anomaly_kinds.LATE_WRITE,
 )
 OF_OTHERS = (
-    EVENT_NOT_CONFIRMED,
-    OVERLAPPING_REFUND,
-    ORPHAN_CHARGE,
-    ORPHAN_PAYOUT,
-    STORE_NOT_SYNCING,
-    NEGATIVE_STOCK,
-    *COMPARED,
+    anomaly_kinds.EVENT_NOT_CONFIRMED,
+    anomaly_kinds.OVERLAPPING_REFUND,
+    anomaly_kinds.ORPHAN_CHARGE,
+    anomaly_kinds.ORPHAN_PAYOUT,
+    anomaly_kinds.STORE_NOT_SYNCING,
+    anomaly_kinds.NEGATIVE_STOCK,
+    *anomaly_kinds.COMPARED,
 )
 ANOMALY_ID = re.compile(
     rf"(?:{'|'.join(OF_ORDERS)}):[0-9a-f]{{24}}"
     rf"|(?:{'|'.join(OF_OPERATIONS)}):op_[0-9a-f]{{32}}"
     rf"|(?:{'|'.join(OF_OTHERS)}):[0-9]{{20}}"
-    rf"|{MANDATE_OVER_LIMIT}:mnd_[0-9a-f]{{32}}"
-    rf"|{LIKELY_DUPLICATE_PAYOUT}:pyt_[0-9a-f]{{32}}"
-    rf"|{CARD_WRITE_FAILING}:crd_[0-9a-f]{{32}}"
+    rf"|{anomaly_kinds.MANDATE_OVER_LIMIT}:mnd_[0-9a-f]{{32}}"
+    rf"|{anomaly_kinds.LIKELY_DUPLICATE_PAYOUT}:pyt_[0-9a-f]{{32}}"
+    rf"|{anomaly_kinds.CARD_WRITE_FAILING}:crd_[0-9a-f]{{32}}"
 )
 
 
