@@ -6,13 +6,15 @@ specific exceptions are defined next to the functions that raise them.
 
 from __future__ import annotations
 
-from typing import Annotated, Any, ClassVar, NamedTuple
+from typing import Annotated, Any, ClassVar, NamedTuple, TypeVar
 
 import orjson
+from django.db.models import Model, QuerySet
 
 from orders.base.json_documents import GIVEN, OPTIONAL, Component, Document
 
 PROBLEM_TYPE = "application/problem+json"
+Row = TypeVar("Row", bound=Model)
 
 
 class Kind(NamedTuple):
@@ -210,6 +212,14 @@ class NotFound(Refusal):
     """The object does not exist, or the caller cannot access it. The response is the same."""
 
     code = "not_found"
+
+
+def first_or_404(rows: QuerySet[Row], detail: str) -> Row:
+    """Return the first row, or raise `NotFound` with this message."""
+    row = rows.first()
+    if row is None:
+        raise NotFound(detail)
+    return row
 
 
 class RateLimited(Refusal):

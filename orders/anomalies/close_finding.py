@@ -10,7 +10,7 @@ from orders.anomalies.anomaly_kinds import EVENT_NOT_CONFIRMED, LIKELY_DUPLICATE
 from orders.anomalies.confirm_repeat import remember_repeat
 from orders.core import audit_lines
 from orders.core.responses import done
-from orders.errors import Invalid, NotFound, Refusal
+from orders.errors import Invalid, Refusal, first_or_404
 from orders.models import Finding, ProviderEvent
 from orders.payments.retries import keys
 from orders.payments.retries.keys import Change
@@ -42,9 +42,7 @@ def close_finding(*, finding_id: int, reason: str, claim: Claim, now: datetime) 
 
     def close(key: ClaimedKey | None) -> Change:
         findings = Finding.objects.select_for_update().filter(merchant=claim.merchant)
-        finding = findings.filter(id=finding_id).first()
-        if finding is None:
-            raise NotFound("No such finding.")
+        finding = first_or_404(findings.filter(id=finding_id), "No such finding.")
         if not finding.is_open:
             raise FindingNotOpen("The finding is already resolved or closed.")
         if finding.kind == LIKELY_DUPLICATE:

@@ -18,7 +18,7 @@ from orders.cards.responses import (
 from orders.core.confirmations import Confirmation, use_confirmation
 from orders.core.revocation_log import Kind, log_revocation
 from orders.core.rules.mandate_rules import usable_mandate
-from orders.errors import NotFound, Refusal
+from orders.errors import Refusal, first_or_404
 from orders.mails.security_notices import spending_notice
 from orders.models import Card, Operation
 from orders.payments.accept import move_money
@@ -79,10 +79,8 @@ def write_plan(
 
 
 def _find(claim: Claim, card_id: str) -> Card:
-    card = Card.objects.filter(merchant_id=claim.merchant, id=card_id).first()
-    if card is None:
-        raise NotFound("No such card.")
-    return card
+    cards = Card.objects.filter(merchant_id=claim.merchant, id=card_id)
+    return first_or_404(cards, "No such card.")
 
 
 def _stop(

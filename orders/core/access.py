@@ -11,7 +11,7 @@ from django.db.models.lookups import Exact
 from idempotency.responses import Claim
 from orders.base.actor_names import CONNECTIONS, connection_id_of, is_guest
 from orders.core import locks
-from orders.errors import NotFound
+from orders.errors import NotFound, first_or_404
 from orders.models import ApiKey, CheckoutSession, Connection, Mandate, Operation, Order
 from orders.models.buyers import PayingAccount
 from orders.models.compiled import next_object, one_row
@@ -91,10 +91,7 @@ def orders_of_buyer(buyer_id: str) -> QuerySet[Order]:
 
 def order(principal: Principal, order_id: str) -> Order:
     """Return one order that the caller may see. Raises `NotFound`."""
-    row = orders(principal).filter(id=order_id).first()
-    if row is None:
-        raise NotFound("No such order.")
-    return row
+    return first_or_404(orders(principal).filter(id=order_id), "No such order.")
 
 
 def operations(principal: Principal) -> QuerySet[Operation]:
@@ -105,10 +102,7 @@ def operations(principal: Principal) -> QuerySet[Operation]:
 
 def operation(principal: Principal, operation_id: str) -> Operation:
     """Return one operation that the caller may see. Raises `NotFound`."""
-    row = operations(principal).filter(id=operation_id).first()
-    if row is None:
-        raise NotFound("No such operation.")
-    return row
+    return first_or_404(operations(principal).filter(id=operation_id), "No such operation.")
 
 
 def mandates(principal: Principal) -> QuerySet[Mandate]:
@@ -121,7 +115,4 @@ def mandates(principal: Principal) -> QuerySet[Mandate]:
 
 def mandate(principal: Principal, mandate_id: str) -> Mandate:
     """Return one mandate that the caller may see. Raises `NotFound`."""
-    row = mandates(principal).filter(id=mandate_id).first()
-    if row is None:
-        raise NotFound("No such mandate.")
-    return row
+    return first_or_404(mandates(principal).filter(id=mandate_id), "No such mandate.")

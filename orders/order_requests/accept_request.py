@@ -25,7 +25,7 @@ from orders.core.rules.order_rules import AmountRefundedChanged, all_reserved
 from orders.core.rules.request_rules import units_to_return
 from orders.core.rules.unassigned_rules import doubt_about
 from orders.currencies import format_amount
-from orders.errors import Invalid, NotFound
+from orders.errors import Invalid, first_or_404
 from orders.fulfilment.update_shipping import change_address
 from orders.models import Operation, Order, OrderRequest
 from orders.order_requests.acceptance import (
@@ -70,9 +70,8 @@ def accept_request(*, claim: Claim, request_id: str, decision: Decision, now: da
         What a refund or void raises. A pending request then stays pending.
     """
     requests = OrderRequest.objects.filter(order=claim.subject, merchant=claim.merchant)
-    request = requests.select_related("order__checkout").filter(id=request_id).first()
-    if request is None:
-        raise NotFound("No such request.")
+    requests = requests.select_related("order__checkout").filter(id=request_id)
+    request = first_or_404(requests, "No such request.")
     decision = _with_implied_choice(request, decision)
     action = _action_of(request, decision)
     accept = _Accept(replace(claim, key=""), request_id, decision, action, now)

@@ -12,7 +12,7 @@ from orders.core.audit_lines import Origin
 from orders.core.noted_holds import note_request
 from orders.core.request_results import CLOSED, PaymentAction, RequestResult
 from orders.core.rules.request_rules import Closure, closure_of
-from orders.errors import NotFound, Refusal
+from orders.errors import Refusal, first_or_404
 from orders.models import Order, OrderRequest
 
 MUTATION_TYPES = {
@@ -33,9 +33,7 @@ class RequestRefused(Refusal):
 
 def request_of(order: Order, request_id: str) -> OrderRequest:
     """Read a request, which only the holder of its order's lock may change. Raises `NotFound`."""
-    request = order.requests.filter(id=request_id).first()
-    if request is None:
-        raise NotFound("No such request.")
+    request = first_or_404(order.requests.filter(id=request_id), "No such request.")
     return remembered(request)
 
 

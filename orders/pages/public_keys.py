@@ -15,7 +15,7 @@ from django.views.decorators.http import require_POST, require_safe
 
 from idempotency.responses import Claim
 from orders.base.public_keys import InvalidKey, parse_public_key
-from orders.errors import NotFound
+from orders.errors import first_or_404
 from orders.merchants.public_keys import (
     InvalidKeyId,
     TooManyKeys,
@@ -91,10 +91,8 @@ def add(request: HttpRequest, member: Member, prefix: str) -> HttpResponse:
 
 
 def _api_key(member: Member, prefix: str) -> ApiKey:
-    api_key = ApiKey.objects.filter(merchant_id=member.merchant_id, prefix=prefix).first()
-    if api_key is None:
-        raise NotFound("No such key.")
-    return api_key
+    api_keys = ApiKey.objects.filter(merchant_id=member.merchant_id, prefix=prefix)
+    return first_or_404(api_keys, "No such key.")
 
 
 def _page(
@@ -110,10 +108,8 @@ def _page(
 
 
 def find_public_key(viewer: Viewer, public_key_id: int) -> ClientPublicKey:
-    key = ClientPublicKey.objects.filter(merchant=viewer.merchant, id=public_key_id).first()
-    if key is None:
-        raise NotFound("No such public key.")
-    return key
+    keys = ClientPublicKey.objects.filter(merchant=viewer.merchant, id=public_key_id)
+    return first_or_404(keys, "No such public key.")
 
 
 class RevokePublicKey(Step[ClientPublicKey]):

@@ -11,7 +11,7 @@ from django.utils import timezone
 from django.views.decorators.http import require_POST, require_safe
 
 from idempotency.responses import Claim
-from orders.errors import Invalid, NotFound
+from orders.errors import Invalid, first_or_404
 from orders.merchants.accounts import actor_for
 from orders.merchants.invitations import invite
 from orders.merchants.team import (
@@ -106,10 +106,7 @@ def _team_page(
 
 def find_member(viewer: Viewer, member_id: int) -> Member:
     members = Member.objects.select_related("user").filter(merchant=viewer.merchant)
-    member = members.filter(id=member_id).first()
-    if member is None:
-        raise NotFound("No such team member.")
-    return member
+    return first_or_404(members.filter(id=member_id), "No such team member.")
 
 
 class MemberStep(Step[Member]):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from django.urls import path, register_converter
 from django.urls.converters import StringConverter
 
-from orders.errors import NotFound
+from orders.errors import first_or_404
 from orders.models import ApiKey, WebhookEndpoint
 from orders.pages import (
     api_keys,
@@ -73,17 +73,13 @@ app_name = "pages"
 
 def _endpoint(viewer: Viewer, endpoint_id: str) -> WebhookEndpoint:
     """Return one of the merchant's endpoints, even if it has been deleted."""
-    endpoint = WebhookEndpoint.objects.filter(merchant=viewer.merchant, id=endpoint_id).first()
-    if endpoint is None:
-        raise NotFound("No such webhook endpoint.")
-    return endpoint
+    endpoints = WebhookEndpoint.objects.filter(merchant=viewer.merchant, id=endpoint_id)
+    return first_or_404(endpoints, "No such webhook endpoint.")
 
 
 def _key(viewer: Viewer, prefix: str) -> ApiKey:
-    key = ApiKey.objects.filter(merchant=viewer.merchant, prefix=prefix).first()
-    if key is None:
-        raise NotFound("No such key.")
-    return key
+    keys = ApiKey.objects.filter(merchant=viewer.merchant, prefix=prefix)
+    return first_or_404(keys, "No such key.")
 
 
 ENDPOINT, DELIVERY = "webhooks/<endpoint-id:endpoint_id>", "webhooks/<delivery-id:delivery_id>"

@@ -14,7 +14,7 @@ from django.views.decorators.http import require_safe
 
 from orders.base.inline import Inline
 from orders.core.paging import page_of
-from orders.errors import Invalid, NotFound
+from orders.errors import Invalid, first_or_404
 from orders.models import Member, WebhookAttempt, WebhookDelivery, WebhookEndpoint
 from orders.pages.permissions import for_members
 from orders.pages.rendering import page
@@ -113,7 +113,4 @@ def delivery(request: HttpRequest, member: Member, delivery_id: str) -> HttpResp
 def delivery_of(member: Member, delivery_id: str) -> WebhookDelivery:
     """Return one of the member's merchant's deliveries. Raises `NotFound`."""
     deliveries = member.merchant.webhook_deliveries.select_related("endpoint", "event")
-    row = deliveries.filter(id=delivery_id).first()
-    if row is None:
-        raise NotFound("No such webhook delivery.")
-    return row
+    return first_or_404(deliveries.filter(id=delivery_id), "No such webhook delivery.")

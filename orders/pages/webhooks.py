@@ -13,7 +13,7 @@ from django.utils import timezone
 from django.views.decorators.http import require_POST, require_safe
 
 from orders.core.events import FOR_MERCHANTS
-from orders.errors import Invalid, NotFound
+from orders.errors import Invalid, first_or_404
 from orders.models import Member, WebhookEndpoint
 from orders.models.webhooks import new_endpoint_id
 from orders.pages.permissions import actor_of, for_managers, for_members
@@ -178,10 +178,7 @@ def webhook(request: HttpRequest, member: Member, endpoint_id: str) -> HttpRespo
 def endpoint_of(member: Member, endpoint_id: str) -> WebhookEndpoint:
     """Return one of the member's merchant's endpoints. Raises `NotFound`."""
     endpoints = member.merchant.webhook_endpoints.filter(deleted_at=None)
-    endpoint = endpoints.filter(id=endpoint_id).first()
-    if endpoint is None:
-        raise NotFound("No such webhook endpoint.")
-    return endpoint
+    return first_or_404(endpoints.filter(id=endpoint_id), "No such webhook endpoint.")
 
 
 def _events_of(endpoint: WebhookEndpoint) -> str:

@@ -17,7 +17,7 @@ from orders.core.locks import CheckoutToPay
 from orders.core.lost_spends import release_lost
 from orders.core.responses import done
 from orders.core.rules.checkout_rules import CheckoutInProgress, paid_and_lost
-from orders.errors import Invalid, NotFound, Refusal, ServiceUnavailable
+from orders.errors import Invalid, NotFound, Refusal, ServiceUnavailable, first_or_404
 from orders.handlers.registry import handler_for
 from orders.models import CheckoutSession, Operation, Order, OrphanCharge
 from orders.models.orders import request_digits
@@ -140,9 +140,8 @@ def taken_up(operation: Operation) -> Operation:
 
 def orphan_to_take_up(*, merchant_id: str, orphan_id: int) -> OrphanCharge:
     """Return a merchant's held orphan. Raises `NotFound`, `OrphanNotHeld`."""
-    orphan = OrphanCharge.objects.filter(id=orphan_id, merchant_id=merchant_id).first()
-    if orphan is None:
-        raise NotFound("No such charge.")
+    orphans = OrphanCharge.objects.filter(id=orphan_id, merchant_id=merchant_id)
+    orphan = first_or_404(orphans, "No such charge.")
     if not orphan.is_held:
         raise OrphanNotHeld("The charge already has an order or has been released.")
     return orphan
@@ -189,9 +188,8 @@ def _release(
     orphan_id: int, claim: Claim, reason: str, key: ClaimedKey | None, *, now: datetime
 ) -> Change:
     charges = OrphanCharge.objects.select_related("merchant")
-    orphan = charges.filter(id=orphan_id, merchant_id=claim.merchant).first()
-    if orphan is None:
-        raise NotFound("No such charge.")
+    orphans = charges.filter(id=orphan_id, merchant_id=claim.merchant)
+    orphan = first_or_404(orphans, "No such charge.")
     checkout = checkout_of(orphan.merchant, orphan.checkout_session_id)
     if not OrphanCharge.held().filter(id=orphan.id).update(released_at=now):
         raise OrphanNotHeld("The charge already has an order or has been released.")

@@ -9,7 +9,7 @@ from django.db.models import QuerySet
 from idempotency.rows import remembered
 from orders.core import access, locks
 from orders.core.access import Principal
-from orders.errors import NotFound
+from orders.errors import first_or_404
 from orders.models import Beneficiary, Payout
 
 
@@ -24,10 +24,7 @@ def beneficiaries(principal: Principal) -> QuerySet[Beneficiary]:
 
 def beneficiary(principal: Principal, beneficiary_id: str) -> Beneficiary:
     """Return one beneficiary that the caller may see. Raises `NotFound`."""
-    visible = beneficiaries(principal).filter(id=beneficiary_id).first()
-    if visible is None:
-        raise NotFound("No such beneficiary.")
-    return visible
+    return first_or_404(beneficiaries(principal).filter(id=beneficiary_id), "No such beneficiary.")
 
 
 def payouts(principal: Principal) -> QuerySet[Payout]:
@@ -38,18 +35,14 @@ def payouts(principal: Principal) -> QuerySet[Payout]:
 
 def payout(principal: Principal, payout_id: str) -> Payout:
     """Return one payout that the caller may see. Raises `NotFound`."""
-    visible = payouts(principal).filter(id=payout_id).first()
-    if visible is None:
-        raise NotFound("No such payout.")
-    return visible
+    return first_or_404(payouts(principal).filter(id=payout_id), "No such payout.")
 
 
 def lock_beneficiary(*, merchant_id: str, beneficiary_id: str) -> Beneficiary:
     """Lock a beneficiary, before any of its payouts. Raises `NotFound`."""
     rows = Beneficiary.objects.select_for_update(of=("self",), no_key=True)
-    locked = rows.select_related("merchant").filter(merchant=merchant_id, id=beneficiary_id).first()
-    if locked is None:
-        raise NotFound("No such beneficiary.")
+    rows = rows.select_related("merchant").filter(merchant=merchant_id, id=beneficiary_id)
+    locked = first_or_404(rows, "No such beneficiary.")
     return remembered(locked)
 
 

@@ -20,7 +20,7 @@ from orders.core.api_objects.operation_documents import operation_document
 from orders.core.responses import done
 from orders.core.rules.mandate_rules import why_unusable
 from orders.core.rules.restore_rules import refuse_after_restore
-from orders.errors import Invalid, NotFound, Refusal
+from orders.errors import Invalid, Refusal, first_or_404
 from orders.handlers.base import Handler, Result
 from orders.handlers.calls import provider_call
 from orders.handlers.payouts import provider_class, provider_for
@@ -80,9 +80,8 @@ def repeat_payout(
     """
     if not reason.strip():
         raise Invalid("A reason is required.", errors={"reason": ["Describe what you checked."]})
-    operation = Operation.objects.filter(merchant_id=claim.merchant, id=operation_id).first()
-    if operation is None:
-        raise NotFound("No such operation.")
+    operations = Operation.objects.filter(merchant_id=claim.merchant, id=operation_id)
+    operation = first_or_404(operations, "No such operation.")
     handler = handler_for(operation.handler, operation.merchant)
     risk, begun_at = _duplicate_risk(operation, handler), Stopwatch.now()
 

@@ -11,7 +11,7 @@ from django.db import transaction
 from audit.record import record
 from orders.core.audit_lines import noted
 from orders.core.revocation_log import Kind, log_revocation, serial_key
-from orders.errors import Invalid, NotFound
+from orders.errors import Invalid, first_or_404
 from orders.mails.security_notices import notify_managers
 from orders.merchants.lookup import find_merchant
 from orders.merchants.merchants import refusal_of_name
@@ -63,9 +63,8 @@ def remove_platform(*, merchant_id: str, name: str, actor: str, now: datetime) -
     Raises:
         NoSuchMerchant, NotFound
     """
-    platform = find_merchant(merchant_id, lock=True).platforms.filter(name=name).first()
-    if platform is None:
-        raise NotFound(f"{merchant_id} has no platform named {name!r}.")
+    platforms = find_merchant(merchant_id, lock=True).platforms.filter(name=name)
+    platform = first_or_404(platforms, f"{merchant_id} has no platform named {name!r}.")
     facts = {"name": name, "before": _settings_of(platform)}
     log_revocation(Kind.END_PLATFORM, merchant_id, platform=serial_key(platform), is_removed=True)
     platform.delete()

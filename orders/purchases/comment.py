@@ -8,7 +8,7 @@ from django.db import transaction
 
 from audit.models import MutationAttempt
 from audit.record import line_at_once, record
-from orders.errors import Invalid, NotFound
+from orders.errors import Invalid, first_or_404
 from orders.models import CheckoutSession, Comment
 
 
@@ -56,9 +56,8 @@ def follow_up(
         NotFound: the purchase has no such comment with a follow-up date and this `is_by_staff`.
     """
     comments = Comment.objects.select_for_update().exclude(follow_up_at=None)
-    row = comments.filter(id=comment_id, checkout=checkout, is_by_staff=is_by_staff).first()
-    if row is None:
-        raise NotFound("No such comment.")
+    rows = comments.filter(id=comment_id, checkout=checkout, is_by_staff=is_by_staff)
+    row = first_or_404(rows, "No such comment.")
     if row.followed_up_at is None:
         row.followed_up_at, row.followed_up_by = now, actor
         row.save(update_fields=["followed_up_at", "followed_up_by"])

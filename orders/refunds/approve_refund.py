@@ -12,7 +12,7 @@ from idempotency.rows import Rows
 from orders.core import audit_lines, locks
 from orders.core.rules.item_rules import ItemChoice
 from orders.core.rules.order_rules import OrderRefusal
-from orders.errors import NotFound
+from orders.errors import first_or_404
 from orders.mails.notices import refund_decided
 from orders.models import Operation, Order, RefundRequest
 from orders.payments.accept import move_money
@@ -41,9 +41,8 @@ def approve_refund(*, request_id: str, claim: Claim, now: datetime) -> Answer:
             order has changed. The request stays pending.
         NotFound, RequestInProgress
     """
-    request = RefundRequest.objects.filter(id=request_id, merchant_id=claim.merchant).first()
-    if request is None:
-        raise NotFound("No such request.")
+    requests = RefundRequest.objects.filter(id=request_id, merchant_id=claim.merchant)
+    request = first_or_404(requests, "No such request.")
     refund = Refund(
         hold=partial(_hold, request_id=request.id, claim=claim, now=now),
         request={"reason": request.reason, "refund_request": request.id},

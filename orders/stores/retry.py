@@ -11,7 +11,7 @@ from django.db.models.functions import Now
 from audit.record import record
 from orders.core import audit_lines, locks
 from orders.core.audit_lines import Origin
-from orders.errors import NotFound
+from orders.errors import first_or_404
 from orders.models import Order, Store, StoreOrder
 
 
@@ -31,9 +31,7 @@ def retry_store_order(*, order_id: str, actor: str, now: datetime) -> None:
     """
     order = locks.order(order_id)
     rows = StoreOrder.objects.filter(order=order)
-    row = rows.select_for_update(no_key=True).first()
-    if row is None:
-        raise NotFound("The order is not written to a store.")
+    row = first_or_404(rows.select_for_update(no_key=True), "The order is not written to a store.")
     if writes_again(row, order):
         rows.update(
             state=StoreOrder.State.PENDING,

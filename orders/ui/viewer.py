@@ -16,7 +16,7 @@ from django.http import HttpRequest, HttpResponse, HttpResponseBase
 from django.shortcuts import render
 from django.urls import reverse
 
-from orders.errors import NotFound
+from orders.errors import first_or_404
 from orders.models import CheckoutSession, Merchant, Order
 from orders.ui.times import Clock
 
@@ -80,10 +80,8 @@ class Viewer:
 
     def order(self, order_id: str) -> Order:
         """Return a visible order. Raises `NotFound`."""
-        order = self.orders().select_related("merchant", "checkout").filter(id=order_id).first()
-        if order is None:
-            raise NotFound("No such order.")
-        return order
+        orders = self.orders().select_related("merchant", "checkout").filter(id=order_id)
+        return first_or_404(orders, "No such order.")
 
     def address(self, name: str, **kwargs: str) -> str:
         """Return a shared page's URL in the viewer's UI. `name` is from `orders.ui.urls`."""

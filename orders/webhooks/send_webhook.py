@@ -14,7 +14,7 @@ from audit.record import record
 from idempotency.models import new_event_id
 from orders.base.json_documents import time_text
 from orders.core.audit_lines import noted
-from orders.errors import Invalid, NotFound
+from orders.errors import Invalid, first_or_404
 from orders.models import MerchantEvent, WebhookDelivery, WebhookEndpoint
 from orders.models.merchant_events import KEPT
 from orders.webhooks.claims import make_due
@@ -60,9 +60,7 @@ def send_test_event(*, merchant_id: str, endpoint_id: str, now: datetime) -> Web
 def redeliver(*, merchant_id: str, delivery_id: str, actor: str, now: datetime) -> WebhookDelivery:
     """Queue a delivery again, regardless of its status. Raises `NotFound`."""
     deliveries = WebhookDelivery.objects.filter(merchant=merchant_id, id=delivery_id)
-    delivery = deliveries.first()
-    if delivery is None:
-        raise NotFound("No such webhook delivery.")
+    delivery = first_or_404(deliveries, "No such webhook delivery.")
     lock_endpoint(merchant_id, delivery.endpoint_id)
     make_due(deliveries)
     _audit_redelivery(merchant_id, actor=actor, now=now, webhook_delivery_id=delivery_id)

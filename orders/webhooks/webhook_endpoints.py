@@ -18,7 +18,7 @@ from orders.base.inline import Inline
 from orders.core import locks
 from orders.core.audit_lines import noted
 from orders.core.revocation_log import Kind, log_revocation
-from orders.errors import Invalid, NotFound
+from orders.errors import Invalid, NotFound, first_or_404
 from orders.mails.security_notices import notify_managers
 from orders.models import WebhookDelivery, WebhookEndpoint
 from orders.models.secrets import decrypt, encrypt
@@ -172,10 +172,8 @@ def resume_deliveries(endpoint: WebhookEndpoint, *, actor: str, now: datetime) -
 def lock_endpoint(merchant_id: str, endpoint_id: str) -> WebhookEndpoint:
     """Lock an endpoint; its deliveries are locked after it. Raises `NotFound`."""
     endpoints = WebhookEndpoint.objects.select_for_update(of=("self",), no_key=True)
-    endpoint = endpoints.filter(merchant=merchant_id, id=endpoint_id, deleted_at=None).first()
-    if endpoint is None:
-        raise NotFound("No such webhook endpoint.")
-    return endpoint
+    endpoints = endpoints.filter(merchant=merchant_id, id=endpoint_id, deleted_at=None)
+    return first_or_404(endpoints, "No such webhook endpoint.")
 
 
 def _undelivered(endpoint: WebhookEndpoint) -> QuerySet[WebhookDelivery]:

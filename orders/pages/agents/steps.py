@@ -13,7 +13,7 @@ from django.utils import timezone
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from orders.core.responses import done
-from orders.errors import Invalid, NotFound
+from orders.errors import Invalid, NotFound, first_or_404
 from orders.handlers.registry import label_of
 from orders.merchants.lookup import find_merchant
 from orders.models import AgentSettings, Merchant, Platform
@@ -227,7 +227,4 @@ def delete_platform(request: HttpRequest, viewer: Viewer, platform_id: int) -> H
 
 
 def _find(viewer: Viewer, platform_id: int) -> Platform:
-    platform = own_merchant(viewer).platforms.filter(id=platform_id).first()
-    if platform is None:
-        raise NotFound("No such platform.")
-    return platform
+    return first_or_404(own_merchant(viewer).platforms.filter(id=platform_id), "No such platform.")

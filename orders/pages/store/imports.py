@@ -14,7 +14,7 @@ from django.shortcuts import redirect
 from django.utils import timezone
 from django.views.decorators.http import require_http_methods
 
-from orders.errors import NotFound
+from orders.errors import first_or_404
 from orders.models import Merchant, ProductImport
 from orders.pages.store.tabs import PERMISSION, SECTION
 from orders.stores.catalogue.importer import KEEP_IMPORTS, apply_import, save_import
@@ -91,9 +91,8 @@ def upload(request: HttpRequest, viewer: Viewer) -> HttpResponse:
 @require_http_methods(["GET", "HEAD", "POST"])
 def product_import(request: HttpRequest, viewer: Viewer, import_id: UUID) -> HttpResponse:
     """Show the preview or the progress. A POST writes the next batches, each of them once."""
-    saved = current_imports(_managed_merchant(viewer)).filter(id=import_id).first()
-    if saved is None:
-        raise NotFound("No such import.")
+    imports = current_imports(_managed_merchant(viewer)).filter(id=import_id)
+    saved = first_or_404(imports, "No such import.")
     if request.method != "POST":
         return _render(request, viewer, "import", saved=saved, summary=saved.summary)
     apply_import(saved, actor=viewer.actor, now=timezone.now(), at_most=TIME_PER_REQUEST)

@@ -15,7 +15,7 @@ from django.utils import timezone
 from django.views.decorators.http import require_http_methods, require_POST
 
 from orders.base.actor_names import PEOPLE
-from orders.errors import NotFound
+from orders.errors import first_or_404
 from orders.models import CheckoutSession
 from orders.purchases.comment import comment, follow_up
 from orders.purchases.comments import comments_on
@@ -129,10 +129,7 @@ def followed_up(
 
 
 def _checkout(viewer: Viewer, checkout_id: str) -> CheckoutSession:
-    checkout = viewer.checkouts().filter(id=checkout_id).first()
-    if checkout is None:
-        raise NotFound("No such purchase.")
-    return checkout
+    return first_or_404(viewer.checkouts().filter(id=checkout_id), "No such purchase.")
 
 
 def _require_comment_permission(viewer: Viewer) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from orders.core.pending import IS_UNKNOWN, WAITS_FOR_BUYER
 from orders.currencies import format_amount
-from orders.errors import NotFound
+from orders.errors import first_or_404
 from orders.models import CheckoutSession, Operation
 from orders.payments.outcomes.unresolved import NEEDS_PERSON
 from orders.ui.forms.end_authentication_step import EndAuthentication
@@ -16,10 +16,7 @@ from orders.ui.viewer import Viewer
 def find_operation(viewer: Viewer, operation_id: str) -> Operation:
     """Return an operation of a purchase that the viewer may see. Raises `NotFound`."""
     rows = Operation.objects.filter(id=operation_id, checkout__in=viewer.checkouts())
-    operation = rows.select_related("merchant", "checkout").first()
-    if operation is None:
-        raise NotFound("No such payment.")
-    return operation
+    return first_or_404(rows.select_related("merchant", "checkout"), "No such payment.")
 
 
 def resolve_offers(viewer: Viewer, checkout: CheckoutSession) -> list[Offer]:

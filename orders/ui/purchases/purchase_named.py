@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from orders.errors import NotFound
+from orders.errors import first_or_404
 from orders.purchases.purchases import Purchase, checkout_id_of, purchases_of
 from orders.ui.viewer import Viewer
 
@@ -10,9 +10,7 @@ from orders.ui.viewer import Viewer
 def purchase_named(viewer: Viewer, purchase_id: str) -> Purchase:
     """Return one purchase that the viewer may see. Raises `NotFound`."""
     rows = viewer.checkouts().select_related("merchant")
-    checkout = rows.filter(id=checkout_id_of(purchase_id)).first()
-    if checkout is None:
-        raise NotFound("No such purchase.")
+    checkout = first_or_404(rows.filter(id=checkout_id_of(purchase_id)), "No such purchase.")
     [purchase] = purchases_of([checkout], zone=viewer.clock.zone)
     return purchase
 

@@ -14,7 +14,7 @@ from django.views.decorators.http import require_http_methods
 
 from orders.anomalies.confirm_repeat import confirm_repeat
 from orders.currencies import format_amount
-from orders.errors import NotFound
+from orders.errors import first_or_404
 from orders.mails.notices import name_of
 from orders.models import IntendedRepeat, Order
 from orders.ui.purchases.comments import person_of
@@ -88,7 +88,4 @@ def confirm(request: HttpRequest, viewer: Viewer, checkout_id: str, other_id: st
 
 def _purchase(viewer: Viewer, checkout_id: str) -> Order:
     orders = viewer.orders().select_related("checkout").filter(checkout=checkout_id)
-    order = orders.order_by("-created_at").first()
-    if order is None:
-        raise NotFound("No such purchase.")
-    return order
+    return first_or_404(orders.order_by("-created_at"), "No such purchase.")

@@ -8,7 +8,7 @@ from django.http import HttpRequest, HttpResponse
 from django.shortcuts import redirect
 from django.views.decorators.http import require_http_methods, require_POST
 
-from orders.errors import NotFound
+from orders.errors import first_or_404
 from orders.models import SavedView
 from orders.ui.viewer import Viewer
 
@@ -47,9 +47,7 @@ def views(request: HttpRequest, viewer: Viewer) -> HttpResponse:
 def change_view(request: HttpRequest, viewer: Viewer, view_id: int) -> HttpResponse:
     """Rename or delete one of the user's views."""
     own = SavedView.objects.filter(owner=viewer.actor)
-    view = own.filter(id=view_id).first()
-    if view is None:
-        raise NotFound("No such view.")
+    view = first_or_404(own.filter(id=view_id), "No such view.")
     form = ViewForm(request.POST)
     if "delete" in request.POST:
         view.delete()

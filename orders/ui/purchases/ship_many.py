@@ -18,7 +18,7 @@ from django.views.decorators.http import require_http_methods
 
 from idempotency.responses import Claim
 from orders.core.shipments import is_pickup
-from orders.errors import NotFound
+from orders.errors import first_or_404
 from orders.fulfilment.ship_batch import ship_batch
 from orders.models import Order, ShipmentBatch, ShipmentLine
 from orders.ui.forms.claims import claim_of
@@ -79,9 +79,7 @@ def ship_many(request: HttpRequest, viewer: Viewer) -> HttpResponse:
 def shipment(request: HttpRequest, viewer: Viewer, intent: uuid.UUID) -> HttpResponse:
     """Show each row's preview or result. POST ships the rows that are ready or ticked."""
     _require_permission(viewer)
-    batch = _batches(viewer).filter(id=intent).defer("source").first()
-    if batch is None:
-        raise NotFound("No such shipment.")
+    batch = first_or_404(_batches(viewer).filter(id=intent).defer("source"), "No such shipment.")
     if request.method == "POST":
         ticked = request.POST.getlist("anyway")
         numbers = [int(number) for number in ticked if re.fullmatch("[0-9]{1,9}", number)]

@@ -13,7 +13,7 @@ from orders.buyers.budgets import budgets_of
 from orders.buyers.connections import disconnect
 from orders.clock import database_now
 from orders.core.mandate_usage import read_usages, status_of
-from orders.errors import NotFound
+from orders.errors import first_or_404
 from orders.models import Connection, Mandate
 from orders.search.lookups import checkouts_of_buyer
 from orders.ui.forms.steps import Step
@@ -56,9 +56,7 @@ def find_connection(viewer: Viewer, connection_id: str) -> Connection:
     rows = Connection.objects.select_related("buyer").filter(id=connection_id)
     if viewer.merchant is not None:
         rows = rows.filter(buyer__merchant=viewer.merchant)
-    if connection := rows.first():
-        return connection
-    raise NotFound("No such assistant.")
+    return first_or_404(rows, "No such assistant.")
 
 
 class DisconnectAssistant(Step[Connection]):

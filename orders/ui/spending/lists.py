@@ -11,7 +11,7 @@ from django.http import HttpRequest, HttpResponse
 from django.utils.http import urlencode
 
 from orders.core.paging import page_of
-from orders.errors import Invalid, NotFound
+from orders.errors import Invalid, first_or_404
 from orders.models import Beneficiary, Card, ConfirmationIntent, Payout
 from orders.ui.forms.order_offers import Offer
 from orders.ui.spending.steps import WIDEN
@@ -53,10 +53,8 @@ def visible(viewer: Viewer, rows: QuerySet[Row]) -> QuerySet[Row]:
 
 def find(viewer: Viewer, rows: QuerySet[Row], object_id: str) -> Row:
     """Return one visible row. Raises `NotFound`."""
-    row = visible(viewer, rows).select_related("merchant").filter(pk=object_id).first()
-    if row is None:
-        raise NotFound(f"No such {rows.model._meta.verbose_name}.")
-    return row
+    rows = visible(viewer, rows).select_related("merchant").filter(pk=object_id)
+    return first_or_404(rows, f"No such {rows.model._meta.verbose_name}.")
 
 
 def paginate(

@@ -7,7 +7,7 @@ from typing import Any
 from django.utils import timezone
 
 from idempotency.responses import Claim
-from orders.errors import NotFound
+from orders.errors import first_or_404
 from orders.models import StoreOrder
 from orders.stores.retry import retry_store_order, writes_again
 from orders.ui.forms.step_forms import StepForm
@@ -21,10 +21,8 @@ REWRITE = "Write the order to the store again"
 
 def find_store_order(viewer: Viewer, order_id: str) -> StoreOrder:
     """Raises `NotFound`, also for an order that has no store."""
-    row = store_orders().filter(order=viewer.order(order_id)).first()
-    if row is None:
-        raise NotFound("This order has no store.")
-    return row
+    rows = store_orders().filter(order=viewer.order(order_id))
+    return first_or_404(rows, "This order has no store.")
 
 
 class RetryStoreOrder(Step[StoreOrder]):
