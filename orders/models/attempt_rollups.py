@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from django.db import models
 
-from orders.models.merchants import Merchant
+from orders.models.merchants import merchant_foreign_key
 
 
 class AttemptRollup(models.Model):
@@ -15,9 +15,7 @@ class AttemptRollup(models.Model):
     """
 
     id = models.BigAutoField(primary_key=True)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.CASCADE, related_name="+", db_index=False
-    )
+    merchant = merchant_foreign_key("+", on_delete=models.CASCADE)
     begins_at = models.DateTimeField()
     currency = models.CharField(max_length=3)
     succeeded = models.PositiveIntegerField()
@@ -50,9 +48,7 @@ class AttemptRollupCursor(models.Model):
     """
 
     id = models.BigAutoField(primary_key=True)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.CASCADE, related_name="+", db_index=False
-    )
+    merchant = merchant_foreign_key("+", on_delete=models.CASCADE)
     rolled_until = models.DateTimeField()
     retries_since = models.DateTimeField(null=True)
 

@@ -8,7 +8,7 @@ from django.db import models
 from django.db.models import Q
 from django.db.models.functions import Now
 
-from orders.models.merchants import Merchant
+from orders.models.merchants import merchant_foreign_key
 
 
 class BalanceTransaction(models.Model):
@@ -32,9 +32,7 @@ class BalanceTransaction(models.Model):
         OTHER = "other"
 
     id = models.BigAutoField(primary_key=True)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="balance_transactions", db_index=False
-    )
+    merchant = merchant_foreign_key("balance_transactions")
     handler = models.CharField(max_length=40)
     reference = models.CharField(max_length=255)
     kind = models.CharField(max_length=10, choices=Kind)
@@ -88,9 +86,7 @@ class BalanceReading(models.Model):
     """
 
     id = models.BigAutoField(primary_key=True)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="balance_readings", db_index=False
-    )
+    merchant = merchant_foreign_key("balance_readings")
     handler = models.CharField(max_length=40)
     begins_at = models.DateTimeField()
     read_until = models.DateTimeField()

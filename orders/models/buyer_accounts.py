@@ -13,7 +13,7 @@ from django.db.models.functions import Now
 from orders.base.actor_names import CONNECTIONS
 from orders.models.checkouts import CheckoutSession
 from orders.models.mandates import Mandate
-from orders.models.merchants import Merchant
+from orders.models.merchants import merchant_foreign_key
 from orders.models.operations import Operation
 
 # How long after a payment its saved method is still expected at any moment.
@@ -36,9 +36,7 @@ class Buyer(models.Model):
     """A person who has proved an email address to one merchant. A buyer is not a Django user."""
 
     id = models.CharField(primary_key=True, max_length=40, default=new_buyer_id)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="buyers", db_index=False
-    )
+    merchant = merchant_foreign_key("buyers")
     # In lower case. Empty once the buyer is erased.
     email = models.CharField(max_length=254)
     # Every session cookie repeats it, so a new value signs the buyer out everywhere.
@@ -64,9 +62,7 @@ class SignInCode(models.Model):
     """A code that was mailed to an address, stored as a keyed hash."""
 
     id = models.BigAutoField(primary_key=True)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.CASCADE, related_name="+", db_index=False
-    )
+    merchant = merchant_foreign_key("+", on_delete=models.CASCADE)
     email = models.CharField(max_length=254)
     digest = models.CharField(max_length=64)
     # Keyed hashes of the browser that may enter the code, and of the client whose limit it uses.

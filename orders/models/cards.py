@@ -10,7 +10,7 @@ from django.db import models
 from django.db.models import Q
 
 from orders.models.mandates import Mandate
-from orders.models.merchants import Merchant
+from orders.models.merchants import merchant_foreign_key
 
 
 def new_card_id() -> str:
@@ -61,9 +61,7 @@ class Card(models.Model):
         ACTIVATION_FAILED = "activation_failed"
 
     id = models.CharField(primary_key=True, max_length=40)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="cards", db_index=False
-    )
+    merchant = merchant_foreign_key("cards")
     mandate = models.ForeignKey(Mandate, on_delete=models.PROTECT, related_name="cards")
     handler = models.CharField(max_length=40)
     cardholder = models.CharField(max_length=255)

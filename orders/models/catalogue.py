@@ -11,7 +11,7 @@ from django.db import models
 from django.db.models import Q
 
 from orders import search_words
-from orders.models.merchants import Merchant
+from orders.models.merchants import Merchant, merchant_foreign_key
 
 
 def new_shipping_option_id() -> str:
@@ -36,9 +36,7 @@ class Product(models.Model):
     """An item for sale. Lock several products in the order of their SKUs."""
 
     id = models.BigAutoField(primary_key=True)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="products", db_index=False
-    )
+    merchant = merchant_foreign_key("products")
     # Byte order, which is also the order of Python's `sorted`.
     sku = models.CharField(max_length=100, db_collation="C")
     name = models.CharField(max_length=200)
@@ -116,9 +114,7 @@ class TaxRate(models.Model):
     """The whole tax on a class of products at an address. A state's rate replaces its country's."""
 
     id = models.CharField(primary_key=True, max_length=40, default=new_tax_rate_id)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="tax_rates", db_index=False
-    )
+    merchant = merchant_foreign_key("tax_rates")
     country = models.CharField(max_length=2)
     state = models.CharField(max_length=3, blank=True, default="")
     # Empty for the standard rate, which also covers the classes that have none.
@@ -149,9 +145,7 @@ class DiscountCode(models.Model):
     """A percentage or an amount off the subtotal. `code` is stored in upper case."""
 
     id = models.CharField(primary_key=True, max_length=40, default=new_discount_code_id)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="discount_codes", db_index=False
-    )
+    merchant = merchant_foreign_key("discount_codes")
     code = models.CharField(max_length=50)
     percent_off = models.DecimalField(max_digits=7, decimal_places=4, null=True)
     amount_off = models.BigIntegerField(null=True)

@@ -18,7 +18,7 @@ from django_fsm import FSMField, transition
 from idempotency.quick_init import QuickInit, QuickTransitions
 from orders.currencies import MAX_AMOUNT
 from orders.models.buyers import BuyerEmail
-from orders.models.merchants import Merchant
+from orders.models.merchants import Merchant, merchant_foreign_key
 
 
 class MerchantOrderId(Func):
@@ -66,9 +66,7 @@ class CheckoutSession(QuickTransitions, QuickInit):
     MOVING = ("status", "pays_merchant_order")
 
     id = models.CharField(primary_key=True, max_length=40)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="checkouts", db_index=False
-    )
+    merchant = merchant_foreign_key("checkouts")
     status = FSMField(max_length=10, choices=Status, default=Status.OPEN)
     currency = models.CharField(max_length=3)
     capture = models.CharField(max_length=10, choices=Capture, default=Capture.AUTOMATIC)

@@ -6,7 +6,7 @@ from django.db import models
 from django.db.models import Q
 from django.db.models.functions import Now
 
-from orders.models.merchants import ApiKey, Merchant
+from orders.models.merchants import ApiKey, merchant_foreign_key
 
 MAX_KEY_ID_LENGTH = 100
 
@@ -15,9 +15,7 @@ class ClientPublicKey(models.Model):
     """Belongs to all API keys with one role and name, so it outlives a replaced API key."""
 
     id = models.BigAutoField(primary_key=True)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="+", db_index=False
-    )
+    merchant = merchant_foreign_key("+")
     role = models.CharField(max_length=10)
     name = models.CharField(max_length=100)
     key_id = models.CharField(max_length=MAX_KEY_ID_LENGTH)

@@ -7,7 +7,7 @@ from django.db.models import Q
 from django.db.models.functions import Now
 
 from orders.models.checkouts import CheckoutSession
-from orders.models.merchants import Merchant
+from orders.models.merchants import merchant_foreign_key
 
 
 class Comment(models.Model):
@@ -19,9 +19,7 @@ class Comment(models.Model):
 
     # Fixed for each form, so that submitting the form twice creates one comment.
     id = models.CharField(primary_key=True, max_length=40)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="comments", db_index=False
-    )
+    merchant = merchant_foreign_key("comments")
     checkout = models.ForeignKey(
         CheckoutSession, on_delete=models.PROTECT, related_name="comments", db_index=False
     )

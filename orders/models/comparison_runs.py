@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from django.db import models
 
-from orders.models.merchants import Merchant
+from orders.models.merchants import merchant_foreign_key
 
 
 class ComparisonRun(models.Model):
@@ -15,9 +15,7 @@ class ComparisonRun(models.Model):
     """
 
     id = models.BigAutoField(primary_key=True)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="comparison_runs", db_index=False
-    )
+    merchant = merchant_foreign_key("comparison_runs")
     handler = models.CharField(max_length=40)
     begins_at = models.DateTimeField()
     compared_until = models.DateTimeField()

@@ -9,7 +9,7 @@ from django.db import models
 from django.utils.functional import cached_property
 from django_fsm import ConcurrentTransitionMixin, FSMField, transition
 
-from orders.models.merchants import Merchant
+from orders.models.merchants import merchant_foreign_key
 from orders.models.operations import Operation
 
 # The time to approve an intent, and then the time to use the approval.
@@ -59,9 +59,7 @@ class ConfirmationIntent(ConcurrentTransitionMixin, models.Model):
         USED = "used"
 
     id = models.CharField(primary_key=True, max_length=40)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="confirmation_intents", db_index=False
-    )
+    merchant = merchant_foreign_key("confirmation_intents")
     actor = models.CharField(max_length=255)
     action = models.CharField(max_length=30, choices=Action)
     # The id of the object to act on, or a payment's mandate; empty for a creation.

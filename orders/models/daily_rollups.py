@@ -6,7 +6,7 @@ from datetime import datetime
 
 from django.db import connection, models, transaction
 
-from orders.models.merchants import Merchant
+from orders.models.merchants import merchant_foreign_key
 
 
 class DailyRollup(models.Model):
@@ -25,9 +25,7 @@ class DailyRollup(models.Model):
         BALANCE = "balance"
 
     id = models.BigAutoField(primary_key=True)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="+", db_index=False
-    )
+    merchant = merchant_foreign_key("+")
     time_zone = models.CharField(max_length=64)
     # The merchant's `is_live` when the day was summed. Reports ignore sums of the other kind.
     excludes_tests = models.BooleanField(default=False, db_default=False)

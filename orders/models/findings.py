@@ -6,7 +6,7 @@ from django.db import models
 from django.db.models import Q, QuerySet
 from django.db.models.functions import Now
 
-from orders.models.merchants import Merchant
+from orders.models.merchants import merchant_foreign_key
 
 
 class Finding(models.Model):
@@ -29,9 +29,7 @@ class Finding(models.Model):
         LAPSED = "lapsed"  # too old for any run to check; not necessarily fixed
 
     id = models.BigAutoField(primary_key=True)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="findings", db_index=False
-    )
+    merchant = merchant_foreign_key("findings")
     kind = models.CharField(max_length=40)
     subject = models.CharField(max_length=255)
     detail = models.TextField()

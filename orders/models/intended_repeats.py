@@ -7,7 +7,7 @@ from django.db.models import F, Q
 from django.db.models.functions import Now
 
 from orders.models.checkouts import CheckoutSession
-from orders.models.merchants import Merchant
+from orders.models.merchants import merchant_foreign_key
 
 
 class IntendedRepeat(models.Model):
@@ -17,9 +17,7 @@ class IntendedRepeat(models.Model):
     """
 
     id = models.BigAutoField(primary_key=True)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="intended_repeats", db_index=False
-    )
+    merchant = merchant_foreign_key("intended_repeats")
     first = models.ForeignKey(
         CheckoutSession, on_delete=models.PROTECT, related_name="+", db_index=False
     )

@@ -8,7 +8,7 @@ from django.db import models
 from django.db.models import Q
 from django.db.models.functions import Lower
 
-from orders.models.merchants import Member, Merchant
+from orders.models.merchants import Member, merchant_foreign_key
 
 
 class Invitation(models.Model):
@@ -23,9 +23,7 @@ class Invitation(models.Model):
         REPLACED = "replaced"  # by a newer invitation to the same email
 
     id = models.BigAutoField(primary_key=True)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="invitations", db_index=False
-    )
+    merchant = merchant_foreign_key("invitations")
     email = models.CharField(max_length=254)
     role = models.CharField(max_length=10, choices=Member.Role)
     status = models.CharField(max_length=10, choices=Status, default=Status.PENDING)

@@ -9,7 +9,7 @@ from django.db.models import Q
 from django.db.models.functions import Now
 
 from idempotency.quick_init import QuickInit
-from orders.models.merchants import Merchant
+from orders.models.merchants import Merchant, merchant_foreign_key
 
 # The retention period of events and their delivery history.
 KEPT = timedelta(days=30)
@@ -39,9 +39,7 @@ class MerchantEvent(QuickInit):
     """
 
     id = models.BigAutoField(primary_key=True)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="merchant_events", db_index=False
-    )
+    merchant = merchant_foreign_key("merchant_events")
     sequence = models.PositiveBigIntegerField(null=True)
     event_id = models.CharField(max_length=40)
     type = models.CharField(max_length=64)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import hmac
 import secrets
 from base64 import urlsafe_b64encode
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from hashlib import sha256
 from types import MappingProxyType
 from typing import Any
@@ -189,6 +189,15 @@ class Merchant(models.Model):
     def stripe_webhook_secret(self) -> str:
         """The merchant's decrypted Stripe signing secret. Raises `SecretUnreadable`."""
         return decrypt(self.stripe_webhook_secret_sealed)
+
+
+def merchant_foreign_key(
+    related_name: str, *, on_delete: Callable[..., None] = models.PROTECT
+) -> models.ForeignKey[Merchant, Merchant]:
+    """Return a foreign key without Django's index. Each model declares the indexes it needs."""
+    return models.ForeignKey(
+        Merchant, on_delete=on_delete, related_name=related_name, db_index=False
+    )
 
 
 class ApiKey(models.Model):

@@ -20,7 +20,7 @@ from orders.models.buyers import PayingAccount, RequestedBuyerEmail
 from orders.models.cards import Card
 from orders.models.checkouts import CheckoutSession
 from orders.models.mandates import Mandate
-from orders.models.merchants import Merchant
+from orders.models.merchants import merchant_foreign_key
 from orders.models.orders import Order
 from orders.models.payouts import Beneficiary, Payout
 from orders.models.provider_credentials import ProviderCredential
@@ -124,9 +124,7 @@ class Operation(QuickTransitions, QuickInit):
     FINAL = (Status.SUCCEEDED, Status.FAILED, Status.CANCELLED)
 
     id = models.CharField(primary_key=True, max_length=40)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="operations", db_index=False
-    )
+    merchant = merchant_foreign_key("operations")
     type = models.CharField(max_length=10, choices=Type)
     status = FSMField(max_length=15, choices=Status, default=Status.ACCEPTED)
     amount = models.BigIntegerField()

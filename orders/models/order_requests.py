@@ -8,7 +8,7 @@ from django.db.models import Q
 from django.db.models.functions import Now
 from django_fsm import ConcurrentTransitionMixin, FSMField, transition
 
-from orders.models.merchants import Merchant
+from orders.models.merchants import merchant_foreign_key
 from orders.models.orders import Order
 
 
@@ -43,9 +43,7 @@ class OrderRequest(ConcurrentTransitionMixin, models.Model):
         DECLINED = "declined"
 
     id = models.CharField(primary_key=True, max_length=40)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="order_requests", db_index=False
-    )
+    merchant = merchant_foreign_key("order_requests")
     order = models.ForeignKey(
         Order, on_delete=models.PROTECT, related_name="requests", db_index=False
     )

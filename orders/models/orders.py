@@ -21,7 +21,7 @@ from orders.base.order_items import ItemRefund, Parcel
 from orders.models.buyers import BuyerEmail, name_key, phone_key
 from orders.models.checkouts import CheckoutSession
 from orders.models.mandates import Mandate
-from orders.models.merchants import Merchant
+from orders.models.merchants import merchant_foreign_key
 
 
 def derive_order_id(
@@ -104,9 +104,7 @@ class Order(QuickTransitions, QuickInit):
     UNSHIPPED = (Status.CREATED, Status.CONFIRMED)
 
     id = models.CharField(primary_key=True, max_length=24, db_column="order_id")
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="orders", db_index=False
-    )
+    merchant = merchant_foreign_key("orders")
     checkout = models.ForeignKey(CheckoutSession, on_delete=models.PROTECT, related_name="orders")
     status = FSMField(max_length=10, choices=Status, default=Status.CREATED)
     currency = models.CharField(max_length=3)

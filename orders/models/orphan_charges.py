@@ -9,7 +9,7 @@ from django.db.models import Q, QuerySet
 from django.db.models.functions import Now
 
 from orders.models.checkouts import CheckoutSession
-from orders.models.merchants import Merchant
+from orders.models.merchants import Merchant, merchant_foreign_key
 from orders.models.operations import Operation
 
 # The tolerated clock skew between the provider and the database.
@@ -30,9 +30,7 @@ class OrphanCharge(models.Model):
     """
 
     id = models.BigAutoField(primary_key=True)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="orphan_charges", db_index=False
-    )
+    merchant = merchant_foreign_key("orphan_charges")
     handler = models.CharField(max_length=40)
     reference = models.CharField(max_length=255)
     operation_name = models.CharField(max_length=64)

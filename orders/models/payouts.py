@@ -10,7 +10,7 @@ from django.db.models import Exists, F, OuterRef, Q, QuerySet
 
 from orders.base.references import normalise, tokens
 from orders.models.mandates import Mandate
-from orders.models.merchants import Merchant
+from orders.models.merchants import merchant_foreign_key
 
 HOLDS_REFERENCE = Q(status__in=["pending", "indeterminate", "paid"])
 NOT_RETURNED = Q(amount_returned__lt=F("amount"))
@@ -42,9 +42,7 @@ class Beneficiary(models.Model):
         ACTIVE = "active"
 
     id = models.CharField(primary_key=True, max_length=40)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="beneficiaries", db_index=False
-    )
+    merchant = merchant_foreign_key("beneficiaries")
     handler = models.CharField(max_length=40)
     name = models.CharField(max_length=200)
     destination = models.CharField(max_length=255, blank=True, default="")
@@ -89,9 +87,7 @@ class Payout(models.Model):
         INDETERMINATE = "indeterminate"
 
     id = models.CharField(primary_key=True, max_length=40)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="payouts", db_index=False
-    )
+    merchant = merchant_foreign_key("payouts")
     mandate = models.ForeignKey(Mandate, on_delete=models.PROTECT, related_name="payouts")
     beneficiary = models.ForeignKey(Beneficiary, on_delete=models.PROTECT, related_name="payouts")
     amount = models.BigIntegerField()
@@ -218,9 +214,7 @@ class OrphanPayout(models.Model):
     """
 
     id = models.BigAutoField(primary_key=True)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="orphan_payouts", db_index=False
-    )
+    merchant = merchant_foreign_key("orphan_payouts")
     handler = models.CharField(max_length=40)
     provider_reference = models.CharField(max_length=255)
     operation_name = models.CharField(max_length=40)  # the lost operation's id

@@ -6,7 +6,7 @@ from django.db import models
 from django.db.models import Q
 from django.db.models.functions import Now
 
-from orders.models.merchants import Merchant
+from orders.models.merchants import merchant_foreign_key
 
 MAX_PROFILE_URL_LENGTH = 500
 
@@ -15,9 +15,7 @@ class AgentSettings(models.Model):
     """A merchant's public settings. Anyone can read them, so they never hold a secret."""
 
     id = models.BigAutoField(primary_key=True)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.CASCADE, related_name="+", db_index=False
-    )
+    merchant = merchant_foreign_key("+", on_delete=models.CASCADE)
     # Kind of legal page → URL.
     links = models.JSONField(default=dict)
     # Handler name → setting name → value.
@@ -45,9 +43,7 @@ class MerchantHost(models.Model):
     """A hostname at which requests without an API key reach one merchant."""
 
     id = models.BigAutoField(primary_key=True)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.CASCADE, related_name="hosts", db_index=False
-    )
+    merchant = merchant_foreign_key("hosts", on_delete=models.CASCADE)
     # Lower-case ASCII, without a port.
     host = models.CharField(max_length=253)
     # The result of the last check. Null before the first, or if the host did not respond.
@@ -72,9 +68,7 @@ class Platform(models.Model):
         NONE = "none", "No credentials"
 
     id = models.BigAutoField(primary_key=True)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.CASCADE, related_name="platforms", db_index=False
-    )
+    merchant = merchant_foreign_key("platforms", on_delete=models.CASCADE)
     # The name of its agent API keys and mandates.
     name = models.CharField(max_length=100)
     profile_url = models.CharField(max_length=MAX_PROFILE_URL_LENGTH, blank=True, default="")
@@ -121,9 +115,7 @@ class PlatformProfile(models.Model):
     """A copy of the document at a platform's profile URL, for one merchant."""
 
     id = models.BigAutoField(primary_key=True)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.CASCADE, related_name="+", db_index=False
-    )
+    merchant = merchant_foreign_key("+", on_delete=models.CASCADE)
     url = models.CharField(max_length=MAX_PROFILE_URL_LENGTH)
     document = models.JSONField()
     stored_at = models.DateTimeField()
@@ -145,9 +137,7 @@ class SigningKey(models.Model):
     """An ES256 key with which Sarvex signs for a merchant."""
 
     id = models.BigAutoField(primary_key=True)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.CASCADE, related_name="signing_keys", db_index=False
-    )
+    merchant = merchant_foreign_key("signing_keys", on_delete=models.CASCADE)
     public_jwk = models.JSONField()
     private_key_sealed = models.TextField()
     # Both are set when a newer key replaces this one.

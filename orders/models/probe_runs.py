@@ -4,16 +4,14 @@ from __future__ import annotations
 
 from django.db import models
 
-from orders.models.merchants import Merchant
+from orders.models.merchants import merchant_foreign_key
 
 
 class ProbeRun(models.Model):
     """A run's results, and the state from which `--resume` continues. It has no buyer's data."""
 
     id = models.BigAutoField(primary_key=True)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.CASCADE, related_name="probe_runs", db_index=False
-    )
+    merchant = merchant_foreign_key("probe_runs", on_delete=models.CASCADE)
     handler = models.CharField(max_length=40)
     account = models.CharField(max_length=64)  # a digest of the credentials and the provider's URL
     is_simulated = models.BooleanField()

@@ -6,7 +6,7 @@ from datetime import timedelta
 
 from django.db import models
 
-from orders.models.merchants import Merchant
+from orders.models.merchants import merchant_foreign_key
 
 
 class ProviderComparison(models.Model):
@@ -17,9 +17,7 @@ class ProviderComparison(models.Model):
     """
 
     id = models.BigAutoField(primary_key=True)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="comparisons", db_index=False
-    )
+    merchant = merchant_foreign_key("comparisons")
     handler = models.CharField(max_length=40)
     compared_until = models.DateTimeField()
     step = models.DurationField(default=timedelta(days=1))

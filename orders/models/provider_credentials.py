@@ -6,7 +6,7 @@ from django.db import models
 from django.db.models.functions import Now
 
 from orders.models.borrowed_connection import borrowed_connection
-from orders.models.merchants import Merchant
+from orders.models.merchants import Merchant, merchant_foreign_key
 from orders.models.secrets import decrypt
 
 
@@ -18,9 +18,7 @@ class ProviderCredential(models.Model):
     """
 
     id = models.BigAutoField(primary_key=True)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.CASCADE, related_name="provider_credentials", db_index=False
-    )
+    merchant = merchant_foreign_key("provider_credentials", on_delete=models.CASCADE)
     handler = models.CharField(max_length=40)
     # Field name → ciphertext. Empty once the credentials are removed: operations refer to the row.
     sealed = models.JSONField(default=dict)

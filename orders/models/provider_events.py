@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from django.db import models
 
-from orders.models.merchants import Merchant
+from orders.models.merchants import merchant_foreign_key
 
 
 class ProviderEvent(models.Model):
@@ -16,9 +16,7 @@ class ProviderEvent(models.Model):
     """
 
     id = models.BigAutoField(primary_key=True)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="events", db_index=False
-    )
+    merchant = merchant_foreign_key("events")
     handler = models.CharField(max_length=40)
     event_id = models.CharField(max_length=255)
     type = models.CharField(max_length=100)

@@ -11,7 +11,7 @@ from django.db.models.functions import Now
 from django_fsm import ConcurrentTransitionMixin, FSMField, transition
 
 from idempotency.models import IdempotencyRecord
-from orders.models.merchants import Merchant
+from orders.models.merchants import merchant_foreign_key
 from orders.models.orders import Order
 
 # How long an unsent refund counts as outstanding. By then, a buyer would have asked again.
@@ -40,9 +40,7 @@ class RefundRequest(ConcurrentTransitionMixin, models.Model):
         REFUSED = "refused"
 
     id = models.CharField(primary_key=True, max_length=40)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="refund_requests", db_index=False
-    )
+    merchant = merchant_foreign_key("refund_requests")
     order = models.ForeignKey(Order, on_delete=models.PROTECT, related_name="refund_requests")
     status = FSMField(max_length=10, choices=Status, default=Status.WAITING)
     amount = models.BigIntegerField()

@@ -9,7 +9,7 @@ from django.db.models import Case, F, Q, Value, When
 from django.db.models.functions import Now
 
 from orders.base.inline import Inline
-from orders.models.merchants import Merchant
+from orders.models.merchants import merchant_foreign_key
 from orders.models.orders import Order
 from orders.models.secrets import decrypt
 
@@ -24,9 +24,7 @@ class Store(models.Model):
     """
 
     id = models.BigAutoField(primary_key=True)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="stores", db_index=False
-    )
+    merchant = merchant_foreign_key("stores")
     kind = models.CharField(max_length=40)
     url = models.CharField(max_length=2000)
     # Setting name → ciphertext.

@@ -15,7 +15,7 @@ from django.db.models import Q
 from django.db.models.functions import Now
 
 from orders.models.merchant_events import MerchantEvent
-from orders.models.merchants import Merchant
+from orders.models.merchants import merchant_foreign_key
 from orders.models.secrets import decrypt
 
 # The only event type of a platform's endpoint. No event has this type, so a release that predates
@@ -63,9 +63,7 @@ class WebhookEndpoint(models.Model):
         STAFF = "staff"  # back-office staff disabled it
 
     id = models.CharField(primary_key=True, max_length=40, default=new_endpoint_id)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="webhook_endpoints", db_index=False
-    )
+    merchant = merchant_foreign_key("webhook_endpoints")
     url = models.CharField(max_length=2000)
     event_types = ArrayField(models.CharField(max_length=64), default=list)
     secret_sealed = models.TextField()
@@ -161,9 +159,7 @@ class WebhookDelivery(models.Model):
         PARKED = "parked"  # dead-lettered: out of retries, resent only on request
 
     id = models.CharField(primary_key=True, max_length=40, default=new_delivery_id)
-    merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="webhook_deliveries", db_index=False
-    )
+    merchant = merchant_foreign_key("webhook_deliveries")
     endpoint = models.ForeignKey(
         WebhookEndpoint, on_delete=models.PROTECT, related_name="deliveries", db_index=False
     )
