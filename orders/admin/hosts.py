@@ -54,10 +54,6 @@ class SetHosts(RowStep[Merchant]):
     needs_password = True
 
     @property
-    def merchant_id(self) -> str:
-        return self.row.id
-
-    @property
     def public_host(self) -> str:
         return host_of_url(settings.SARVEX_URL or "")
 

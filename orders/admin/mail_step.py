@@ -23,10 +23,6 @@ class SetMailSettings(RowStep[Merchant]):
     title, button_words = "Set emails and receipts", "Save"
     form_class = MailSettingsForm
 
-    @property
-    def merchant_id(self) -> str:
-        return self.row.id
-
     def initial(self) -> dict[str, Any]:
         return mail_settings(self.row)
 

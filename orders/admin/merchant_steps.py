@@ -63,10 +63,6 @@ class SetRefundLimit(RowStep[Merchant]):
         limit = self.row.support_refund_limits.get(currency, 0)
         return {"currency": currency, "amount": decimal_text(limit, currency)}
 
-    @property
-    def merchant_id(self) -> str:
-        return self.row.id
-
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         return set_refund_limit(
             merchant_id=self.row.id,

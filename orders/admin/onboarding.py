@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from django import forms
-from django.core.exceptions import PermissionDenied, ValidationError
+from django.core.exceptions import ValidationError
 from django.http import HttpRequest, HttpResponse
 from django.urls import URLPattern, path, reverse
 from django.utils import timezone
@@ -110,8 +110,7 @@ def _permission_for(merchant: Merchant) -> str:
 
 def _viewer(request: HttpRequest, admin: Looking, permission: str) -> Viewer:
     viewer = viewer_of(request, admin.admin_site.each_context(request))
-    if not viewer.may(permission):
-        raise PermissionDenied(permission)
+    viewer.require(permission)
     return viewer
 
 

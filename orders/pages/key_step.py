@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import Any
 
-from django.urls import reverse
 from django.utils import timezone
 
 from idempotency.responses import Claim
@@ -21,14 +20,8 @@ class KeyStep(Step[ApiKey]):
     """An action on a valid key."""
 
     permission, section = "orders.change_apikey", "keys"
-
-    @property
-    def back(self) -> str:
-        return reverse("pages:keys")
-
-    @property
-    def about(self) -> str:
-        return "API keys"
+    about = "API keys"
+    back_name = "keys"
 
     def obstacles(self) -> list[str]:
         return ["This key is already revoked."] if self.row.revoked_at else []

@@ -5,7 +5,6 @@ from __future__ import annotations
 from http import HTTPStatus
 
 from django.contrib import messages
-from django.core.exceptions import PermissionDenied
 from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
 from django.urls import reverse
 
@@ -18,8 +17,7 @@ def confirmation(
 ) -> HttpResponse:
     """Show a submitted form's result. Others have expired: 0.1.0 kept their values in a cookie."""
     order = viewer.order(order_id)
-    if not viewer.may(permission := f"orders.{verb}_order"):
-        raise PermissionDenied(permission)
+    viewer.require(f"orders.{verb}_order")
     if earlier_request(viewer, order.merchant_id, intent):
         url = reverse(f"pages:{verb}", args=[order.id], query={"intent": intent})
     else:

@@ -114,14 +114,8 @@ class MemberStep(Step[Member]):
 
     permission, section = "orders.change_member", "team"
     needs_password = True
-
-    @property
-    def back(self) -> str:
-        return reverse("pages:team")
-
-    @property
-    def about(self) -> str:
-        return "Team"
+    about = "Team"
+    back_name = "team"
 
     def obstacles(self) -> list[str]:
         if not self.row.user.is_active:

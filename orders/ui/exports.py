@@ -12,7 +12,6 @@ from typing import Any, NamedTuple
 from zoneinfo import ZoneInfo
 
 from django import forms
-from django.core.exceptions import PermissionDenied
 from django.core.validators import MaxValueValidator, MinValueValidator
 from django.http import HttpRequest, HttpResponseBase, StreamingHttpResponse
 from django.utils import timezone
@@ -192,8 +191,7 @@ def files_for(viewer: Viewer) -> list[str]:
 @require_http_methods(["GET", "HEAD", "POST"])
 def exports(request: HttpRequest, viewer: Viewer) -> HttpResponseBase:
     """Show the export form, or send the requested file."""
-    if not viewer.may("orders.export_lists"):
-        raise PermissionDenied("orders.export_lists")
+    viewer.require("orders.export_lists")
     is_post = request.method == "POST"
     today = timezone.now().astimezone(viewer.clock.zone).date()
     form = ExportForm(request.POST if is_post else None, viewer=viewer, today=today)

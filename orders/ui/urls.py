@@ -8,7 +8,6 @@ from __future__ import annotations
 from django.urls import URLPattern, path, register_converter
 from django.urls.converters import StringConverter
 
-from orders.models import Order
 from orders.ui.dashboard.page import dashboard
 from orders.ui.exports import exports
 from orders.ui.forms.accept_request_step import AcceptRequest
@@ -72,15 +71,12 @@ register_converter(CheckoutId, "checkout-id")
 register_converter(CommentId, "comment-id")
 
 
-def _order(viewer: Viewer, order_id: str) -> Order:
-    return viewer.order(order_id)
-
-
 STEPS: list[type[OrderStep]] = [*ORDER_STEPS, PaidAnotherWay]
 OPERATION = "payments/<operation-id:operation_id>"
 PURCHASE = "<checkout-id:checkout_id>"
-PARCEL = "<order-id:order_id>/parcels/<int:position>"
-REQUEST = "<order-id:order_id>/requests/<request-id:request_id>"
+ORDER = "<order-id:order_id>"
+PARCEL = f"{ORDER}/parcels/<int:position>"
+REQUEST = f"{ORDER}/requests/<request-id:request_id>"
 # The path, URL name and view of each page.
 SHARED: list[tuple[str, str, SharedView[...]]] = [
     ("<purchase-id:purchase_id>", "purchase", purchase),
@@ -98,10 +94,10 @@ SHARED: list[tuple[str, str, SharedView[...]]] = [
     ("month-end", "month-end", month_end),
     ("exports", "exports", writes_on_get(exports)),
     (f"{PURCHASE}/meant/<checkout-id:other_id>", "confirm-repeat", confirm),
-    *((f"<order-id:order_id>/{step.verb}", step.verb, StepView(step, _order)) for step in STEPS),
+    *((f"{ORDER}/{step.verb}", step.verb, StepView(step, Viewer.order)) for step in STEPS),
     *((f"{PARCEL}/{step.verb}", f"parcel-{step.verb}", ParcelView(step)) for step in PARCEL_STEPS),
     (f"{PARCEL}/resend", "parcel-resend", ParcelView(Resend)),
-    ("<order-id:order_id>/retry-sync", "retry-sync", StepView(RetryStoreOrder, find_store_order)),
+    (f"{ORDER}/retry-sync", "retry-sync", StepView(RetryStoreOrder, find_store_order)),
     (
         f"{OPERATION}/end-authentication",
         "cancel-payment",
@@ -116,8 +112,8 @@ SHARED: list[tuple[str, str, SharedView[...]]] = [
     (f"{REQUEST}/accept", AcceptRequest.verb, RequestView(AcceptRequest)),
     (f"{REQUEST}/approve", ApproveReturn.verb, RequestView(ApproveReturn)),
     (f"{REQUEST}/decline", DeclineRequest.verb, RequestView(DeclineRequest)),
-    ("<order-id:order_id>/packing-slip", "packing-slip", packing_slip),
-    ("<order-id:order_id>/print-receipt", "print-receipt", print_receipt),
+    (f"{ORDER}/packing-slip", "packing-slip", packing_slip),
+    (f"{ORDER}/print-receipt", "print-receipt", print_receipt),
     ("", "purchases", purchase_list.purchases),
     ("export", "export", writes_on_get(purchase_export.export)),
     ("views", "purchase-views", saved_views.views),

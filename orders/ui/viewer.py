@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from typing import Any, Concatenate, ParamSpec
 from zoneinfo import ZoneInfo
 
+from django.core.exceptions import PermissionDenied
 from django.db.models import QuerySet
 from django.http import HttpRequest, HttpResponse, HttpResponseBase
 from django.shortcuts import render
@@ -67,6 +68,11 @@ class Viewer:
     def may(self, permission: str) -> bool:
         """Whether the viewer has a Django permission."""
         return permission in self.permissions
+
+    def require(self, permission: str) -> None:
+        """Raise `PermissionDenied`, naming the permission, unless the viewer has it."""
+        if not self.may(permission):
+            raise PermissionDenied(permission)
 
     def orders(self) -> QuerySet[Order]:
         """Return the orders that the viewer may see."""

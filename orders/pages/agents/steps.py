@@ -34,17 +34,10 @@ class AgentsStep(Step[Merchant]):
     """An idempotent action, so a resubmitted form cannot undo a later change."""
 
     section, about, button_words = "settings", "Agent protocols", "Save"
+    back_name = "agents"
 
     def __init__(self, viewer: Viewer) -> None:
         super().__init__(viewer, own_merchant(viewer))
-
-    @property
-    def merchant_id(self) -> str:
-        return self.row.id
-
-    @property
-    def back(self) -> str:
-        return self.viewer.address("agents")
 
     def write(self, values: dict[str, Any], **context: Any) -> None:
         """Apply the form's values. `context` has `merchant_id`, `actor` and `now`."""

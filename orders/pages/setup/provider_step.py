@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from django.http import HttpRequest, HttpResponse
-from django.urls import reverse
 from django.views.decorators.debug import sensitive_post_parameters, sensitive_variables
 
 from orders.pages.setup.checklist import SECTION
@@ -15,10 +14,7 @@ from orders.ui.viewer import Viewer
 
 class ConnectProvider(CredentialsStep):
     section, about = SECTION, "Setup"
-
-    @property
-    def back(self) -> str:
-        return reverse("pages:setup")
+    back_name = "setup"
 
     def sentences(self) -> list[str]:
         return [

@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import Any, ClassVar
 
 from django.http import Http404
-from django.urls import reverse
 from django.utils import timezone
 
 from idempotency.claims import ClaimedKey
@@ -34,6 +33,7 @@ class SwitchProvider(Step[ProviderCredential]):
 
     permission, section, about = "orders.set_provider", SECTION, "Setup"
     disables: ClassVar[bool]
+    back_name = "setup"
 
     @property
     def label(self) -> str:
@@ -42,14 +42,6 @@ class SwitchProvider(Step[ProviderCredential]):
     @property
     def title(self) -> str:
         return f"{'Disable' if self.disables else 'Enable'} {self.label}"
-
-    @property
-    def button_words(self) -> str:
-        return self.title
-
-    @property
-    def back(self) -> str:
-        return reverse("pages:setup")
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         now = timezone.now()

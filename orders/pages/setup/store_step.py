@@ -6,7 +6,6 @@ from typing import Any
 
 from django import forms
 from django.http import Http404, HttpRequest, HttpResponse
-from django.urls import reverse
 from django.utils import timezone
 from django.utils.text import capfirst
 from django.views.decorators.debug import sensitive_post_parameters, sensitive_variables
@@ -78,6 +77,7 @@ class ConnectStore(Step[Merchant]):
     route, permission, section, about = "set_store", PERMISSION, SECTION, "Store"
     form_class = StoreForm
     needs_password = True
+    back_name = "store"
 
     def __init__(self, viewer: Viewer, row: Merchant, kind: str) -> None:
         super().__init__(viewer, row)
@@ -91,14 +91,6 @@ class ConnectStore(Step[Merchant]):
     @property
     def button_words(self) -> str:
         return "Use the catalogue" if self.kind == CATALOGUE else "Check and save"
-
-    @property
-    def merchant_id(self) -> str:
-        return self.row.id
-
-    @property
-    def back(self) -> str:
-        return reverse("pages:store")
 
     def sentences(self) -> list[str]:
         sentences = [INSTRUCTIONS[self.kind]] if self.kind in INSTRUCTIONS else []

@@ -90,10 +90,6 @@ class EntryStep(Step[Merchant]):
         return f"{self.verb}_{entry_type(self.pages.model)}"
 
     @property
-    def merchant_id(self) -> str:
-        return self.row.id
-
-    @property
     def back(self) -> str:
         return self.viewer.address(self.pages.tab)
 

@@ -9,7 +9,6 @@ from threading import BoundedSemaphore
 from typing import IO, Any
 
 from django import forms
-from django.core.exceptions import PermissionDenied
 from django.http import FileResponse, HttpRequest, HttpResponseBase
 from django.views.decorators.http import require_http_methods
 
@@ -57,8 +56,7 @@ class FeedForm(forms.Form):
 def product_feed(request: HttpRequest, viewer: Viewer) -> HttpResponseBase:
     """Report the products that a feed omits, or send the feed if `download` is set."""
     merchant = own_merchant(viewer)
-    if not viewer.may(PERMISSION):
-        raise PermissionDenied(PERMISSION)
+    viewer.require(PERMISSION)
     form = FeedForm(request.POST if request.method == "POST" else None)
     report, problem, status = None, "", 200
     try:

@@ -7,7 +7,6 @@ from typing import Any
 from uuid import UUID
 
 from django import forms
-from django.core.exceptions import PermissionDenied
 from django.db.models import QuerySet
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import redirect
@@ -106,8 +105,7 @@ def current_imports(merchant: Merchant) -> QuerySet[ProductImport]:
 
 
 def _managed_merchant(viewer: Viewer) -> Merchant:
-    if not viewer.may(PERMISSION):
-        raise PermissionDenied(PERMISSION)
+    viewer.require(PERMISSION)
     return own_merchant(viewer)
 
 

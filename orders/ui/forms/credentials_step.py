@@ -138,10 +138,6 @@ class CredentialsStep(Step[Merchant]):
         return f"{self.label} credentials"
 
     @property
-    def merchant_id(self) -> str:
-        return self.row.id
-
-    @property
     def webhook_url(self) -> str:
         return webhook_url(self.row.id, self.handler)
 

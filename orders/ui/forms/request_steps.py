@@ -68,10 +68,6 @@ class RequestStep(OrderStep):
     def url(self) -> str:
         return self.viewer.address(self.verb, order_id=self.row.id, request_id=self.request.id)
 
-    @property
-    def button_words(self) -> str:
-        return self.title
-
     def may(self) -> bool:
         """An address change needs the same permission as editing the address."""
         return self.viewer.may("orders.ship_order") if self.result.address else super().may()

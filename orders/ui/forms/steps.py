@@ -19,7 +19,7 @@ from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from orders.core.pending import IS_WAITING
 from orders.errors import Invalid, Refusal
-from orders.models import Operation
+from orders.models import Merchant, Operation
 from orders.payments.retries.keys import RequestInProgress
 from orders.ui.forms.claims import claim_of, earlier_request, is_intent, new_intent
 from orders.ui.forms.step_forms import StepForm
@@ -76,6 +76,7 @@ class Step(Generic[Row]):
     permission: ClassVar[str]
     form_class: ClassVar[type[StepForm]] = StepForm
     section: ClassVar[str] = ""  # the active menu item
+    back_name: ClassVar[str]  # the URL name of `back`, unless that depends on the row
     template: ClassVar[str] = "people/step.html"
     # Set it if the action redirects money or grants access. It must then call `notify_managers`.
     needs_password: ClassVar[bool] = False
@@ -92,7 +93,7 @@ class Step(Generic[Row]):
     @property
     def button_words(self) -> str:
         """The button's label, if it does not depend on a field."""
-        raise NotImplementedError
+        return self.title
 
     @property
     def is_grave(self) -> bool:
@@ -101,12 +102,14 @@ class Step(Generic[Row]):
 
     @property
     def merchant_id(self) -> str:
-        return str(self.row.merchant_id)  # type: ignore[attr-defined]  # all but merchants have it
+        if isinstance(self.row, Merchant):
+            return self.row.id
+        return str(self.row.merchant_id)  # type: ignore[attr-defined]
 
     @property
     def back(self) -> str:
         """The URL of the page to return to."""
-        raise NotImplementedError
+        return self.viewer.address(self.back_name)
 
     @property
     def about(self) -> str:

@@ -25,16 +25,13 @@ class EndpointStep(Step[WebhookEndpoint]):
     """An action on a webhook endpoint."""
 
     section = "webhooks"
+    about = "Webhook endpoint"
 
     @property
     def back(self) -> str:
         if self.viewer.is_staff:
             return reverse("admin:orders_webhookendpoint_change", args=[self.row.id])
         return reverse("pages:webhook", kwargs={"endpoint_id": self.row.id})
-
-    @property
-    def about(self) -> str:
-        return "Webhook endpoint"
 
     def facts(self) -> list[tuple[str, Any]]:
         merchant = [("Merchant", self.row.merchant_id)] if self.viewer.is_staff else []

@@ -7,7 +7,7 @@ from datetime import datetime, time
 from typing import Any
 
 from django import forms
-from django.core.exceptions import PermissionDenied, ValidationError
+from django.core.exceptions import ValidationError
 from django.core.validators import RegexValidator
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import redirect
@@ -133,8 +133,7 @@ def _checkout(viewer: Viewer, checkout_id: str) -> CheckoutSession:
 
 
 def _require_comment_permission(viewer: Viewer) -> None:
-    if not viewer.may(COMMENT):
-        raise PermissionDenied(COMMENT)
+    viewer.require(COMMENT)
 
 
 def _page(

@@ -8,7 +8,6 @@ from dataclasses import replace
 from itertools import chain, islice
 from typing import Any
 
-from django.core.exceptions import PermissionDenied
 from django.db.models import Q, QuerySet
 from django.http import HttpRequest, HttpResponseBase, HttpResponseNotAllowed
 from django.utils import timezone
@@ -36,8 +35,7 @@ def export(request: HttpRequest, viewer: Viewer) -> HttpResponseBase:
     methods = ["POST"] if viewer.is_staff else ["GET", "HEAD", "POST"]
     if request.method not in methods:
         return HttpResponseNotAllowed(methods)
-    if not viewer.may("orders.export_lists"):
-        raise PermissionDenied("orders.export_lists")
+    viewer.require("orders.export_lists")
     form = PurchaseFilterForm(request.GET, viewer=viewer)
     if not form.is_valid():
         context = {"form": form}

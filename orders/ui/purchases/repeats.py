@@ -6,7 +6,6 @@ from collections.abc import Mapping
 
 from django import forms
 from django.contrib import messages
-from django.core.exceptions import PermissionDenied
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import redirect
 from django.utils import timezone
@@ -53,8 +52,7 @@ def confirm_address(viewer: Viewer, checkout_id: str, other_id: str) -> str:
 @require_http_methods(["GET", "HEAD", "POST"])
 def confirm(request: HttpRequest, viewer: Viewer, checkout_id: str, other_id: str) -> HttpResponse:
     """Ask for a reason, and on POST mark the purchases as not duplicates."""
-    if not viewer.may(CONFIRM):
-        raise PermissionDenied(CONFIRM)
+    viewer.require(CONFIRM)
     purchases = [_purchase(viewer, purchase_id) for purchase_id in (checkout_id, other_id)]
     form = ReasonForm(request.POST if request.method == "POST" else None)
     if form.is_valid():

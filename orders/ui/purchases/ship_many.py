@@ -9,7 +9,6 @@ from functools import partial
 from hashlib import sha256
 
 from django import forms
-from django.core.exceptions import PermissionDenied
 from django.db.models import QuerySet
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import redirect
@@ -43,7 +42,7 @@ Status = ShipmentLine.Status
 @require_http_methods(["GET", "HEAD", "POST"])
 def ship_many(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     """Read the rows, prompt for any ambiguous columns, and redirect to the preview."""
-    _require_permission(viewer)
+    viewer.require(PERMISSION)
     if request.method != "POST":
         form = LinesForm(initial={"lines": _initial_text(request, viewer)})
         return _form_page(request, viewer, form=form)
@@ -78,7 +77,7 @@ def ship_many(request: HttpRequest, viewer: Viewer) -> HttpResponse:
 @require_http_methods(["GET", "HEAD", "POST"])
 def shipment(request: HttpRequest, viewer: Viewer, intent: uuid.UUID) -> HttpResponse:
     """Show each row's preview or result. POST ships the rows that are ready or ticked."""
-    _require_permission(viewer)
+    viewer.require(PERMISSION)
     batch = first_or_404(_batches(viewer).filter(id=intent).defer("source"), "No such shipment.")
     if request.method == "POST":
         ticked = request.POST.getlist("anyway")
@@ -109,11 +108,6 @@ def shipment(request: HttpRequest, viewer: Viewer, intent: uuid.UUID) -> HttpRes
         "to_ship": counts["ready"] + counts["shipped"] + counts["refused"],
     }
     return viewer.page(request, "people/shipment.html", context, section="orders")
-
-
-def _require_permission(viewer: Viewer) -> None:
-    if not viewer.may(PERMISSION):
-        raise PermissionDenied(PERMISSION)
 
 
 def _batches(viewer: Viewer) -> QuerySet[ShipmentBatch]:

@@ -56,10 +56,6 @@ class CreateStep(SpendingStep[Merchant]):
         return self.viewer.address(self.name)
 
     @property
-    def merchant_id(self) -> str:
-        return self.row.id
-
-    @property
     def back(self) -> str:
         return self.viewer.address(self.list_name)
 
