@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from django import forms
-from django.db.models import QuerySet
+from django.db.models import Q, QuerySet
 from django.http import HttpRequest
 from django.utils import timezone
 
@@ -21,18 +21,11 @@ class CheckoutFilters(Filters):
     status = one_of("Status", list(CheckoutSession.Status.values))
     text = forms.CharField(label="ID or request ID", required=False, max_length=128)
 
-    def narrow(self, rows: QuerySet[CheckoutSession]) -> QuerySet[CheckoutSession]:
-        values = self.cleaned_data
-        if values["merchant"]:
-            rows = rows.filter(merchant_id=values["merchant"])
-        if values["status"]:
-            rows = rows.filter(status=values["status"])
-        if values["text"]:
-            matches = named_by(
-                values["text"], merchants=[values["merchant"]] if values["merchant"] else None
-            )
-            rows = rows.filter(id__in=[checkout.id for checkout in matches.checkouts])
-        return rows
+    def condition(self, name: str, value: Any) -> Q:
+        if name == "text":
+            matches = named_by(value, merchants=self.merchant_ids)
+            return Q(id__in=[checkout.id for checkout in matches.checkouts])
+        return super().condition(name, value)
 
 
 class Checkouts(PurchaseList):

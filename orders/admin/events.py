@@ -5,15 +5,13 @@ from __future__ import annotations
 from typing import Any
 
 from django import forms
-from django.db.models import QuerySet
-from django.http import HttpRequest
-from django.urls import URLPattern
+from django.db.models import Q
 
 from idempotency.models import OutboxEvent
 from orders.admin.event_steps import EVENT_STEPS
-from orders.admin.lists import Column, Filters, Looking, one_of
+from orders.admin.lists import Column, Filters, one_of
 from orders.admin.showing import link_to_subject, merchant_link, moment
-from orders.admin.steps import offers, step_paths
+from orders.admin.steps import ListWithActions
 from orders.core import wording
 
 # The column filters for each delivery status.
@@ -30,15 +28,13 @@ class EventFilters(Filters):
     topic = forms.CharField(label="Topic", required=False, max_length=64)
     delivery = one_of("Delivery", list(DELIVERY))
 
-    def narrow(self, rows: QuerySet[OutboxEvent]) -> QuerySet[OutboxEvent]:
-        exact = dict(self.cleaned_data)
-        rows = rows.filter(**DELIVERY.get(exact.pop("delivery"), {}))
-        return rows.filter(**{name: value for name, value in exact.items() if value})
+    conditions = {"delivery": {name: Q(**columns) for name, columns in DELIVERY.items()}}
 
 
-class Events(Looking):
+class Events(ListWithActions):
     columns = ("event_id", "created", "merchant_page", "topic", "subject_link", "delivery")
     filters = EventFilters
+    row_steps = EVENT_STEPS
     row_template = "admin/event.html"
     called = ("notification", "notifications")
     facts = (
@@ -60,9 +56,3 @@ class Events(Looking):
     due = column("Due", lambda row: moment(row.due_at))
     subject_link = column("Subject", lambda row: link_to_subject(row.subject))
     delivery = column("Delivery", wording.delivery)
-
-    def steps(self, name: str) -> list[URLPattern]:
-        return step_paths(self, EVENT_STEPS)
-
-    def context_of(self, request: HttpRequest, row: OutboxEvent) -> dict[str, Any]:
-        return {"offers": offers(request, row, EVENT_STEPS)}

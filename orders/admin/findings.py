@@ -5,16 +5,14 @@ from __future__ import annotations
 from typing import Any
 
 from django import forms
-from django.db.models import QuerySet
-from django.http import HttpRequest
-from django.urls import URLPattern
+from django.db.models import Q
 from django.utils import timezone
 
 from idempotency.responses import Answer, Claim
 from orders.admin.anomalies import kind_in_words
-from orders.admin.lists import Column, Filters, Looking, merchant_field, one_of
+from orders.admin.lists import Column, Filters, merchant_field, one_of
 from orders.admin.showing import by_id, lines, moment, state
-from orders.admin.steps import RowStep, offers, step_paths
+from orders.admin.steps import ListWithActions, RowStep
 from orders.anomalies.anomaly_kinds import KINDS, LIKELY_DUPLICATE
 from orders.anomalies.close_finding import close_finding
 from orders.models import Finding
@@ -78,16 +76,13 @@ class FindingFilters(Filters):
     state = one_of("State", [OPEN, CLOSED, ENDED])
     subject = forms.CharField(label="Subject", required=False, max_length=255)
 
-    def narrow(self, rows: QuerySet[Finding]) -> QuerySet[Finding]:
-        values = {name: value for name, value in self.cleaned_data.items() if value}
-        match values.pop("state", ""):
-            case "open":
-                rows = rows.filter(ended_at=None, closed_at=None)
-            case "closed":
-                rows = rows.exclude(closed_at=None)
-            case "ended":
-                rows = rows.exclude(ended_at=None)
-        return rows.filter(**values)
+    conditions = {
+        "state": {
+            OPEN: Q(ended_at=None, closed_at=None),
+            CLOSED: ~Q(closed_at=None),
+            ENDED: ~Q(ended_at=None),
+        }
+    }
 
 
 def _state(finding: Finding) -> str:
@@ -101,9 +96,10 @@ def _links(finding: Finding, kind: str) -> Any:
     return lines([by_id(f"orders_{kind}", pk) for pk in finding.evidence[f"{kind}_ids"]])
 
 
-class Findings(Looking):
+class Findings(ListWithActions):
     columns = ("kind_words", "first_seen", "merchant", "detail", "state_word")
     filters = FindingFilters
+    row_steps = FINDING_STEPS
     joined = ("merchant",)
     explanation = "The history of anomalies and reconciliation discrepancies."
     facts = (
@@ -140,9 +136,3 @@ class Findings(Looking):
 
     def name_of(self, row: Finding) -> str:
         return kind_in_words(row.kind)
-
-    def steps(self, name: str) -> list[URLPattern]:
-        return step_paths(self, FINDING_STEPS)
-
-    def context_of(self, request: HttpRequest, row: Finding) -> dict[str, Any]:
-        return {"offers": offers(request, row, FINDING_STEPS)}

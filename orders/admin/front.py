@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from datetime import datetime
+from functools import partial
 from typing import Any
 from urllib.parse import urlencode
 
@@ -98,77 +99,69 @@ def concerns(merchant_id: str = "", *, now: datetime) -> list[Concern]:
     events = reverse("admin:idempotency_outboxevent_changelist")
     merchants = reverse("admin:orders_merchant_changelist")
     requests = reverse("admin:orders_refundrequest_changelist")
+    concern_of = partial(_concern, now)
     candidates = [
-        _concern(
+        concern_of(
             "operations of unknown outcome",
             attention.indeterminate,
             f"{operations}?status=indeterminate&outcome=unknown",
             "They may have moved money. Sarvex keeps checking with the provider.",
-            now,
             Paragraph.OUTCOME_UNKNOWN,
         ),
-        _concern(
+        concern_of(
             "operations rejected in the last hour because of a merchant's payment setup",
             attention.misconfigured,
             f"{operations}?outcome=misconfigured",
             "Each operation names the cause. Such payments fail until it is corrected.",
-            now,
             Paragraph.MISCONFIGURED,
         ),
-        _concern(
+        concern_of(
             "refunds awaiting approval",
             waiting,
             f"{requests}?status=waiting",
             "A member of finance other than the requester must decide.",
-            now,
         ),
-        _concern(
+        concern_of(
             "approved refunds that were not sent",
             unsent,
             f"{requests}?status={NOT_SENT}",
             "Finance must approve each one again. An order that has changed needs a new refund.",
-            now,
         ),
-        _concern(
+        concern_of(
             "accepted operations that have not been sent",
             attention.accepted,
             f"{operations}?status=accepted",
             LATE_WORKER,
-            now,
             Paragraph.OUTBOX_STUCK,
         ),
-        _concern(
+        concern_of(
             "notifications that failed",
             attention.parked,
             f"{events}?delivery=parked",
             "Each one shows the cause. Once it is corrected, support or finance can resend them.",
-            now,
             Paragraph.OUTBOX_STUCK,
         ),
-        _concern(
+        concern_of(
             "notifications that are overdue",
             attention.overdue,
             f"{events}?delivery=waiting",
             LATE_WORKER,
-            now,
             Paragraph.OUTBOX_STUCK,
         ),
-        _concern(
+        concern_of(
             "webhook endpoints disabled after failures",
             queue_of(
                 WebhookEndpoint.disabled_by_failures().filter(**merchant_filter), "disabled_at"
             ),
             f"{reverse('admin:orders_webhookendpoint_changelist')}?state=disabled",
             "These merchants receive no events. Their pages show a warning.",
-            now,
             Paragraph.WEBHOOK_ENDPOINT_DEAD,
         ),
-        _concern(
+        concern_of(
             "merchants whose provider reconciliation is overdue",
             attention.uncompared,
             merchants,
             _furthest_behind(merchant_id, now=now) if attention.uncompared.count else "",
-            now,
             Paragraph.NOT_COMPARED,
         ),
     ]
@@ -206,12 +199,7 @@ def _queue(requests: QuerySet[RefundRequest]) -> Queue:
 
 
 def _concern(
-    label: str,
-    queue: Queue,
-    url: str,
-    advice: str,
-    now: datetime,
-    section: Paragraph | None = None,
+    now: datetime, label: str, queue: Queue, url: str, advice: str, section: Paragraph | None = None
 ) -> Concern:
     since = f"oldest {age(now - queue.oldest_at)}" if queue.oldest_at else ""
     runbook = section.address if section else ""

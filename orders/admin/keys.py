@@ -31,11 +31,10 @@ class RequestFilters(Filters):
     merchant = forms.CharField(label="Merchant", required=False, max_length=64)
     key = forms.CharField(label="Key", required=False, max_length=255)
 
-    def narrow(self, rows: QuerySet[Any]) -> QuerySet[Any]:
-        exact = {name: value for name, value in self.cleaned_data.items() if value}
-        if key := exact.pop("key", ""):
-            rows = rows.filter(Q(key=key) | self.with_sent_key(key))
-        return rows.filter(**exact)
+    def condition(self, name: str, value: Any) -> Q:
+        if name == "key":
+            return Q(key=value) | self.with_sent_key(value)
+        return super().condition(name, value)
 
     def with_sent_key(self, key: str) -> Q:
         return sent_as(key)
@@ -47,8 +46,7 @@ class KeyFilters(RequestFilters):
 
     def with_sent_key(self, key: str) -> Q:
         """Include the records that were replayed for a request with this key."""
-        merchant = self.cleaned_data["merchant"]
-        uses = uses_of(key, merchants=[merchant] if merchant else None)
+        uses = uses_of(key, merchants=self.merchant_ids)
         return Q(merchant__in={use.merchant for use in uses}, key__in={use.key for use in uses})
 
 

@@ -18,7 +18,7 @@ from django.contrib.admin import ModelAdmin
 from django.contrib.admin.utils import display_for_field, label_for_field, lookup_field
 from django.core.exceptions import PermissionDenied
 from django.core.validators import MaxValueValidator, MinValueValidator
-from django.db.models import Field, ForeignKey, JSONField, Model, QuerySet
+from django.db.models import Field, ForeignKey, JSONField, Model, Q, QuerySet
 from django.http import Http404, HttpRequest, HttpResponse, HttpResponseNotAllowed
 from django.shortcuts import redirect
 from django.template.response import TemplateResponse
@@ -41,10 +41,22 @@ COUNTED = 1_000  # counting stops at this many rows
 class Filters(forms.Form):
     """A list's filter form. Non-empty fields are combined with AND."""
 
+    # The condition for each choice of a field. Other fields must equal the column of their name.
+    conditions: ClassVar[Mapping[str, Mapping[str, Q]]] = {}
+
     def narrow(self, rows: QuerySet[Any]) -> QuerySet[Any]:
         """Apply the filters to `rows`."""
-        exact = self.cleaned_data
-        return rows.filter(**{name: value for name, value in exact.items() if value})
+        values = self.cleaned_data.items()
+        return rows.filter(*(self.condition(name, value) for name, value in values if value))
+
+    def condition(self, name: str, value: Any) -> Q:
+        """Return the condition for one field's value."""
+        return self.conditions[name][value] if name in self.conditions else Q((name, value))
+
+    @property
+    def merchant_ids(self) -> list[str] | None:
+        """The merchants to search, or None for all."""
+        return [merchant] if (merchant := self.cleaned_data["merchant"]) else None
 
     def is_search_incomplete(self) -> bool:
         """Whether these filters have a search text whose matches may be missing."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from django import forms
-from django.db.models import QuerySet
+from django.db.models import Q
 from django.http import HttpRequest, HttpResponse
 from django.template.response import TemplateResponse
 from django.urls import URLPattern, path, reverse
@@ -15,7 +15,7 @@ from orders.admin.merchant_steps import MEMBER_STEPS, MERCHANT_STEPS, limits_of
 from orders.admin.onboarding import invitations_context, onboarding_paths
 from orders.admin.provider_step import PERMISSION, SetProviderView
 from orders.admin.showing import moment, narrowed
-from orders.admin.steps import offers, step_paths
+from orders.admin.steps import ListWithActions
 from orders.merchants.providers import modes_of, providers_of
 from orders.models import ApiKey, Member, Merchant
 
@@ -23,18 +23,17 @@ from orders.models import ApiKey, Member, Merchant
 class MerchantFilters(Filters):
     text = forms.CharField(label="ID or name", required=False, max_length=200)
 
-    def narrow(self, rows: QuerySet[Merchant]) -> QuerySet[Merchant]:
-        text = self.cleaned_data["text"]
-        found = rows.filter(id__icontains=text) | rows.filter(name__icontains=text)
-        return found if text else rows
+    def condition(self, name: str, value: Any) -> Q:
+        return Q(id__icontains=value) | Q(name__icontains=value)
 
 
-class Merchants(Looking):
+class Merchants(ListWithActions):
     """All merchants. These pages neither load nor show their secrets."""
 
     columns = ("id", "name", "currency", "confirmation", "limit", "created")
     keyset = ("id",)
     filters = MerchantFilters
+    row_steps = MERCHANT_STEPS
     unread = ("stripe_secret_key_sealed", "stripe_webhook_secret_sealed")
     row_template = "admin/merchant.html"
     facts = (
@@ -63,7 +62,7 @@ class Merchants(Looking):
         view = self.admin_site.admin_view(SetProviderView(self))
         route = "<str:object_id>/providers/<slug:handler>/"
         provider = path(route, view, name="orders_merchant_provider")
-        return [provider, *onboarding_paths(self), *step_paths(self, MERCHANT_STEPS)]
+        return [provider, *onboarding_paths(self), *super().steps(name)]
 
     def changelist_view(
         self, request: HttpRequest, extra_context: dict[str, Any] | None = None
@@ -79,7 +78,7 @@ class Merchants(Looking):
         orders = reverse("admin:purchases")
         return {
             **invitations_context(request, row),
-            "offers": offers(request, row, MERCHANT_STEPS),
+            **super().context_of(request, row),
             "modes": modes_of(row),
             "providers": [
                 (provider, moment(provider.changed_at)) for provider in providers_of(row.id)
@@ -100,11 +99,8 @@ class KeyFilters(Filters):
     role = one_of("Role", list(ApiKey.Role.values))
     begins = forms.CharField(label="Key prefix", required=False, max_length=40)
 
-    def narrow(self, rows: QuerySet[ApiKey]) -> QuerySet[ApiKey]:
-        values = dict(self.cleaned_data)
-        rows = rows.filter(prefix__startswith=values.pop("begins"))
-        exact = {"merchant_id": values["merchant"], "role": values["role"]}
-        return rows.filter(**{name: value for name, value in exact.items() if value})
+    def condition(self, name: str, value: Any) -> Q:
+        return Q(prefix__startswith=value) if name == "begins" else super().condition(name, value)
 
 
 class ApiKeys(Looking):
@@ -127,11 +123,12 @@ class MemberFilters(Filters):
     role = one_of("Role", list(Member.Role.values))
 
 
-class Members(Looking):
+class Members(ListWithActions):
     """The users of the merchant UI."""
 
     columns = ("person", "email", "merchant", "role", "active", "seen")
     filters = MemberFilters
+    row_steps = MEMBER_STEPS
     joined = ("merchant", "user")
     facts = ("person", "email", "merchant", "role", "active", "seen")
 
@@ -140,9 +137,3 @@ class Members(Looking):
     active = column("Status", lambda row: "Active" if row.user.is_active else "Removed")
     email = column("Email", lambda row: row.user.email)
     seen = column("Last sign-in", lambda row: moment(row.user.last_login))
-
-    def steps(self, name: str) -> list[URLPattern]:
-        return step_paths(self, MEMBER_STEPS)
-
-    def context_of(self, request: HttpRequest, row: Member) -> dict[str, Any]:
-        return {"offers": offers(request, row, MEMBER_STEPS)}

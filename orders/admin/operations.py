@@ -5,14 +5,13 @@ from __future__ import annotations
 from typing import Any
 
 from django import forms
-from django.db.models import Q, QuerySet
+from django.db.models import Q
 from django.http import HttpRequest
-from django.urls import URLPattern
 from django.utils import timezone
 from django.utils.html import format_html
 
 from audit.models import MutationAttempt
-from orders.admin.lists import Column, Filters, Looking, merchant_field, one_of
+from orders.admin.lists import Column, Filters, merchant_field, one_of
 from orders.admin.operation_steps import OPERATION_STEPS
 from orders.admin.repeat_payout import RepeatPayout
 from orders.admin.showing import (
@@ -29,7 +28,7 @@ from orders.admin.showing import (
     order_number,
     outcome_of,
 )
-from orders.admin.steps import offers, step_paths
+from orders.admin.steps import ListWithActions
 from orders.core.mode_filters import MODES
 from orders.core.pending import IS_UNKNOWN, IS_WAITING
 from orders.handlers.base import BY_HAND
@@ -52,26 +51,15 @@ class OperationFilters(Filters):
     contradicted = forms.BooleanField(label="Has an unexpected transaction", required=False)
     text = forms.CharField(label="ID, key or provider ID", required=False, max_length=255)
 
-    def narrow(self, rows: QuerySet[Operation]) -> QuerySet[Operation]:
-        values = self.cleaned_data
-        exact = {
-            "merchant_id": values["merchant"],
-            "status": values["status"],
-            "type": values["type"],
-        }
-        rows = rows.filter(**{name: value for name, value in exact.items() if value})
-        if values["mode"]:
-            rows = rows.filter(MODES[values["mode"]])
-        if values["outcome"]:
-            rows = rows.filter(CONDITIONS[values["outcome"]])
-        if values["contradicted"]:
-            rows = rows.exclude(contradicted_by="")
-        if values["text"]:
-            matches = named_by(
-                values["text"], merchants=[values["merchant"]] if values["merchant"] else None
-            )
-            rows = rows.filter(id__in=[operation.id for operation in matches.operations])
-        return rows
+    conditions = {"mode": MODES, "outcome": CONDITIONS}
+
+    def condition(self, name: str, value: Any) -> Q:
+        if name == "contradicted":
+            return ~Q(contradicted_by="")
+        if name == "text":
+            matches = named_by(value, merchants=self.merchant_ids)
+            return Q(id__in=[operation.id for operation in matches.operations])
+        return super().condition(name, value)
 
 
 def _open_for(operation: Operation) -> str:
@@ -97,7 +85,7 @@ def _subject_of(operation: Operation) -> str:
     return order_number(operation.order) if operation.order else brief_link(operation.subject_id)
 
 
-class OperationAdmin(Looking):
+class OperationAdmin(ListWithActions):
     columns = (
         "id",
         "created",
@@ -109,6 +97,7 @@ class OperationAdmin(Looking):
         "subject_link",
     )
     filters = OperationFilters
+    row_steps = STEPS
     joined = ("merchant", "order")
     export = "admin:export_operations"
     row_template = "admin/operation.html"
@@ -184,14 +173,11 @@ class OperationAdmin(Looking):
     def name_of(self, row: Operation) -> str:
         return row.id
 
-    def steps(self, name: str) -> list[URLPattern]:
-        return step_paths(self, STEPS)
-
     def context_of(self, request: HttpRequest, row: Operation) -> dict[str, Any]:
         """Return the operation's available actions, stated reason and audit entries."""
         entries = MutationAttempt.objects.filter(mutation_id=row.mutation_id).order_by("id")
         return {
-            "offers": offers(request, row, STEPS),
+            **super().context_of(request, row),
             "status": end_of(row),
             "reason": row.handler_request.get("reason", ""),
             "lines": [

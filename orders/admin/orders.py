@@ -51,8 +51,7 @@ class OrderFilters(Filters):
         )
 
     def is_search_incomplete(self) -> bool:
-        text, merchant = self.cleaned_data["text"], self.cleaned_data["merchant"]
-        return bool(text) and is_index_behind([merchant] if merchant else None)
+        return bool(self.cleaned_data["text"]) and is_index_behind(self.merchant_ids)
 
     def purchase_query(self) -> dict[str, str]:
         """Return the same filters under the names that the list of purchases uses."""

@@ -4,14 +4,12 @@ from __future__ import annotations
 
 from typing import Any
 
-from django.http import HttpRequest
-from django.urls import URLPattern
 from django.utils import timezone
 
 from idempotency.responses import Answer, Claim
-from orders.admin.lists import Column, Filters, Looking, merchant_field
+from orders.admin.lists import Column, Filters, merchant_field
 from orders.admin.showing import by_id, code, moment, money
-from orders.admin.steps import RowStep, offers, step_paths
+from orders.admin.steps import ListWithActions, RowStep
 from orders.checkouts.recover_charge import take_up_orphan
 from orders.models import OrphanCharge
 from orders.payments.orphans import release_orphan
@@ -106,9 +104,10 @@ def _state(orphan: OrphanCharge) -> str:
     return "released" if orphan.released_at else "order created"
 
 
-class OrphanCharges(Looking):
+class OrphanCharges(ListWithActions):
     columns = ("reference", "found", "merchant", "amount_text", "state_word")
     filters = OrphanFilters
+    row_steps = ORPHAN_STEPS
     joined = ("merchant",)
     called = ("lost purchase", "lost purchases")
     explanation = "Charges at a provider whose purchases are missing from the database."
@@ -135,9 +134,3 @@ class OrphanCharges(Looking):
     )
     lost_operation = column("Lost operation", lambda row: code(row.operation_name))
     lost_order = column("Lost order", lambda row: code(row.planned_order_id))
-
-    def steps(self, name: str) -> list[URLPattern]:
-        return step_paths(self, ORPHAN_STEPS)
-
-    def context_of(self, request: HttpRequest, row: OrphanCharge) -> dict[str, Any]:
-        return {"offers": offers(request, row, ORPHAN_STEPS)}

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from typing import Any
 
-from django.db.models import QuerySet
+from django.db.models import Q
 from django.http import HttpRequest
-from django.urls import URLPattern, reverse
+from django.urls import reverse
 from django.utils.safestring import SafeString
 
-from orders.admin.lists import Column, Filters, Looking, merchant_field, one_of
+from orders.admin.lists import Column, Filters, merchant_field, one_of
 from orders.admin.request_steps import REQUEST_STEPS
 from orders.admin.showing import buyer_of, moment, money, narrowed, order_number, state
 from orders.admin.staff import viewer_of
-from orders.admin.steps import offers, step_paths
+from orders.admin.steps import ListWithActions
 from orders.models import RefundRequest
 
 # Approved, but the refund was never sent to the provider.
@@ -24,12 +24,10 @@ class RequestFilters(Filters):
     merchant = merchant_field()
     status = one_of("Status", [*RefundRequest.Status.values, NOT_SENT])
 
-    def narrow(self, rows: QuerySet[RefundRequest]) -> QuerySet[RefundRequest]:
-        if self.cleaned_data["status"] != NOT_SENT:
-            return super().narrow(rows)
-        merchant = self.cleaned_data["merchant"]
-        unsent = rows.filter(id__in=RefundRequest.to_send_again().values("id"))
-        return unsent.filter(merchant_id=merchant) if merchant else unsent
+    def condition(self, name: str, value: Any) -> Q:
+        if (name, value) == ("status", NOT_SENT):
+            return Q(id__in=RefundRequest.to_send_again().values("id"))
+        return super().condition(name, value)
 
 
 def _refund_link(request: RefundRequest) -> SafeString | str:
@@ -40,7 +38,7 @@ def _refund_link(request: RefundRequest) -> SafeString | str:
     return narrowed(list_url, "text", request.idempotency_key, text="its refund")
 
 
-class RefundRequests(Looking):
+class RefundRequests(ListWithActions):
     columns = (
         "id",
         "asked_on",
@@ -52,6 +50,7 @@ class RefundRequests(Looking):
         "status_word",
     )
     filters = RequestFilters
+    row_steps = REQUEST_STEPS
     joined = ("merchant", "order")
     row_template = "admin/request.html"
     explanation = "Refunds above the support limit. Nobody can approve their own request."
@@ -81,10 +80,7 @@ class RefundRequests(Looking):
     decided = column("Decided at", lambda row: moment(row.decided_at))
     refunds = column("Refund", _refund_link)
 
-    def steps(self, name: str) -> list[URLPattern]:
-        return step_paths(self, REQUEST_STEPS)
-
     def context_of(self, request: HttpRequest, row: RefundRequest) -> dict[str, Any]:
         waiting = row.status == RefundRequest.Status.WAITING
         is_own = waiting and row.asked_by == viewer_of(request).actor
-        return {"offers": offers(request, row, REQUEST_STEPS), "own": is_own}
+        return {**super().context_of(request, row), "own": is_own}

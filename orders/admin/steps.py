@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, ClassVar
 
 from django.http import HttpRequest, HttpResponse
 from django.urls import URLPattern, path, reverse
@@ -44,6 +44,18 @@ class RowStepView:
         row = self.admin.row(request, object_id)
         viewer = viewer_of(request, self.admin.admin_site.each_context(request))
         return serve(request, self.step(viewer, row))
+
+
+class ListWithActions(Looking):
+    """A list whose detail pages offer action forms."""
+
+    row_steps: ClassVar[Steps]
+
+    def steps(self, name: str) -> list[URLPattern]:
+        return step_paths(self, self.row_steps)
+
+    def context_of(self, request: HttpRequest, row: Any) -> dict[str, Any]:
+        return {"offers": offers(request, row, self.row_steps)}
 
 
 def step_paths(admin: Looking, steps: Steps) -> list[URLPattern]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from django.db.models import QuerySet
+from django.db.models import Q, QuerySet
 from django.urls import reverse
 from django.utils import timezone
 from django.utils.html import format_html
@@ -33,10 +33,7 @@ class StoreFilters(Filters):
     merchant = merchant_field()
     state = one_of("State", ["failing"])
 
-    def narrow(self, rows: QuerySet[Store]) -> QuerySet[Store]:
-        if merchant := self.cleaned_data["merchant"]:
-            rows = rows.filter(merchant=merchant)
-        return rows.filter(failing_since__isnull=False) if self.cleaned_data["state"] else rows
+    conditions = {"state": {"failing": Q(failing_since__isnull=False)}}
 
 
 class Stores(Looking):

@@ -41,8 +41,7 @@ class TrailFilters(AuditFilters, Filters):
     """The audit app's filters on a back-office list. The key may be the key as sent."""
 
     def with_key(self, key: str) -> Q:
-        merchant = self.cleaned_data["merchant"]
-        uses = uses_of(key, merchants=[merchant] if merchant else None)
+        uses = uses_of(key, merchants=self.merchant_ids)
         stored = Q(
             merchant_id__in={use.merchant for use in uses},
             idempotency_key__in={use.key for use in uses},

@@ -6,16 +6,16 @@ import json
 from typing import Any
 
 from django import forms
-from django.db.models import QuerySet
+from django.db.models import Q, QuerySet
 from django.http import HttpRequest
 from django.urls import URLPattern, path, reverse
 from django.utils.html import format_html
 from django.utils.safestring import SafeString
 
 from orders.admin.chosen_webhooks import redeliver_chosen
-from orders.admin.lists import Column, Filters, Looking, merchant_field, one_of
+from orders.admin.lists import Column, Filters, merchant_field, one_of
 from orders.admin.showing import as_json, code, link_to, moment, narrowed, state
-from orders.admin.steps import offers, step_paths
+from orders.admin.steps import ListWithActions
 from orders.base.inline import Inline
 from orders.models import WebhookDelivery, WebhookEndpoint
 from orders.ui.forms.webhook_states import WHY_DISABLED, Reason, audience_of, of_endpoint
@@ -55,15 +55,13 @@ class EndpointFilters(Filters):
     merchant = merchant_field()
     state = one_of("State", list(STATES))
 
-    def narrow(self, rows: QuerySet[WebhookEndpoint]) -> QuerySet[WebhookEndpoint]:
-        merchant, selected = self.cleaned_data["merchant"], self.cleaned_data["state"]
-        rows = rows.filter(merchant=merchant) if merchant else rows
-        return rows.filter(**STATES.get(selected, {}))
+    conditions = {"state": {name: Q(**columns) for name, columns in STATES.items()}}
 
 
-class WebhookEndpoints(Looking):
+class WebhookEndpoints(ListWithActions):
     columns = ("short_url", "merchant", "state", "since", "created")
     filters = EndpointFilters
+    row_steps = ENDPOINT_STEPS
     joined = ("merchant",)
     unread = ("secret_sealed", "previous_secret_sealed", "shared_secret_sealed", *OF_MERCHANT)
     facts = (
@@ -100,12 +98,6 @@ class WebhookEndpoints(Looking):
     def name_of(self, row: WebhookEndpoint) -> str:
         return row.id
 
-    def steps(self, name: str) -> list[URLPattern]:
-        return step_paths(self, ENDPOINT_STEPS)
-
-    def context_of(self, request: HttpRequest, row: WebhookEndpoint) -> dict[str, Any]:
-        return {"offers": offers(request, row, ENDPOINT_STEPS)}
-
 
 class DeliveryFilters(Filters):
     merchant = merchant_field()
@@ -124,11 +116,12 @@ class DeliveryFilters(Filters):
         return rows.filter(**{name: value for name, value in exact.items() if value})
 
 
-class WebhookDeliveries(Looking):
+class WebhookDeliveries(ListWithActions):
     """Webhook deliveries and the responses to their attempts."""
 
     columns = ("event_name", "merchant", "short_url", "status_word", "tries", "created")
     filters = DeliveryFilters
+    row_steps = DELIVERY_STEPS
     joined = ("merchant", "endpoint", "event")
     unread = (
         "event__body",
@@ -174,7 +167,7 @@ class WebhookDeliveries(Looking):
         chosen = self.admin_site.admin_view(redeliver_chosen(self))
         return [
             path("redeliver/", chosen, name=f"{name}_chosen"),
-            *step_paths(self, DELIVERY_STEPS),
+            *super().steps(name),
         ]
 
     def for_chosen(self, request: HttpRequest) -> tuple[str, str] | None:
@@ -186,7 +179,7 @@ class WebhookDeliveries(Looking):
     def context_of(self, request: HttpRequest, row: WebhookDelivery) -> dict[str, Any]:
         """Return the request, its responses and the available actions."""
         return {
-            "offers": offers(request, row, DELIVERY_STEPS),
+            **super().context_of(request, row),
             "body": as_json(json.loads(row.masked_body)) if row.request_body else "Not sent.",
             "attempts": [
                 {
