@@ -29,33 +29,31 @@ def is_for_people(request: HttpRequest) -> bool:
 
 
 def bad_request(request: HttpRequest) -> HttpResponse:
-    return error_page(
+    return _error_page(
+        request,
         400,
         "Invalid request",
-        ["The URL or form contains invalid data. Nothing was changed."],
-        request_id=_request_id(request),
-        links=_navigation_links(request),
+        "The URL or form contains invalid data. Nothing was changed.",
     )
 
 
 def file_too_large(request: HttpRequest, *, megabytes: int) -> HttpResponse:
-    return error_page(
+    return _error_page(
+        request,
         413,
         "This file is too large",
-        [f"Split it into files of at most {megabytes} MB. Nothing was imported."],
-        request_id=_request_id(request),
+        f"Split it into files of at most {megabytes} MB. Nothing was imported.",
         links={"Choose another file": request.path},
     )
 
 
 def forbidden(request: HttpRequest, exception: Exception) -> HttpResponse:
     """Return the 403 page. If the exception names a permission, say which roles have it."""
-    return error_page(
+    return _error_page(
+        request,
         403,
         "Permission denied",
-        [f"{_permission_hint(request, permission=str(exception))} Nothing was done."],
-        request_id=_request_id(request),
-        links=_navigation_links(request),
+        f"{_permission_hint(request, permission=str(exception))} Nothing was done.",
     )
 
 
@@ -73,28 +71,25 @@ def _permission_hint(request: HttpRequest, *, permission: str) -> str:
 
 def csrf_failed(request: HttpRequest, reason: str = "") -> HttpResponse:
     """Return the 403 page for a failed CSRF check. Django calls this view."""
-    return error_page(
+    return _error_page(
+        request,
         403,
         "This form has expired",
-        [
-            (
-                "You signed out or signed in again, perhaps in another window, after you opened"
-                " this form."
-            ),
-            "Nothing was done. Go back, reload the page and try again.",
-        ],
-        request_id=_request_id(request),
-        links=_navigation_links(request),
+        (
+            "You signed out or signed in again, perhaps in another window, after you opened"
+            " this form."
+        ),
+        "Nothing was done. Go back, reload the page and try again.",
     )
 
 
 def not_found(request: HttpRequest) -> HttpResponse:
     """Return the 404 page, which is the same for missing objects and other merchants' objects."""
-    return error_page(
+    return _error_page(
+        request,
         404,
         "Page not found",
-        [NOT_IN_OFFICE if _is_back_office(request) else NOT_YOURS],
-        request_id=_request_id(request),
+        NOT_IN_OFFICE if _is_back_office(request) else NOT_YOURS,
         links=_navigation_links(request, ORDERS | {"What happened to my request?": WHAT_HAPPENED}),
     )
 
@@ -103,37 +98,38 @@ def failed(request: HttpRequest) -> HttpResponse:
     """Return the 500 page, or 503 if the database is unavailable."""
     error = sys.exc_info()[1]
     if isinstance(error, OperationalError | InterfaceError):
-        page = error_page(
+        page = _error_page(
+            request,
             503,
             "Service unavailable",
-            [
-                "The database is unavailable. Try again in a minute.",
-                (
-                    "If you had just submitted a form, it was saved completely or not at all."
-                    " You can safely submit the same form again."
-                ),
-            ],
-            request_id=_request_id(request),
-            links=_navigation_links(request),
+            "The database is unavailable. Try again in a minute.",
+            (
+                "If you had just submitted a form, it was saved completely or not at all."
+                " You can safely submit the same form again."
+            ),
         )
         page.headers["Retry-After"] = str(REFUSALS["service_unavailable"].retry_after)
         return page
-    return error_page(
+    return _error_page(
+        request,
         500,
         "Something went wrong on our side",
-        [
-            (
-                "We could not show this page. If you had just submitted a form, check the order"
-                " first. You can safely submit the same form again."
-            ),
-        ],
-        request_id=_request_id(request),
-        links=_navigation_links(request),
+        (
+            "We could not show this page. If you had just submitted a form, check the order"
+            " first. You can safely submit the same form again."
+        ),
     )
 
 
-def _request_id(request: HttpRequest) -> str:
-    return getattr(request, "request_id", "")
+def _error_page(
+    request: HttpRequest,
+    status: int,
+    title: str,
+    *sentences: str,
+    links: dict[str, str] | None = None,
+) -> HttpResponse:
+    request_id, links = getattr(request, "request_id", ""), links or _navigation_links(request)
+    return error_page(status, title, list(sentences), request_id=request_id, links=links)
 
 
 def _is_back_office(request: HttpRequest) -> bool:

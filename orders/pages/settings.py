@@ -56,6 +56,16 @@ def _settings_page(request: HttpRequest, member: Member, **invalid: forms.Form) 
     return page(request, member, "settings.html", context, section="settings", status=status)
 
 
+def _save(
+    request: HttpRequest, member: Member, changes: dict[str, str], message: str
+) -> HttpResponse:
+    set_merchant(
+        merchant_id=member.merchant_id, changes=changes, actor=actor_of(member), now=timezone.now()
+    )
+    messages.success(request, message)
+    return redirect("pages:settings")
+
+
 @require_POST
 @for_managers
 def change_time_zone(request: HttpRequest, member: Member) -> HttpResponse:
@@ -64,14 +74,7 @@ def change_time_zone(request: HttpRequest, member: Member) -> HttpResponse:
     if not form.is_valid():
         return _settings_page(request, member, form=form)
     time_zone = form.cleaned_data["time_zone"]
-    set_merchant(
-        merchant_id=member.merchant_id,
-        changes={"time_zone": time_zone},
-        actor=actor_of(member),
-        now=timezone.now(),
-    )
-    messages.success(request, f"Time zone changed to {time_zone}.")
-    return redirect("pages:settings")
+    return _save(request, member, {"time_zone": time_zone}, f"Time zone changed to {time_zone}.")
 
 
 @require_POST
@@ -81,14 +84,8 @@ def change_receipts(request: HttpRequest, member: Member) -> HttpResponse:
     form = ReceiptsForm(request.POST)
     if not form.is_valid():
         return _settings_page(request, member, receipts_form=form)
-    set_merchant(
-        merchant_id=member.merchant_id,
-        changes={name: value for name, value in form.cleaned_data.items() if name in request.POST},
-        actor=actor_of(member),
-        now=timezone.now(),
-    )
-    messages.success(request, "Receipt settings saved.")
-    return redirect("pages:settings")
+    changes = {name: value for name, value in form.cleaned_data.items() if name in request.POST}
+    return _save(request, member, changes, "Receipt settings saved.")
 
 
 @require_POST
@@ -98,14 +95,7 @@ def change_emails(request: HttpRequest, member: Member) -> HttpResponse:
     form = EmailsForm(request.POST)
     if not form.is_valid():
         return _settings_page(request, member, emails_form=form)
-    set_merchant(
-        merchant_id=member.merchant_id,
-        changes=form.cleaned_data,
-        actor=actor_of(member),
-        now=timezone.now(),
-    )
-    messages.success(request, "Email settings saved.")
-    return redirect("pages:settings")
+    return _save(request, member, form.cleaned_data, "Email settings saved.")
 
 
 @require_POST
@@ -126,14 +116,7 @@ def _set_switch(request: HttpRequest, member: Member, name: str, message: str) -
     choice, (_, choices) = request.POST.get(name, ""), SWITCHES[name]
     if choice not in choices:
         raise BadRequest("not a choice of this form")
-    set_merchant(
-        merchant_id=member.merchant_id,
-        changes={name: choice},
-        actor=actor_of(member),
-        now=timezone.now(),
-    )
-    messages.success(request, message)
-    return redirect("pages:settings")
+    return _save(request, member, {name: choice}, message)
 
 
 @require_POST
@@ -153,19 +136,12 @@ def change_confirmations(request: HttpRequest, member: Member) -> HttpResponse:
         )
     ):
         return prompt
-    set_merchant(
-        merchant_id=member.merchant_id,
-        changes={"confirmations": choice},
-        actor=actor_of(member),
-        now=timezone.now(),
-    )
     need = "now need" if choice == "required" else "no longer need"
-    messages.success(
-        request,
+    message = (
         f"API keys {need} approval to increase spending authority. A payment needs approval only"
-        " if it is above its mandate's threshold.",
+        " if it is above its mandate's threshold."
     )
-    return redirect("pages:settings")
+    return _save(request, member, {"confirmations": choice}, message)
 
 
 @require_http_methods(["GET", "HEAD", "POST"])

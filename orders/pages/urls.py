@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from django.urls import path, register_converter
+from collections.abc import Callable
+
+from django.urls import URLPattern, path, register_converter
 from django.urls.converters import StringConverter
 
 from orders.errors import first_or_404
@@ -33,7 +35,7 @@ from orders.pages.store.urls import STORE
 from orders.pages.what_happened import asked
 from orders.ui.email import own_email
 from orders.ui.forms.claims import INTENT
-from orders.ui.forms.steps import StepView
+from orders.ui.forms.steps import Row, Step, StepView
 from orders.ui.forms.webhook_steps import Delete, RedeliverSince
 from orders.ui.spending.approvals import approval_page
 from orders.ui.urls import shared_paths
@@ -82,6 +84,12 @@ def _key(viewer: Viewer, prefix: str) -> ApiKey:
     return first_or_404(keys, "No such key.")
 
 
+def _action(route: str, step: type[Step[Row]], find: Callable[..., Row], name: str) -> URLPattern:
+    return path(route, for_viewers(StepView(step, find)), name=name)
+
+
+KEY, MEMBER = "keys/<key-prefix:prefix>", "team/<int:member_id>"
+PROVIDER = "setup/providers/<slug:handler>"
 ENDPOINT, DELIVERY = "webhooks/<endpoint-id:endpoint_id>", "webhooks/<delivery-id:delivery_id>"
 BENEFICIARY = "spending/beneficiaries/<ben-id:beneficiary_id>"
 
@@ -99,57 +107,28 @@ urlpatterns = [
     path("team", team.team, name="team"),
     path("team/invite", team.invite_member, name="invite-member"),
     path("team/invitations", team.invitations, name="invitations"),
-    path(
-        "team/<int:member_id>/role",
-        for_viewers(StepView(team.ChangeRole, team.find_member)),
-        name="change-role",
-    ),
-    path(
-        "team/<int:member_id>/remove",
-        for_viewers(StepView(team.RemoveMember, team.find_member)),
-        name="remove-member",
-    ),
+    _action(f"{MEMBER}/role", team.ChangeRole, team.find_member, name="change-role"),
+    _action(f"{MEMBER}/remove", team.RemoveMember, team.find_member, name="remove-member"),
     path("what-happened", asked, name="what-happened"),
     path("setup", checklist.checklist, name="setup"),
-    path("setup/providers/<slug:handler>", for_viewers(connect_provider), name="connect-provider"),
-    path(
-        "setup/providers/<slug:handler>/disable",
-        for_viewers(StepView(DisableProvider, connected_provider)),
-        name="disable-provider",
-    ),
-    path(
-        "setup/providers/<slug:handler>/enable",
-        for_viewers(StepView(EnableProvider, connected_provider)),
-        name="enable-provider",
-    ),
+    path(PROVIDER, for_viewers(connect_provider), name="connect-provider"),
+    _action(f"{PROVIDER}/disable", DisableProvider, connected_provider, name="disable-provider"),
+    _action(f"{PROVIDER}/enable", EnableProvider, connected_provider, name="enable-provider"),
     path("setup/store/<slug:kind>", for_viewers(connect_store), name="connect-store"),
     path("setup/check-profile", profile_check.check, name="check-profile"),
     path("setup/test-purchase", checklist.purchase, name="test-purchase"),
     path("keys", api_keys.keys, name="keys"),
     path("keys/new", api_keys.create, name="create-key"),
-    path(
-        "keys/<key-prefix:prefix>/revoke", for_viewers(StepView(RevokeKey, _key)), name="revoke-key"
-    ),
-    path(
-        "keys/<key-prefix:prefix>/require-mandate",
-        for_viewers(StepView(RequireMandate, _key)),
-        name="require-mandate",
-    ),
-    path(
-        "keys/<key-prefix:prefix>/waive-mandate",
-        for_viewers(StepView(WaiveMandate, _key)),
-        name="waive-mandate",
-    ),
-    path("keys/<key-prefix:prefix>/signing", public_keys.public_keys, name="public-keys"),
-    path("keys/<key-prefix:prefix>/signing/add", public_keys.add, name="add-public-key"),
-    path(
-        "keys/<key-prefix:prefix>/signing/stop",
-        for_viewers(StepView(public_keys.AllowUnsigned, _key)),
-        name="allow-unsigned",
-    ),
-    path(
+    _action(f"{KEY}/revoke", RevokeKey, _key, name="revoke-key"),
+    _action(f"{KEY}/require-mandate", RequireMandate, _key, name="require-mandate"),
+    _action(f"{KEY}/waive-mandate", WaiveMandate, _key, name="waive-mandate"),
+    path(f"{KEY}/signing", public_keys.public_keys, name="public-keys"),
+    path(f"{KEY}/signing/add", public_keys.add, name="add-public-key"),
+    _action(f"{KEY}/signing/stop", public_keys.AllowUnsigned, _key, name="allow-unsigned"),
+    _action(
         "keys/public/<int:public_key_id>/revoke",
-        for_viewers(StepView(public_keys.RevokePublicKey, public_keys.find_public_key)),
+        public_keys.RevokePublicKey,
+        public_keys.find_public_key,
         name="revoke-public-key",
     ),
     # The API's `approval_url`.
@@ -164,12 +143,8 @@ urlpatterns = [
     path(f"{ENDPOINT}/enable", webhook_steps.enable, name="enable-webhook"),
     path(f"{ENDPOINT}/disable", webhook_steps.disable, name="disable-webhook"),
     path(f"{ENDPOINT}/secret", webhook_steps.rotate, name="rotate-webhook"),
-    path(f"{ENDPOINT}/delete", for_viewers(StepView(Delete, _endpoint)), name="delete-webhook"),
-    path(
-        f"{ENDPOINT}/send-again",
-        for_viewers(StepView(RedeliverSince, _endpoint)),
-        name="send-webhooks-again",
-    ),
+    _action(f"{ENDPOINT}/delete", Delete, _endpoint, name="delete-webhook"),
+    _action(f"{ENDPOINT}/send-again", RedeliverSince, _endpoint, name="send-webhooks-again"),
     path(DELIVERY, webhook_deliveries.delivery, name="webhook-delivery"),
     path(f"{DELIVERY}/send-again", webhook_steps.send_again, name="send-webhook-again"),
     path("settings", settings.settings, name="settings"),
