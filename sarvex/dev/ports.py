@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import http.client
 import json
 import socket
 from pathlib import Path
@@ -13,6 +14,18 @@ from sarvex.dev.refusals import Refused
 # Above the commonly used ports and below the ephemeral range (from 32768 on Linux), so that a port
 # is likely to be free after a restart.
 FIRST, LAST = 20_000, 29_999
+
+
+def is_ready(port: int, path: str) -> bool:
+    """Whether the server on this loopback port returns 200 for the path."""
+    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=5)
+    try:
+        connection.request("GET", path)
+        return connection.getresponse().status == 200
+    except (OSError, http.client.HTTPException):
+        return False
+    finally:
+        connection.close()
 
 
 def is_free(port: int) -> bool:

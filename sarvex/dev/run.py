@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import argparse
 import fcntl
-import http.client
 import json
 import os
 import signal
@@ -364,7 +363,7 @@ class Stack:
         """Wait for a 200 for as long as the processes stay up."""
         hint_at = time.monotonic() + READY_PATIENCE
         with progress(f"waiting for {name}", announce=False):
-            while not self.ending.wait(0.05) and not _is_ready(port, path):
+            while not self.ending.wait(0.05) and not ports.is_ready(port, path):
                 self._supervise()
                 if self.supervisor.crashes() >= HOPELESS:
                     raise Refused("a process keeps exiting: see the lines above")
@@ -403,17 +402,6 @@ def _lock_home(home: Path) -> Iterator[None]:
 
 def _port() -> int:
     return whole("PORT", 8000) if os.environ.get("PORT") else 8000
-
-
-def _is_ready(port: int, path: str) -> bool:
-    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=5)
-    try:
-        connection.request("GET", path)
-        return connection.getresponse().status == 200
-    except (OSError, http.client.HTTPException):
-        return False
-    finally:
-        connection.close()
 
 
 if __name__ == "__main__":

@@ -49,14 +49,8 @@ def main() -> None:
     parser.add_argument(
         "--seconds", type=float, metavar="S", help="the length of each row in each round"
     )
-    parser.add_argument(
-        "--redis", action="store_true", help="only latency while Redis is stopped or hung"
-    )
-    parser.add_argument("--outbox", action="store_true", help="only the outbox")
-    parser.add_argument("--webhooks", action="store_true", help="only webhook delivery")
-    parser.add_argument("--spending", action="store_true", help="only mandates and cards")
-    parser.add_argument("--stores", action="store_true", help="only stores and the catalogue")
-    parser.add_argument("--protocols", action="store_true", help="only the agent protocols")
+    for name, subject in phases.PARTS.items():
+        parser.add_argument(f"--{name}", action="store_true", help=f"only {subject}")
     parser.add_argument(
         "--pages", type=int, metavar="N", help="only the web UIs, with N seeded purchases"
     )
@@ -99,18 +93,9 @@ def main() -> None:
 def _measure(running: Stack, size: Size, arguments: argparse.Namespace) -> phases.Figures:
     if arguments.pages:
         return phases.Figures(waits=people.measure(running, size, only=arguments.only.pattern))
-    parts = {
-        "outbox": phases.measure_outbox,
-        "webhooks": phases.measure_webhooks,
-        "spending": phases.measure_spending,
-        "stores": phases.measure_stores,
-        "protocols": phases.measure_protocols,
-        "redis": phases.measure_without_redis,
-    }
-    for name, measure in parts.items():
+    for name in phases.PARTS:
         if getattr(arguments, name):
-            with step(f"measuring: {name}"):
-                return measure(running, size)
+            return phases.measure_part(running, size, name)
     if arguments.targets is not None or arguments.quick:
         return phases.measure_targets(running, size, arguments.targets or phases.TARGETS)
     return phases.measure(running, size)

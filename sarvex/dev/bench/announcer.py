@@ -1,28 +1,20 @@
 """Write the outbox events of checkout completions at a fixed rate, without the requests.
 
-Run `python -m sarvex.dev.bench.announcer RATE SECONDS [MERCHANT...]` with the stack's settings.
 Merchants take turns. One machine cannot serve that rate while it also runs the workers and the load
 generator, so this measures the outbox in isolation.
 """
 
 from __future__ import annotations
 
-import os
-import sys
 import time
 from datetime import timedelta
 
-import django
+from django.conf import settings
+from django.db import transaction
 
-os.environ.setdefault("DJANGO_SETTINGS_MODULE", "sarvex.settings")
-django.setup()
-
-from django.conf import settings  # noqa: E402 (the apps must be there first)
-from django.db import transaction  # noqa: E402
-
-from idempotency.models import OutboxEvent, new_event_id  # noqa: E402
-from idempotency.rows import later, write  # noqa: E402
-from orders.models import Merchant  # noqa: E402
+from idempotency.models import OutboxEvent, new_event_id
+from idempotency.rows import later, write
+from orders.models import Merchant
 
 TOPIC = "sync.order.created"
 MERCHANT = "announcer"
@@ -34,8 +26,8 @@ PAYLOAD = {
 }
 
 
-def main(rate: float, seconds: float, merchant_ids: list[str]) -> None:
-    """Write evenly spaced transactions, and print the rate that was reached."""
+def announce(rate: float, seconds: float, merchant_ids: list[str]) -> float:
+    """Write evenly spaced transactions, and return the rate that was reached."""
     if not merchant_ids:
         Merchant.objects.get_or_create(id=MERCHANT, defaults={"name": MERCHANT, "currency": "usd"})
         merchant_ids = [MERCHANT]
@@ -44,7 +36,7 @@ def main(rate: float, seconds: float, merchant_ids: list[str]) -> None:
     for number in range(count):
         time.sleep(max(began + number / rate - time.perf_counter(), 0))
         _write_events(merchant_ids[number % len(merchant_ids)])
-    print(count / (time.perf_counter() - began))
+    return count / (time.perf_counter() - began)
 
 
 def _write_events(merchant_id: str) -> None:
@@ -75,7 +67,3 @@ def _event(topic: str, merchant_id: str, subject: str, *, due_in: timedelta) -> 
         payload=PAYLOAD,
         due_at=later(due_in),
     )
-
-
-if __name__ == "__main__":
-    main(float(sys.argv[1]), float(sys.argv[2]), sys.argv[3:])

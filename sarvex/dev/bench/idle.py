@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 
 from sarvex.dev.bench.goods import Goods
-from sarvex.dev.bench.outbox import wait_for_workers
+from sarvex.dev.bench.outbox import background
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Process, Stack
 from sarvex.dev.console import say
@@ -15,21 +15,9 @@ def measure(
     stack: Stack, goods: Goods, started: dict[str, Process], size: Size
 ) -> dict[str, float]:
     """Start the background processes too, and return each process's share of a core."""
-    with (
-        stack.running("worker", "worker") as worker,
-        stack.running("long-worker", "long-worker") as long_worker,
-        stack.running("webhooks", "webhooks") as webhooks,
-        stack.running("beat", "beat") as beat,
-    ):
-        wait_for_workers(stack, 2)
+    with background(stack, ("worker", "long-worker")) as workers:
         goods.vacuum()  # otherwise autovacuum runs during the measurement
         time.sleep(size.idle / 4)  # let the startup work finish
-        workers = {
-            "worker": worker,
-            "long-worker": long_worker,
-            "webhooks": webhooks,
-            "beat": beat,
-        }
         processes = {**started, **workers, **stack.processes}
         before = {name: process.cpu() for name, process in processes.items()}
         time.sleep(size.idle)

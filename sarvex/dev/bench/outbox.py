@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from typing import TypeVar
 
@@ -13,13 +14,12 @@ from kombu import pools
 from sarvex.dev.bench.goods import Goods
 from sarvex.dev.bench.load import Result, pour
 from sarvex.dev.bench.sizes import Size
-from sarvex.dev.bench.stack import Server, Stack
+from sarvex.dev.bench.stack import Server, Stack, wait_until
 from sarvex.dev.console import say
 from sarvex.dev.refusals import Refused
 
 RATE = 200  # completions per second while the lag is measured
 LOOK = 0.25  # seconds between polls
-PATIENCE = 600.0  # seconds for everything to be delivered
 
 LEFT = "SELECT count(*) FROM idempotency_outboxevent WHERE delivered_at IS NULL"
 DUE = "UPDATE idempotency_outboxevent SET due_at = now() + %s::interval WHERE delivered_at IS NULL"
@@ -44,11 +44,12 @@ class Drain:
 
 @dataclass(frozen=True)
 class Lag:
-    """From an event's transaction to its delivery, in seconds."""
+    """The seconds until events were delivered, at `rate` events a second."""
 
     events: int
     p50: float
     p99: float
+    rate: float = 0.0
 
 
 @dataclass(frozen=True)
@@ -67,18 +68,15 @@ def measure(stack: Stack, goods: Goods, web: Server, size: Size) -> Deliveries:
     goods.database.execute(DUE, ["1 hour"])
     _fill(goods, web, size)
     goods.redis.flushdb()  # drops old wake-ups
-    with (
-        stack.running("worker", "worker"),
-        stack.running("webhooks", "webhooks"),
-        stack.running("beat", "beat"),
-    ):
-        wait_for_workers(stack, 1)
+    with background(stack):
         drain = _drain(stack, goods)
         goods.stock(int(RATE * size.paced) + 1)
         completes, beside_completes = _measure_lag(
             goods, lambda: pour(web.port, goods.fresh(), seconds=size.paced, rate=RATE)
         )
-        announced, beside_events = _measure_lag(goods, lambda: _write_events(stack, size))
+        announced, beside_events = _measure_lag(
+            goods, lambda: stack.call("announcer.announce", RATE, size.paced, [])
+        )
     say(f"lag, p99: {beside_completes.p99:.3f} s, {beside_events.p99:.3f} s beside events alone")
     return Deliveries(drain, completes, beside_completes, announced, beside_events)
 
@@ -119,12 +117,6 @@ def _measure_lag(goods: Goods, write: Callable[[], Written]) -> tuple[Written, L
     return written, Lag(count, p50.total_seconds(), p99.total_seconds())
 
 
-def _write_events(stack: Stack, size: Size) -> float:
-    """Write completion events at `RATE`, and return the rate that was reached."""
-    arguments = ("-m", "sarvex.dev.bench.announcer", str(RATE), str(size.paced))
-    return float(stack.python(*arguments))
-
-
 def _undelivered(goods: Goods, topic: str = "") -> int:
     of_topic = " AND topic = %s" if topic else ""
     row = goods.database.execute(LEFT + of_topic, [topic] if topic else []).fetchone()
@@ -132,18 +124,18 @@ def _undelivered(goods: Goods, topic: str = "") -> int:
 
 
 def _wait_until_delivered(goods: Goods, topic: str = "") -> None:
-    deadline = time.monotonic() + PATIENCE
-    while _undelivered(goods, topic):
-        if time.monotonic() > deadline:
-            raise Refused("timed out waiting for the outbox to drain")
-        time.sleep(LOOK)
+    error = "timed out waiting for the outbox to drain"
+    wait_until(lambda: not _undelivered(goods, topic), error, interval=LOOK)
 
 
-def wait_for_workers(stack: Stack, count: int) -> None:
-    """Wait until `count` workers respond to a ping."""
-    queue = Celery(broker=stack.redis_url)
-    deadline = time.monotonic() + PATIENCE
-    while len(queue.control.ping(timeout=1.0) or []) < count:
-        if time.monotonic() > deadline:
-            raise Refused("the workers do not respond")
-    pools.reset()  # Valkey may restart before the next call
+@contextmanager
+def background(stack: Stack, workers: Sequence[str] = ("worker",)) -> Iterator[dict[str, Server]]:
+    """Run these workers, the webhook sender and beat. Yield them once the workers respond."""
+    with ExitStack() as started:
+        names = (*workers, "webhooks", "beat")
+        processes = {name: started.enter_context(stack.running(name, name)) for name in names}
+        ping = Celery(broker=stack.redis_url).control.ping
+        error = "the workers do not respond"
+        wait_until(lambda: len(ping(timeout=1.0) or []) >= len(workers), error)
+        pools.reset()  # Valkey may restart before the next call
+        yield processes

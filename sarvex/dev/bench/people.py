@@ -6,7 +6,6 @@ conditions, and each round is about another order.
 
 from __future__ import annotations
 
-import json
 import re
 import secrets
 import time
@@ -116,7 +115,7 @@ def catch_up(stack: Stack) -> None:
 
 def _pages(stack: Stack, web: Server, database: Database, sample: Sample, only: str) -> Pages:
     manager, staff = _sign_in(stack, web)
-    routes = json.loads(stack.python("-m", "sarvex.dev.bench.routes"))
+    routes = stack.call("routes.page_paths")
     listed = [*MERCHANT_PAGES, *STAFF_PAGES]
     pages: Pages = {}
     for path in sorted(path for path in {*routes, *listed} if re.search(only, path)):

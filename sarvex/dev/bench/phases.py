@@ -42,6 +42,16 @@ PROVIDER_MS = 250
 HEADLINE = ("cpu", "idemkit", "latency", "list", "idle-memory")
 TARGETS = (*HEADLINE, "throughput", "duplicates", "scale", "memory", "search", "oauth", "budget")
 WHOLE_STACK = {"cpu", "latency", "idle-memory"}
+# Each has its own option. A full run measures them in this order.
+PARTS = {
+    "redis": "latency while Redis is stopped or hung",
+    "outbox": "the outbox",
+    "webhooks": "webhook delivery",
+    "stores": "stores and the catalogue",
+    "protocols": "the agent protocols",
+    "spending": "mandates and cards",
+}
+Service = tuple[Goods, Server, Server]  # with the web server and the sandbox
 
 
 @dataclass(frozen=True)
@@ -94,18 +104,8 @@ def measure(stack: Stack, size: Size) -> Figures:
         _targets(figures, stack, (goods, web, sandbox), size, TARGETS, compared=throughput.ROWS)
         with step("measuring bursts"):
             figures.bursts = [_burst(web, goods, sandbox) for _ in range(size.bursts)]
-        with step("measuring without Redis"):
-            figures.without_redis = redis_away.measure(stack, goods, web, size)
-        with step("measuring the outbox"):
-            figures.deliveries = outbox.measure(stack, goods, web, size)
-        with step("measuring webhooks"):
-            figures.webhooks = webhooks.measure(stack, goods, size)
-        with step("measuring stores"):
-            figures.stores = _stores(stack, goods, web, sandbox, size)
-        with step("measuring the agent protocols"):
-            figures.protocols = protocols.measure(stack, goods, web, size)
-        with step("measuring mandates and cards"):
-            figures.spending = spending.measure(stack, goods, web, sandbox, size)
+        for name in PARTS:
+            _part(figures, name, stack, (goods, web, sandbox), size)
     return figures
 
 
@@ -130,7 +130,7 @@ def _whole_stack(stack: Stack, size: Size, names: Collection[str]) -> Figures:
 def _targets(
     figures: Figures,
     stack: Stack,
-    service: tuple[Goods, Server, Server],
+    service: Service,
     size: Size,
     names: Collection[str],
     *,
@@ -164,41 +164,36 @@ def _targets(
             figures.budgets = budget.measure(stack, sandbox, size)
 
 
-def measure_spending(stack: Stack, size: Size) -> Figures:
-    """Measure only mandates and card authorisations."""
+def measure_part(stack: Stack, size: Size, name: str) -> Figures:
+    """Measure only one of the `PARTS`."""
+    if name == "webhooks":  # needs no web server
+        with step(f"measuring {PARTS[name]}"):
+            return Figures(webhooks=webhooks.measure(stack, Goods(stack), size))
+    figures = Figures()
     with _service(stack) as (goods, web, sandbox):
-        return Figures(spending=spending.measure(stack, goods, web, sandbox, size))
+        if name == "redis":  # needs purchases to replay
+            goods.stock(1_000)
+            pour(web.port, islice(goods.fresh(), 1_000))
+        _part(figures, name, stack, (goods, web, sandbox), size)
+    return figures
 
 
-def measure_stores(stack: Stack, size: Size) -> Figures:
-    """Measure only the sync with a store, and the built-in catalogue."""
-    with _service(stack) as (goods, web, sandbox):
-        return Figures(stores=_stores(stack, goods, web, sandbox, size))
-
-
-def measure_protocols(stack: Stack, size: Size) -> Figures:
-    """Measure only the agent protocols."""
-    with _service(stack) as (goods, web, _):
-        return Figures(protocols=protocols.measure(stack, goods, web, size))
-
-
-def measure_without_redis(stack: Stack, size: Size) -> Figures:
-    """Measure only the latency while Redis is stopped or hung."""
-    with _service(stack) as (goods, web, _):
-        goods.stock(1_000)
-        pour(web.port, islice(goods.fresh(), 1_000))
-        return Figures(without_redis=redis_away.measure(stack, goods, web, size))
-
-
-def measure_outbox(stack: Stack, size: Size) -> Figures:
-    """Measure only how fast the outbox is emptied, and how long an event waits."""
-    with _service(stack) as (goods, web, _):
-        return Figures(deliveries=outbox.measure(stack, goods, web, size))
-
-
-def measure_webhooks(stack: Stack, size: Size) -> Figures:
-    """Measure only webhook delivery."""
-    return Figures(webhooks=webhooks.measure(stack, Goods(stack), size))
+def _part(figures: Figures, name: str, stack: Stack, service: Service, size: Size) -> None:
+    goods, web, sandbox = service
+    with step(f"measuring {PARTS[name]}"):
+        match name:
+            case "redis":
+                figures.without_redis = redis_away.measure(stack, goods, web, size)
+            case "outbox":
+                figures.deliveries = outbox.measure(stack, goods, web, size)
+            case "webhooks":
+                figures.webhooks = webhooks.measure(stack, goods, size)
+            case "stores":
+                figures.stores = _stores(stack, goods, web, sandbox, size)
+            case "protocols":
+                figures.protocols = protocols.measure(stack, goods, web, size)
+            case "spending":
+                figures.spending = spending.measure(stack, goods, web, sandbox, size)
 
 
 @contextmanager
@@ -211,7 +206,7 @@ def _sandbox(stack: Stack) -> Iterator[Server]:
 
 
 @contextmanager
-def _service(stack: Stack) -> Iterator[tuple[Goods, Server, Server]]:
+def _service(stack: Stack) -> Iterator[Service]:
     """Run the web server with its own settings, and the sandbox that it charges at."""
     goods = Goods(stack)
     with _sandbox(stack) as sandbox, stack.running("web", "web") as web:

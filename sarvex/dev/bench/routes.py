@@ -1,14 +1,11 @@
-"""`python -m sarvex.dev.bench.routes`: print the paths of both UIs' routes as JSON."""
+"""List the paths of both UIs' routes."""
 
 from __future__ import annotations
 
-import json
-import os
 import re
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-import django
 from django.urls import URLResolver, get_resolver
 
 ORDER_ID = re.compile(r"<(?:order|purchase)-id:\w+>")
@@ -16,19 +13,16 @@ ORDER_ID = re.compile(r"<(?:order|purchase)-id:\w+>")
 NOT_PAGES = re.compile(r"/export(/|$)|/evidence|sign-out|logout|\(")
 
 
-def main() -> None:
+def page_paths() -> list[str]:
     """Leave out routes that need an id other than an order's, which is written as `{order}`."""
-    os.environ.setdefault("DJANGO_SETTINGS_MODULE", "sarvex.settings")
-    django.setup()
     paths = (ORDER_ID.sub("{order}", path) for path in _paths(get_resolver().url_patterns, "/"))
-    pages = [
+    return [
         path
         for path in paths
         if path.startswith(("/orders/", "/admin/"))
         and "<" not in path
         and not NOT_PAGES.search(path)
     ]
-    print(json.dumps(pages))
 
 
 def _paths(patterns: Iterable[Any], prefix: str) -> Iterator[str]:
@@ -38,7 +32,3 @@ def _paths(patterns: Iterable[Any], prefix: str) -> Iterator[str]:
             yield from _paths(entry.url_patterns, path)
         else:
             yield path
-
-
-if __name__ == "__main__":
-    main()

@@ -1,25 +1,17 @@
-"""Create merchants with webhook endpoints.
-
-`python -m sarvex.dev.bench.shops URL MERCHANT...`, with the settings of the stack that sends them.
-"""
+"""Create the merchants of the webhook and store benchmarks, through `Stack.call`."""
 
 from __future__ import annotations
 
-import os
-import sys
+from django.utils import timezone
 
-import django
-
-os.environ.setdefault("DJANGO_SETTINGS_MODULE", "sarvex.settings")
-django.setup()
-
-from django.utils import timezone  # noqa: E402 (the apps must be there first)
-
-from orders.models import Merchant  # noqa: E402
-from orders.webhooks.webhook_endpoints import create_endpoint  # noqa: E402
+from orders.merchants.merchants import create_merchant
+from orders.models import Merchant
+from orders.sandbox.client import SandboxControl
+from orders.stores.connect import set_store
+from orders.webhooks.webhook_endpoints import create_endpoint
 
 
-def main(url: str, merchant_ids: list[str]) -> None:
+def with_endpoints(url: str, merchant_ids: list[str]) -> None:
     """Create any missing merchants, and give each an endpoint for all event types."""
     for merchant_id in merchant_ids:
         Merchant.objects.get_or_create(
@@ -34,5 +26,21 @@ def main(url: str, merchant_ids: list[str]) -> None:
         )
 
 
-if __name__ == "__main__":
-    main(sys.argv[1], sys.argv[2:])
+def with_store(sandbox_url: str, merchant_id: str) -> dict[str, str]:
+    """Create a merchant with a simulated WooCommerce of the same name. Return its API keys."""
+    api_keys = create_merchant(
+        merchant_id=merchant_id,
+        name=merchant_id,
+        currency="usd",
+        stripe_secret_key=f"sk_test_{merchant_id}",
+        confirm="automatic",
+        idempotency="required",
+    )
+    set_store(
+        merchant_id=merchant_id,
+        kind="woocommerce",
+        options=SandboxControl(sandbox_url).woocommerce(merchant_id).credentials(),
+        actor="system:bench",
+        now=timezone.now(),
+    )
+    return api_keys

@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-import http.client
+import json
 import os
 import sys
 import threading
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
+from typing import Any
 from urllib.parse import urlsplit, urlunsplit
 
 import psutil
@@ -48,6 +49,13 @@ class Stack:
     def manage(self, *arguments: str) -> str:
         """Run a command of `manage.py` and return what it printed."""
         return self.python("manage.py", *arguments)
+
+    def call(self, function: str, *arguments: object) -> Any:
+        """Call a `module.function` of this package in the stack's Django, and return its result."""
+        module = function.partition(".")[0]
+        imports = f"import json; from {__package__} import {module}"
+        code = f"{imports}; print(json.dumps({function}(*{arguments!r})))"
+        return json.loads(self.manage("shell", "-c", code).splitlines()[-1])
 
     def python(self, *arguments: str) -> str:
         """Run Python with the stack's settings and return what it printed."""
@@ -165,11 +173,8 @@ class Server(Process):
 
     def wait(self, path: str) -> None:
         """Wait until the path returns 200."""
-        deadline = time.monotonic() + PATIENCE
-        while not _is_ready(self.port, path):
-            if time.monotonic() > deadline:
-                raise Refused(f"timed out waiting for a 200 on port {self.port} at {path}")
-            time.sleep(0.1)
+        error = f"timed out waiting for a 200 on port {self.port} at {path}"
+        wait_until(lambda: ports.is_ready(self.port, path), error, timeout=PATIENCE)
 
 
 @contextmanager
@@ -221,12 +226,12 @@ def _url_of(server_url: str, database: str) -> str:
     return urlunsplit(urlsplit(server_url)._replace(path=f"/{database}"))
 
 
-def _is_ready(port: int, path: str) -> bool:
-    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=5)
-    try:
-        connection.request("GET", path)
-        return connection.getresponse().status == 200
-    except (OSError, http.client.HTTPException):
-        return False
-    finally:
-        connection.close()
+def wait_until(
+    is_done: Callable[[], bool], error: str, *, timeout: float = 600.0, interval: float = 0.1
+) -> None:
+    """Poll until `is_done`, or raise `Refused` with this message. Times are in seconds."""
+    deadline = time.monotonic() + timeout
+    while not is_done():
+        if time.monotonic() > deadline:
+            raise Refused(error)
+        time.sleep(interval)

@@ -6,6 +6,7 @@ import json
 import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
 import urllib3
@@ -16,15 +17,14 @@ from orders.sandbox.client import SandboxControl
 from orders.sandbox.woocommerce_client import ShopControl
 from sarvex.dev.bench.goods import BUYER, LINE_ITEMS, PAYMENT, Goods
 from sarvex.dev.bench.load import quantile
-from sarvex.dev.bench.outbox import wait_for_workers
+from sarvex.dev.bench.outbox import Lag, background
 from sarvex.dev.bench.sizes import Size
-from sarvex.dev.bench.stack import Server, Stack
+from sarvex.dev.bench.stack import Server, Stack, wait_until
 from sarvex.dev.console import say
 from sarvex.dev.refusals import Refused
 
 RATE = 10  # purchases a second at the healthy store
 BUYERS = 16
-PATIENCE = 600.0  # seconds for every order to be synced
 ADDRESS = {
     "name": "A Buyer",
     "line1": "1 Market St",
@@ -37,16 +37,6 @@ CART = {"line_items": [{"sku": "TEE-M", "quantity": 2}], "shipping_address": ADD
 # A store that hangs cannot price a cart.
 PRICED_CART = {"currency": "usd", "line_items": LINE_ITEMS}
 UNSYNCED = "SELECT count(*) FROM orders_storeorder WHERE order_id = ANY(%s) AND state <> 'synced'"
-
-
-@dataclass(frozen=True)
-class Lag:
-    """Seconds until orders were paid in the store, at `rate` purchases a second."""
-
-    orders: int
-    p50: float
-    p99: float
-    rate: float
 
 
 @dataclass(frozen=True)
@@ -63,8 +53,8 @@ class Merchant:
         self.store.add_product("TEE-M", "15.00", name="Black tee", stock=1_000_000)
         self.store.add_tax_rate("8.25", country="US", state="CA", shipping=True)
         self.store.add_shipping("Standard", "5.00", regions=["US"])
-        keys = stack.python("-m", "sarvex.dev.bench.store_merchant", sandbox.url, name)
-        self._authorization = f"Bearer {json.loads(keys)['merchant']}"
+        keys = stack.call("shops.with_store", sandbox.url, name)
+        self._authorization = f"Bearer {keys['merchant']}"
         self._http = urllib3.HTTPConnectionPool("127.0.0.1", web.port, maxsize=BUYERS, timeout=60)
 
     def buy(self, cart: dict[str, Any]) -> tuple[str, float]:
@@ -83,12 +73,7 @@ class Merchant:
 def measure(stack: Stack, goods: Goods, web: Server, sandbox: Server, size: Size) -> StoreLags:
     """Buy at a steady rate, then again while another merchant's orders wait for a hanging store."""
     healthy, hanging = (Merchant(stack, web, sandbox, name) for name in ("healthy", "hanging"))
-    with (
-        stack.running("worker", "worker"),
-        stack.running("webhooks", "webhooks"),
-        stack.running("beat", "beat"),
-    ):
-        wait_for_workers(stack, 1)
+    with background(stack):
         _buy(goods, healthy, size.warm_up)
         alone = _lag(goods, healthy, size)
         hanging.store.fault("hang", times=None)
@@ -119,11 +104,9 @@ def _buy(goods: Goods, merchant: Merchant, seconds: float) -> tuple[dict[str, fl
             time.sleep(max(started + number / RATE - time.monotonic(), 0))
     rate = len(purchases) / (time.monotonic() - started)
     responded_at = dict(purchase.result() for purchase in purchases)
-    deadline = time.monotonic() + PATIENCE
-    while goods.database.execute(UNSYNCED, [list(responded_at)]).fetchone() != (0,):
-        if time.monotonic() > deadline:
-            raise Refused("the orders do not reach the store")
-        time.sleep(0.25)
+    unsynced = partial(goods.database.execute, UNSYNCED, [list(responded_at)])
+    error = "the orders do not reach the store"
+    wait_until(lambda: unsynced().fetchone() == (0,), error, interval=0.25)
     return responded_at, rate
 
 

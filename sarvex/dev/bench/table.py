@@ -10,7 +10,6 @@ from sarvex.dev.bench import (
     people,
     redis_away,
     spending,
-    store_sync,
     targets,
     turns,
     webhooks,
@@ -153,7 +152,7 @@ def _stores(figures: Stores) -> list[str]:
     return [
         *(
             f"order paid in the store, {name}: {_lag(lag)} (target: 2 s),"
-            f" {lag.orders} orders at {lag.rate:.1f}/s"
+            f" {lag.events} orders at {lag.rate:.1f}/s"
             for name, lag in lags.items()
         ),
         *(
@@ -202,7 +201,7 @@ def _load(rate: int | None) -> str:
     return "paced" if rate else "saturated"
 
 
-def _lag(lag: outbox.Lag | webhooks.Lag | store_sync.Lag) -> str:
+def _lag(lag: outbox.Lag) -> str:
     return f"p50 {lag.p50:.3f} s, p99 {lag.p99:.3f} s"
 
 

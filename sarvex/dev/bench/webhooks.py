@@ -11,16 +11,15 @@ from dataclasses import dataclass
 from threading import Thread
 
 from sarvex.dev.bench.goods import Goods
+from sarvex.dev.bench.outbox import Lag
 from sarvex.dev.bench.sizes import Size
-from sarvex.dev.bench.stack import Stack
+from sarvex.dev.bench.stack import Stack, wait_until
 from sarvex.dev.console import say
 from sarvex.dev.refusals import Refused
 
 SHOPS = [f"shop-{number}" for number in range(50)]
 DEAD = "dead-shop"
 RATE = 100  # events a second while the lag is measured
-LOOK = 0.1  # seconds between polls
-PATIENCE = 600.0  # seconds for everything to be delivered
 
 # Payloads are padded to the size of an order document.
 BACKLOG = """
@@ -56,16 +55,6 @@ FROM (
 
 
 @dataclass(frozen=True)
-class Lag:
-    """The delivery lag in seconds, at `rate` events per second."""
-
-    events: int
-    p50: float
-    p99: float
-    rate: float
-
-
-@dataclass(frozen=True)
 class Webhooks:
     """The time for two processes to send a backlog, and the lag with and without a hung shop."""
 
@@ -79,8 +68,8 @@ def measure(stack: Stack, goods: Goods, size: Size) -> Webhooks:
     """Send fifty shops a backlog, then a steady stream, then the same with a hung shop added."""
     with live_shop() as live, _dead_shop() as dead:
         stack.environment["SARVEX_WEBHOOK_ALLOW_PRIVATE"] = "1"
-        stack.python("-m", "sarvex.dev.bench.shops", live, *SHOPS)
-        stack.python("-m", "sarvex.dev.bench.shops", dead, DEAD)
+        stack.call("shops.with_endpoints", live, SHOPS)
+        stack.call("shops.with_endpoints", dead, [DEAD])
         with stack.running("webhooks", "webhooks"), stack.running("webhooks-2", "webhooks"):
             _wait_until_delivered(goods)
             seconds = _drain(goods, size.backlog)
@@ -103,8 +92,7 @@ def _lag(stack: Stack, goods: Goods, size: Size, merchant_ids: list[str]) -> Lag
     """Write events at a steady rate, and return how long the live shops waited for theirs."""
     goods.vacuum()
     newest = goods.database.execute("SELECT max(id) FROM idempotency_outboxevent").fetchone()
-    arguments = ("-m", "sarvex.dev.bench.announcer", str(RATE), str(size.paced), *merchant_ids)
-    rate = float(stack.python(*arguments))
+    rate = stack.call("announcer.announce", RATE, size.paced, merchant_ids)
     _wait_until_delivered(goods)
     row = goods.database.execute(LAGS, newest).fetchone()
     if row is None or not row[0]:
@@ -115,11 +103,8 @@ def _lag(stack: Stack, goods: Goods, size: Size, merchant_ids: list[str]) -> Lag
 
 
 def _wait_until_delivered(goods: Goods) -> None:
-    deadline = time.monotonic() + PATIENCE
-    while goods.database.execute(LEFT, {"dead": DEAD}).fetchone() != (0,):
-        if time.monotonic() > deadline:
-            raise Refused("timed out waiting for webhook delivery")
-        time.sleep(LOOK)
+    error = "timed out waiting for webhook delivery"
+    wait_until(lambda: goods.database.execute(LEFT, {"dead": DEAD}).fetchone() == (0,), error)
 
 
 class _Receiver(asyncio.Protocol):
