@@ -43,7 +43,7 @@ def payment(run: Run, name: str, *, capture: bool = True) -> Attempt:
 
 def sale(run: Run) -> Attempt:
     """Return the captured payment that probes share. The `refund` probe refunds it."""
-    attempt = run.given(_first_charge(run))
+    attempt = run.given(first_charge(run))
     if not attempt.capture:
         run.given(run.modify("sale_capture", "capture", attempt))
     return attempt
@@ -56,7 +56,7 @@ def authorization(run: Run, name: str) -> Attempt:
     return run.succeeded(payment(run, name, capture=False))
 
 
-def _first_charge(run: Run) -> Attempt:
+def first_charge(run: Run) -> Attempt:
     return payment(run, "sale", capture=run.credentials.get("capture_mode") != "manual")
 
 
@@ -65,7 +65,7 @@ def _first_charge(run: Run) -> Attempt:
     "A charge with an order, a buyer, an address, browser data and a return URL succeeds.",
 )
 def charge(run: Run) -> str:
-    return f"Charged as {run.succeeded(_first_charge(run)).outcome.reference}."
+    return f"Charged as {run.succeeded(first_charge(run)).outcome.reference}."
 
 
 @suite.probe(Feature.PAYMENTS, "An agent's charge succeeds without browser data or a return URL.")
@@ -79,7 +79,7 @@ def agent_charge(run: Run) -> str:
 def replay(run: Run) -> str:
     if not run.handler.key_window:
         raise NotEnabled("This account has no idempotency keys, so nothing was resent.")
-    first = run.given(_first_charge(run))
+    first = run.given(first_charge(run))
     if first.browser is None:  # it is not stored, so the request would differ
         raise NotCheckable("Only the command that sent a charge can repeat it. Start a new check.")
     run.require_test_money()
@@ -101,7 +101,7 @@ def replay(run: Run) -> str:
 
 @suite.probe(Feature.RECOVERY, "A charge can be found without the provider's id.")
 def look_up(run: Run) -> str:
-    return _find_again(run, run.given(_first_charge(run)))
+    return _find_again(run, run.given(first_charge(run)))
 
 
 @suite.probe(Feature.RECONCILIATION, "A payment keeps its amount and Sarvex's ids.")

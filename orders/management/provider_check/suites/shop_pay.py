@@ -54,14 +54,14 @@ def balance_list(run: Run) -> str:
 
 @suite.probe(Feature.PAYMENTS, "A shop in test mode marks its orders as `test`.")
 def order_mode(run: Run) -> str:
-    is_test = run.given(_first_charge(run)).outcome.livemode is False
+    is_test = run.given(generic.first_charge(run)).outcome.livemode is False
     expect(is_test, "The order is not a test, so real money may have moved. Check its refund.")
     return "The order is a test."
 
 
 @suite.probe(Feature.RECOVERY, "Shopify keeps an `orderName` of 52 characters. Buyers may see it.")
 def order_name(run: Run) -> str:
-    charge = _first_charge(run)
+    charge = generic.first_charge(run)
     # A charge whose order has another name never succeeds.
     receipt = charge.response.response.get("receipt") or run.given(charge).outcome.reference
     with _calling(run) as client:
@@ -146,10 +146,6 @@ suite.not_checkable(
     "The error for a refund of a disputed order mentions the chargeback or dispute.",
     "The check cannot open a dispute.",
 )
-
-
-def _first_charge(run: Run) -> Attempt:
-    return generic.payment(run, "sale", capture=run.credentials["capture_mode"] != "manual")
 
 
 def _test_sale(run: Run) -> Attempt:
