@@ -15,7 +15,14 @@ from orders.api.openapi.mandate_schemas import (
     MANDATE_ID,
     WITH_A_CONFIRMATION,
 )
-from orders.api.openapi.responses import WITH_A_BODY, WITH_A_KEY, WITHOUT_API_KEY, answers, ok, page
+from orders.api.openapi.responses import (
+    WITH_A_BODY,
+    WITH_A_KEY,
+    WITHOUT_API_KEY,
+    describe_route,
+    ok,
+    page,
+)
 from orders.api.openapi.schemas import EMPTY_OBJECT, PAGE, key_parameter, query, sent
 from orders.api.validation.card_inputs import CardInput, EphemeralKeyInput
 from orders.core.api_objects.card_documents import (
@@ -99,108 +106,92 @@ def _pending(type_: str) -> Any:
 
 
 def _stop(action: str, status: str, description: str) -> dict[str, Any]:
-    return {
-        "operation_id": f"{action}Card",
-        "summary": f"{action.capitalize()} a card",
-        "description": f"{description} Payments are declined from now on, also after a 202.",
-        "parameters": [key_parameter(required=True)],
-        "request": EMPTY_OBJECT,
-        "examples": sent({}),
-        "responses": answers(
-            ok("The card.", CardDocument, _example(status, action)),
-            _pending(action),
-            codes=(*KEYED_POST, "provider_rejected"),
-            notes=WRONG_STATUS,
-        ),
-    }
+    return describe_route(
+        f"{action}Card",
+        f"{action.capitalize()} a card",
+        ok("The card.", CardDocument, _example(status, action)),
+        _pending(action),
+        description=f"{description} Payments are declined from now on, also after a 202.",
+        parameters=[key_parameter(required=True)],
+        request=EMPTY_OBJECT,
+        examples=sent({}),
+        codes=(*KEYED_POST, "provider_rejected"),
+        notes=WRONG_STATUS,
+    )
 
 
 CARD = _example("active", "activate")
 WIDENING = (*KEYED_POST, *WITH_A_CONFIRMATION, *UNUSABLE, *NOT_SENT, "provider_rejected")
-CREATE_CARD: dict[str, Any] = {
-    "operation_id": "createCard",
-    "summary": "Create a card",
-    "parameters": [key_parameter(required=True), CONFIRMATION],
-    "request": CardInput,
-    "examples": sent({"mandate": MANDATE_ID, "cardholder": CARDHOLDER}),
-    "responses": answers(
-        ok("The card.", CardDocument, CARD, status=201),
-        _pending("card_issue"),
-        codes=(*WIDENING, "operation_in_progress"),
-        notes={
-            "mandate_not_yours": "The mandate does not exist.",
-            "mandate_scope_mismatch": "The mandate limits SKUs or does not allow the handler.",
-        },
-    ),
-}
-LIST_CARDS: dict[str, Any] = {
-    "operation_id": "listCards",
-    "summary": "List cards",
-    "parameters": [
+CREATE_CARD = describe_route(
+    "createCard",
+    "Create a card",
+    ok("The card.", CardDocument, CARD, status=201),
+    _pending("card_issue"),
+    parameters=[key_parameter(required=True), CONFIRMATION],
+    request=CardInput,
+    examples=sent({"mandate": MANDATE_ID, "cardholder": CARDHOLDER}),
+    codes=(*WIDENING, "operation_in_progress"),
+    notes={
+        "mandate_not_yours": "The mandate does not exist.",
+        "mandate_scope_mismatch": "The mandate limits SKUs or does not allow the handler.",
+    },
+)
+LIST_CARDS = describe_route(
+    "listCards",
+    "List cards",
+    page("A page of cards.", CardDocument, CARD),
+    parameters=[
         query("mandate", "Only cards of this mandate."),
         query("status", "Only cards with this status.", schema_of(Card.Status)),
         *PAGE,
     ],
-    "responses": answers(page("A page of cards.", CardDocument, CARD)),
-}
-READ_CARD: dict[str, Any] = {
-    "operation_id": "readCard",
-    "summary": "Retrieve a card",
-    "responses": answers(ok("The card.", CardDocument, CARD)),
-}
-LIST_AUTHORIZATIONS: dict[str, Any] = {
-    "operation_id": "listCardAuthorizations",
-    "summary": "List a card's authorisations",
-    "parameters": [*PAGE],
-    "responses": answers(
-        page("A page of authorisations.", CardAuthorizationDocument, _authorization())
-    ),
-}
+)
+READ_CARD = describe_route("readCard", "Retrieve a card", ok("The card.", CardDocument, CARD))
+LIST_AUTHORIZATIONS = describe_route(
+    "listCardAuthorizations",
+    "List a card's authorisations",
+    page("A page of authorisations.", CardAuthorizationDocument, _authorization()),
+    parameters=[*PAGE],
+)
 FREEZE_CARD = _stop("freeze", "frozen", "Freezes a card until it is unfrozen.")
 CLOSE_CARD = _stop("close", "closed", "Closes a card permanently.")
-UNFREEZE_CARD: dict[str, Any] = {
-    "operation_id": "unfreezeCard",
-    "summary": "Unfreeze a card",
-    "parameters": [key_parameter(required=True), CONFIRMATION],
-    "request": EMPTY_OBJECT,
-    "examples": sent({}),
-    "responses": answers(
-        ok("The card.", CardDocument, _example("active", "unfreeze")),
-        _pending("unfreeze"),
-        codes=WIDENING,
-        notes={**WRONG_STATUS, "operation_in_progress": "Another change is in progress."},
-    ),
-}
-CREATE_EPHEMERAL_KEY: dict[str, Any] = {
-    "operation_id": "createCardEphemeralKey",
-    "summary": "Create a key to show a card",
-    "parameters": [key_parameter(required=True)],
-    "request": EphemeralKeyInput,
-    "examples": sent({"nonce": "ephkn_pub_1OuhmKLkdIwHu7ix"}),
-    "responses": answers(
-        ok(
-            "The key. Pass it to the browser, and do not store it.",
-            CardEphemeralKeyDocument,
-            CardEphemeralKeyDocument.of(
-                EphemeralKey(secret="ek_test_…", expires_at=examples.AT + timedelta(minutes=15)),  # noqa: S106
-                card_id=CARD_ID,
-                reference=REFERENCE,
-            ),
-            status=201,
+UNFREEZE_CARD = describe_route(
+    "unfreezeCard",
+    "Unfreeze a card",
+    ok("The card.", CardDocument, _example("active", "unfreeze")),
+    _pending("unfreeze"),
+    parameters=[key_parameter(required=True), CONFIRMATION],
+    request=EMPTY_OBJECT,
+    examples=sent({}),
+    codes=WIDENING,
+    notes={**WRONG_STATUS, "operation_in_progress": "Another change is in progress."},
+)
+CREATE_EPHEMERAL_KEY = describe_route(
+    "createCardEphemeralKey",
+    "Create a key to show a card",
+    ok(
+        "The key. Pass it to the browser, and do not store it.",
+        CardEphemeralKeyDocument,
+        CardEphemeralKeyDocument.of(
+            EphemeralKey(secret="ek_test_…", expires_at=examples.AT + timedelta(minutes=15)),  # noqa: S106
+            card_id=CARD_ID,
+            reference=REFERENCE,
         ),
-        codes=(*WITH_A_BODY, *WITH_A_KEY, "idempotency_key_missing"),
-        notes=WRONG_STATUS,
+        status=201,
     ),
-}
-DECIDE_AUTHORIZATION: dict[str, Any] = {
-    "operation_id": "decideCardAuthorization",
-    "summary": "Decide a card authorisation",
-    "request": OpenApiTypes.OBJECT,
-    "responses": answers(
-        ok("The decision.", CardDecisionDocument, {"approved": True}),
-        codes=("payload_too_large",),
-        notes={"invalid_request": "The signature is invalid or has expired."},
-        everywhere=WITHOUT_API_KEY,
-    ),
-    "auth": [],
-}
+    parameters=[key_parameter(required=True)],
+    request=EphemeralKeyInput,
+    examples=sent({"nonce": "ephkn_pub_1OuhmKLkdIwHu7ix"}),
+    codes=(*WITH_A_BODY, *WITH_A_KEY, "idempotency_key_missing"),
+    notes=WRONG_STATUS,
+)
+DECIDE_AUTHORIZATION = describe_route(
+    "decideCardAuthorization",
+    "Decide a card authorisation",
+    ok("The decision.", CardDecisionDocument, {"approved": True}),
+    request=OpenApiTypes.OBJECT,
+    auth=[],
+    codes=("payload_too_large",),
+    notes={"invalid_request": "The signature is invalid or has expired."},
+    everywhere=WITHOUT_API_KEY,
+)

@@ -8,7 +8,7 @@ from typing import Any
 
 from drf_spectacular.utils import extend_schema, extend_schema_view
 
-from orders.api.openapi.responses import WITH_A_BODY, WITH_A_KEY, answers, ok, page
+from orders.api.openapi.responses import WITH_A_BODY, WITH_A_KEY, answers, describe_route, ok, page
 from orders.api.openapi.schemas import PAGE, key_parameter, query, sent
 from orders.api.validation import catalogue_documents as bodies
 from orders.api.validation.inputs import Members
@@ -80,23 +80,21 @@ DISCOUNT_CODES = Resource(
 )
 
 _LISTED = ListedProduct(sku="TEE-M", name="Black tee", currency="usd", unit_amount=1500, stock=40)
-LIST_PRODUCTS: dict[str, Any] = {
-    "operation_id": "listProducts",
-    "summary": "List products",
-    "parameters": [
+LIST_PRODUCTS = describe_route(
+    "listProducts",
+    "List products",
+    page(
+        "A page of products.",
+        bodies.ListedProductDocument,
+        bodies.ListedProductDocument.of(_LISTED, stock=_LISTED.stock),
+    ),
+    parameters=[
         query("q", "Only products that match these words."),
         query("sku", "Only the product with this SKU."),
         *PAGE,
     ],
-    "responses": answers(
-        page(
-            "A page of products.",
-            bodies.ListedProductDocument,
-            bodies.ListedProductDocument.of(_LISTED, stock=_LISTED.stock),
-        ),
-        codes=("store_unavailable",),
-    ),
-}
+    codes=("store_unavailable",),
+)
 
 
 def describe_list(resource: Resource) -> Any:

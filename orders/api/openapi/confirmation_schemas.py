@@ -6,7 +6,7 @@ from typing import Any
 
 from orders.api.openapi import examples
 from orders.api.openapi.mandate_schemas import KEYED_POST, TERMS
-from orders.api.openapi.responses import answers, ok, page
+from orders.api.openapi.responses import describe_route, ok, page
 from orders.api.openapi.schemas import PAGE, key_parameter, sent
 from orders.api.validation.confirmation_inputs import ConfirmationIntentInput
 from orders.mandates.confirmation_documents import ConfirmationIntentDocument
@@ -28,24 +28,23 @@ _PENDING = ConfirmationIntentDocument.of(
     approval_url=f"https://sarvex.example{APPROVAL_PATH.format(_ID)}",
 )
 
-CREATE_CONFIRMATION: dict[str, Any] = {
-    "operation_id": "createConfirmationIntent",
-    "summary": "Create a confirmation intent",
-    "parameters": [key_parameter(required=True)],
-    "request": ConfirmationIntentInput,
-    "examples": sent(_REQUEST),
-    "responses": answers(
-        ok("The intent.", ConfirmationIntentDocument, _PENDING, status=201), codes=KEYED_POST
-    ),
-}
-LIST_CONFIRMATIONS: dict[str, Any] = {
-    "operation_id": "listConfirmationIntents",
-    "summary": "List confirmation intents",
-    "parameters": PAGE,
-    "responses": answers(page("A page of intents.", ConfirmationIntentDocument, _PENDING)),
-}
-READ_CONFIRMATION: dict[str, Any] = {
-    "operation_id": "readConfirmationIntent",
-    "summary": "Retrieve a confirmation intent",
-    "responses": answers(ok("The intent.", ConfirmationIntentDocument, _PENDING)),
-}
+CREATE_CONFIRMATION = describe_route(
+    "createConfirmationIntent",
+    "Create a confirmation intent",
+    ok("The intent.", ConfirmationIntentDocument, _PENDING, status=201),
+    parameters=[key_parameter(required=True)],
+    request=ConfirmationIntentInput,
+    examples=sent(_REQUEST),
+    codes=KEYED_POST,
+)
+LIST_CONFIRMATIONS = describe_route(
+    "listConfirmationIntents",
+    "List confirmation intents",
+    page("A page of intents.", ConfirmationIntentDocument, _PENDING),
+    parameters=PAGE,
+)
+READ_CONFIRMATION = describe_route(
+    "readConfirmationIntent",
+    "Retrieve a confirmation intent",
+    ok("The intent.", ConfirmationIntentDocument, _PENDING),
+)

@@ -8,7 +8,7 @@ from typing import Any
 from drf_spectacular.utils import OpenApiParameter
 
 from orders.api.openapi import examples
-from orders.api.openapi.responses import WITH_A_BODY, WITH_A_KEY, answers, ok, page
+from orders.api.openapi.responses import WITH_A_BODY, WITH_A_KEY, describe_route, ok, page
 from orders.api.openapi.schemas import EMPTY_OBJECT, PAGE, key_parameter, query, sent
 from orders.api.validation.mandate_inputs import LimitsInput, MandateInput
 from orders.core.api_objects.mandate_documents import (
@@ -57,83 +57,73 @@ def _change(action: str, status: str, description: str, *codes: str) -> dict[str
     example = MandateChangeDocument.of(
         None, mandate=_mandate(status), cancelled=[], already_submitted=[], recently_spent=[]
     )
-    return {
-        "operation_id": f"{action}Mandate",
-        "summary": f"{action.capitalize()} a mandate",
-        "description": description,
-        "parameters": [key_parameter(required=True), *([CONFIRMATION] if codes else [])],
-        "request": EMPTY_OBJECT,
-        "examples": sent({}),
-        "responses": answers(
-            ok(
-                "The mandate, and its operations that were cancelled or went through.",
-                MandateChangeDocument,
-                example,
-            ),
-            codes=(*KEYED_POST, *codes),
+    return describe_route(
+        f"{action}Mandate",
+        f"{action.capitalize()} a mandate",
+        ok(
+            "The mandate, and its operations that were cancelled or went through.",
+            MandateChangeDocument,
+            example,
         ),
-    }
+        description=description,
+        parameters=[key_parameter(required=True), *([CONFIRMATION] if codes else [])],
+        request=EMPTY_OBJECT,
+        examples=sent({}),
+        codes=(*KEYED_POST, *codes),
+    )
 
 
-CREATE_MANDATE: dict[str, Any] = {
-    "operation_id": "createMandate",
-    "summary": "Create a mandate",
-    "parameters": [key_parameter(required=True), CONFIRMATION],
-    "request": MandateInput,
-    "examples": sent(TERMS),
-    "responses": answers(
-        ok("The mandate.", MandateDocument, _mandate("active", spent=0), status=201),
-        codes=KEYED_POST + WITH_A_CONFIRMATION,
-    ),
-}
-LIST_MANDATES: dict[str, Any] = {
-    "operation_id": "listMandates",
-    "summary": "List mandates",
-    "parameters": [query("agent", "Only mandates for this API key name."), *PAGE],
-    "responses": answers(page("A page of mandates.", MandateDocument, _mandate("active"))),
-}
-READ_MANDATE: dict[str, Any] = {
-    "operation_id": "readMandate",
-    "summary": "Retrieve a mandate",
-    "responses": answers(ok("The mandate.", MandateDocument, _mandate("active"))),
-}
-CHANGE_LIMITS: dict[str, Any] = {
-    "operation_id": "changeMandate",
-    "summary": "Change a mandate's limits",
-    "parameters": [key_parameter(required=True), CONFIRMATION],
-    "request": LimitsInput,
-    "examples": sent({"max_per_month": 20000, "max_total": None}),
-    "responses": answers(
-        ok("The mandate.", MandateDocument, _mandate("active")),
-        codes=(*KEYED_POST, "invalid_transition", *WITH_A_CONFIRMATION),
-    ),
-}
+CREATE_MANDATE = describe_route(
+    "createMandate",
+    "Create a mandate",
+    ok("The mandate.", MandateDocument, _mandate("active", spent=0), status=201),
+    parameters=[key_parameter(required=True), CONFIRMATION],
+    request=MandateInput,
+    examples=sent(TERMS),
+    codes=KEYED_POST + WITH_A_CONFIRMATION,
+)
+LIST_MANDATES = describe_route(
+    "listMandates",
+    "List mandates",
+    page("A page of mandates.", MandateDocument, _mandate("active")),
+    parameters=[query("agent", "Only mandates for this API key name."), *PAGE],
+)
+READ_MANDATE = describe_route(
+    "readMandate", "Retrieve a mandate", ok("The mandate.", MandateDocument, _mandate("active"))
+)
+CHANGE_LIMITS = describe_route(
+    "changeMandate",
+    "Change a mandate's limits",
+    ok("The mandate.", MandateDocument, _mandate("active")),
+    parameters=[key_parameter(required=True), CONFIRMATION],
+    request=LimitsInput,
+    examples=sent({"max_per_month": 20000, "max_total": None}),
+    codes=(*KEYED_POST, "invalid_transition", *WITH_A_CONFIRMATION),
+)
 _CHARGE = examples.INDETERMINATE
-LIST_RESERVATIONS: dict[str, Any] = {
-    "operation_id": "listReservations",
-    "summary": "List a mandate's reservations",
-    "parameters": PAGE,
-    "responses": answers(
-        page(
-            "A page of reservations.",
-            ReservationDocument,
-            {
-                "object": "reservation",
-                "mandate_id": MANDATE_ID,
-                "operation_id": _CHARGE["id"],
-                "order_id": _CHARGE["order_id"],
-                "state": "held",
-                "amount": _CHARGE["amount"],
-                "held": _CHARGE["amount"],
-                "spent": 0,
-                "currency": "usd",
-                "operation": _CHARGE | {"mandate_id": MANDATE_ID},
-                "created_at": _CHARGE["created_at"],
-                "updated_at": _CHARGE["created_at"],
-            },
-        )
+LIST_RESERVATIONS = describe_route(
+    "listReservations",
+    "List a mandate's reservations",
+    page(
+        "A page of reservations.",
+        ReservationDocument,
+        {
+            "object": "reservation",
+            "mandate_id": MANDATE_ID,
+            "operation_id": _CHARGE["id"],
+            "order_id": _CHARGE["order_id"],
+            "state": "held",
+            "amount": _CHARGE["amount"],
+            "held": _CHARGE["amount"],
+            "spent": 0,
+            "currency": "usd",
+            "operation": _CHARGE | {"mandate_id": MANDATE_ID},
+            "created_at": _CHARGE["created_at"],
+            "updated_at": _CHARGE["created_at"],
+        },
     ),
-}
+    parameters=PAGE,
+)
 _STOP = (
     "Nothing more is submitted under the mandate. Queued operations are cancelled, and those"
     " already submitted continue. The response lists both."

@@ -9,7 +9,7 @@ from drf_spectacular.utils import OpenApiResponse
 
 from orders.api.openapi import examples
 from orders.api.openapi.document_schemas import schema_of
-from orders.api.openapi.responses import WITH_A_BODY, WITH_A_KEY, answers, ok, page
+from orders.api.openapi.responses import WITH_A_BODY, WITH_A_KEY, answers, describe_route, ok, page
 from orders.api.openapi.schemas import EMPTY_OBJECT, LOST, PAGE, PREFER, key_parameter, query, sent
 from orders.api.validation.order_inputs import (
     AssignInput,
@@ -24,10 +24,11 @@ from orders.core.api_objects.operation_documents import OperationWithOrderDocume
 from orders.core.api_objects.order_documents import OrderDocument
 from orders.models import Order
 
-LIST_ORDERS: dict[str, Any] = {
-    "operation_id": "listOrders",
-    "summary": "List orders",
-    "parameters": [
+LIST_ORDERS = describe_route(
+    "listOrders",
+    "List orders",
+    page("A page of orders.", OrderDocument, examples.ORDER),
+    parameters=[
         query("idempotency_key", "Only return orders created with this idempotency key."),
         query("status", "Only return orders with this status.", schema_of(Order.Status)),
         query("checkout_session_id", "Only return orders for this checkout session."),
@@ -52,21 +53,16 @@ LIST_ORDERS: dict[str, Any] = {
         ),
         *PAGE,
     ],
-    "responses": answers(page("A page of orders.", OrderDocument, examples.ORDER)),
-}
-READ_ORDER: dict[str, Any] = {
-    "operation_id": "readOrder",
-    "summary": "Retrieve an order",
-    "responses": answers(ok("The order.", OrderDocument, examples.ORDER), notes=LOST),
-}
-READ_PURCHASE: dict[str, Any] = {
-    "operation_id": "readPurchase",
-    "summary": "Retrieve a purchase",
-    "responses": answers(
-        ok("The purchase.", PurchaseDocument, examples.PURCHASE),
-        notes=LOST,
-    ),
-}
+)
+READ_ORDER = describe_route(
+    "readOrder", "Retrieve an order", ok("The order.", OrderDocument, examples.ORDER), notes=LOST
+)
+READ_PURCHASE = describe_route(
+    "readPurchase",
+    "Retrieve a purchase",
+    ok("The purchase.", PurchaseDocument, examples.PURCHASE),
+    notes=LOST,
+)
 READ_EVIDENCE: dict[str, Any] = {
     "operation_id": "readEvidence",
     "summary": "Download dispute evidence",
@@ -92,17 +88,17 @@ def _action(
     codes: tuple[str, ...] = (),
 ) -> dict[str, Any]:
     """Describe an order action that moves no money."""
-    return {
-        "operation_id": name,
-        "summary": summary,
-        "description": description,
-        "parameters": [key_parameter(required=True)],
-        "request": request,
-        "examples": sent(example),
-        "responses": answers(
-            ok("The order.", OrderDocument, order), codes=_CODES + codes, notes=LOST
-        ),
-    }
+    return describe_route(
+        name,
+        summary,
+        ok("The order.", OrderDocument, order),
+        description=description,
+        parameters=[key_parameter(required=True)],
+        request=request,
+        examples=sent(example),
+        codes=_CODES + codes,
+        notes=LOST,
+    )
 
 
 def _payment_action(
@@ -119,34 +115,31 @@ def _payment_action(
     document: Any = OperationWithOrderDocument,
 ) -> dict[str, Any]:
     """Describe a capture, void or refund."""
-    return {
-        "operation_id": name,
-        "summary": summary,
-        "description": description,
-        "parameters": [key_parameter(required=True), PREFER],
-        "request": request,
-        "examples": sent(example or {}),
-        "responses": answers(
-            ok("The operation, with its `order`.", document, done),
-            ok(
-                "The operation, with its `order`. The outcome is not known yet. This is not a"
-                " failure.",
-                OperationWithOrderDocument,
-                examples.under_way(type_),
-                status=202,
-            ),
-            codes=(*_CODES, "operation_in_progress", "payment_handler_unavailable", *codes),
-            notes={
-                "payment_declined": (
-                    f"The provider declined the operation. This result is final.{declined}"
-                ),
-                "payment_handler_misconfigured": (
-                    "The provider rejected the merchant's credentials. No funds were moved."
-                ),
-                **LOST,
-            },
+    return describe_route(
+        name,
+        summary,
+        ok("The operation, with its `order`.", document, done),
+        ok(
+            "The operation, with its `order`. The outcome is not known yet. This is not a failure.",
+            OperationWithOrderDocument,
+            examples.under_way(type_),
+            status=202,
         ),
-    }
+        description=description,
+        parameters=[key_parameter(required=True), PREFER],
+        request=request,
+        examples=sent(example or {}),
+        codes=(*_CODES, "operation_in_progress", "payment_handler_unavailable", *codes),
+        notes={
+            "payment_declined": (
+                f"The provider declined the operation. This result is final.{declined}"
+            ),
+            "payment_handler_misconfigured": (
+                "The provider rejected the merchant's credentials. No funds were moved."
+            ),
+            **LOST,
+        },
+    )
 
 
 CONFIRM_ORDER = _action(

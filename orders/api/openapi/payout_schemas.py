@@ -12,7 +12,7 @@ from orders.api.openapi.mandate_schemas import (
     MANDATE_ID,
     WITH_A_CONFIRMATION,
 )
-from orders.api.openapi.responses import WITH_A_MANDATE, answers, ok, page
+from orders.api.openapi.responses import WITH_A_MANDATE, describe_route, ok, page
 from orders.api.openapi.schemas import PAGE, PREFER, key_parameter, query, sent
 from orders.api.validation.payout_inputs import (
     BeneficiaryInput,
@@ -86,98 +86,89 @@ def _operation(status: str, **fields: Any) -> dict[str, Any]:
 
 _PAYING = {"type": "payout", "amount": 2500, "payout_id": _payout.id, "mandate_id": MANDATE_ID}
 
-CREATE_BENEFICIARY: dict[str, Any] = {
-    "operation_id": "createBeneficiary",
-    "summary": "Create a beneficiary",
-    "parameters": [key_parameter(required=True), CONFIRMATION],
-    "request": BeneficiaryInput,
-    "examples": sent({name: BENEFICIARY[name] for name in ("handler", "name", "destination")}),
-    "responses": answers(
-        ok("The beneficiary.", BeneficiaryDocument, BENEFICIARY, status=201),
-        ok(
-            "It is not known yet whether the account was created. Retry with the same key, or read"
-            " the beneficiary named in `beneficiary_id`.",
-            OperationDocument,
-            _operation("indeterminate", type="onboarding", amount=0, beneficiary=_beneficiary),
-            status=202,
-        ),
-        codes=(*KEYED_POST, *WITH_A_CONFIRMATION, "provider_rejected", "operation_in_progress"),
-        notes=NOT_SENT,
+CREATE_BENEFICIARY = describe_route(
+    "createBeneficiary",
+    "Create a beneficiary",
+    ok("The beneficiary.", BeneficiaryDocument, BENEFICIARY, status=201),
+    ok(
+        "It is not known yet whether the account was created. Retry with the same key, or read"
+        " the beneficiary named in `beneficiary_id`.",
+        OperationDocument,
+        _operation("indeterminate", type="onboarding", amount=0, beneficiary=_beneficiary),
+        status=202,
     ),
-}
-LIST_BENEFICIARIES: dict[str, Any] = {
-    "operation_id": "listBeneficiaries",
-    "summary": "List beneficiaries",
-    "parameters": [
+    parameters=[key_parameter(required=True), CONFIRMATION],
+    request=BeneficiaryInput,
+    examples=sent({name: BENEFICIARY[name] for name in ("handler", "name", "destination")}),
+    codes=(*KEYED_POST, *WITH_A_CONFIRMATION, "provider_rejected", "operation_in_progress"),
+    notes=NOT_SENT,
+)
+LIST_BENEFICIARIES = describe_route(
+    "listBeneficiaries",
+    "List beneficiaries",
+    page("A page of beneficiaries.", BeneficiaryDocument, BENEFICIARY),
+    parameters=[
         query("status", "Only beneficiaries with this status.", schema_of(Beneficiary.Status)),
         *PAGE,
     ],
-    "responses": answers(page("A page of beneficiaries.", BeneficiaryDocument, BENEFICIARY)),
-}
-READ_BENEFICIARY: dict[str, Any] = {
-    "operation_id": "readBeneficiary",
-    "summary": "Retrieve a beneficiary",
-    "responses": answers(ok("The beneficiary.", BeneficiaryDocument, BENEFICIARY)),
-}
-CREATE_ONBOARDING_LINK: dict[str, Any] = {
-    "operation_id": "createOnboardingLink",
-    "summary": "Create an onboarding link",
-    "parameters": [key_parameter(required=True), CONFIRMATION],
-    "request": OnboardingLinkInput,
-    "examples": sent({"return_url": "https://shop.example.com/suppliers"}),
-    "responses": answers(
-        ok("The beneficiary, with a new link.", BeneficiaryDocument, WITH_LINK),
-        codes=(
-            *KEYED_POST,
-            *WITH_A_CONFIRMATION,
-            "beneficiary_not_ready",
-            "payment_handler_unavailable",
-        ),
+)
+READ_BENEFICIARY = describe_route(
+    "readBeneficiary",
+    "Retrieve a beneficiary",
+    ok("The beneficiary.", BeneficiaryDocument, BENEFICIARY),
+)
+CREATE_ONBOARDING_LINK = describe_route(
+    "createOnboardingLink",
+    "Create an onboarding link",
+    ok("The beneficiary, with a new link.", BeneficiaryDocument, WITH_LINK),
+    parameters=[key_parameter(required=True), CONFIRMATION],
+    request=OnboardingLinkInput,
+    examples=sent({"return_url": "https://shop.example.com/suppliers"}),
+    codes=(
+        *KEYED_POST,
+        *WITH_A_CONFIRMATION,
+        "beneficiary_not_ready",
+        "payment_handler_unavailable",
     ),
-}
-EXECUTE_MANDATE: dict[str, Any] = {
-    "operation_id": "executeMandate",
-    "summary": "Pay a beneficiary",
-    "parameters": [key_parameter(required=True), PREFER],
-    "request": ExecutionInput,
-    "examples": sent({"beneficiary": _beneficiary.id, "amount": 2500, "reference": "INV-1001"}),
-    "responses": answers(
-        ok(
-            "The operation has succeeded, or was cancelled before it was sent. Check `status`.",
-            OperationDocument,
-            _operation("succeeded", **_PAYING),
-        ),
-        ok(
-            "The payout is queued or pending, or its outcome is not known yet. This is not a"
-            " failure.",
-            OperationDocument,
-            _operation("indeterminate", **_PAYING),
-            status=202,
-        ),
-        codes=(
-            *KEYED_POST,
-            *WITH_A_MANDATE,
-            "payout_reference_used",
-            "beneficiary_not_ready",
-            "operation_in_progress",
-        ),
-        notes={"payment_declined": "The provider declined the payout. This is final.", **NOT_SENT},
+)
+EXECUTE_MANDATE = describe_route(
+    "executeMandate",
+    "Pay a beneficiary",
+    ok(
+        "The operation has succeeded, or was cancelled before it was sent. Check `status`.",
+        OperationDocument,
+        _operation("succeeded", **_PAYING),
     ),
-}
-LIST_PAYOUTS: dict[str, Any] = {
-    "operation_id": "listPayouts",
-    "summary": "List payouts",
-    "parameters": [
+    ok(
+        "The payout is queued or pending, or its outcome is not known yet. This is not a failure.",
+        OperationDocument,
+        _operation("indeterminate", **_PAYING),
+        status=202,
+    ),
+    parameters=[key_parameter(required=True), PREFER],
+    request=ExecutionInput,
+    examples=sent({"beneficiary": _beneficiary.id, "amount": 2500, "reference": "INV-1001"}),
+    codes=(
+        *KEYED_POST,
+        *WITH_A_MANDATE,
+        "payout_reference_used",
+        "beneficiary_not_ready",
+        "operation_in_progress",
+    ),
+    notes={"payment_declined": "The provider declined the payout. This is final.", **NOT_SENT},
+)
+LIST_PAYOUTS = describe_route(
+    "listPayouts",
+    "List payouts",
+    page("A page of payouts.", PayoutDocument, PAYOUT),
+    parameters=[
         query("status", "Only payouts with this status.", schema_of(Payout.Status)),
         query("mandate", "Only payouts under this mandate."),
         query("beneficiary", "Only payouts to this beneficiary."),
         query("reference", "Only payouts with this reference."),
         *PAGE,
     ],
-    "responses": answers(page("A page of payouts.", PayoutDocument, PAYOUT)),
-}
-READ_PAYOUT: dict[str, Any] = {
-    "operation_id": "readPayout",
-    "summary": "Retrieve a payout",
-    "responses": answers(ok("The payout.", PayoutDocument, PAYOUT)),
-}
+)
+READ_PAYOUT = describe_route(
+    "readPayout", "Retrieve a payout", ok("The payout.", PayoutDocument, PAYOUT)
+)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from orders.api.openapi import examples
-from orders.api.openapi.responses import WITH_A_BODY, WITH_A_KEY, answers, ok, page
+from orders.api.openapi.responses import WITH_A_BODY, WITH_A_KEY, describe_route, ok, page
 from orders.api.openapi.schemas import LOST, PAGE, key_parameter, sent
 from orders.api.validation.request_inputs import (
     AcceptRequestInput,
@@ -47,89 +47,83 @@ def _example(**fields: Any) -> dict[str, Any]:
 
 REQUEST = _example()
 
-LIST_REQUESTS: dict[str, Any] = {
-    "operation_id": "listOrderRequests",
-    "summary": "List an order's requests",
-    "parameters": PAGE,
-    "responses": answers(page("A page of requests.", OrderRequestDocument, REQUEST), notes=LOST),
-}
-READ_REQUEST: dict[str, Any] = {
-    "operation_id": "readOrderRequest",
-    "summary": "Retrieve a request",
-    "responses": answers(ok("The request.", OrderRequestDocument, REQUEST), notes=LOST),
-}
-CREATE_REQUEST: dict[str, Any] = {
-    "operation_id": "createOrderRequest",
-    "summary": "Ask to cancel an order, return items or change the address",
-    "parameters": [key_parameter(required=True)],
-    "request": OrderRequestInput,
-    "examples": sent(_RETURN),
-    "responses": answers(
-        ok("The new request.", OrderRequestDocument, REQUEST, status=201),
-        ok("The pending request for the same change.", OrderRequestDocument, REQUEST),
-        codes=("idempotency_key_missing", *_CODES),
-        notes=LOST,
+LIST_REQUESTS = describe_route(
+    "listOrderRequests",
+    "List an order's requests",
+    page("A page of requests.", OrderRequestDocument, REQUEST),
+    parameters=PAGE,
+    notes=LOST,
+)
+READ_REQUEST = describe_route(
+    "readOrderRequest",
+    "Retrieve a request",
+    ok("The request.", OrderRequestDocument, REQUEST),
+    notes=LOST,
+)
+CREATE_REQUEST = describe_route(
+    "createOrderRequest",
+    "Ask to cancel an order, return items or change the address",
+    ok("The new request.", OrderRequestDocument, REQUEST, status=201),
+    ok("The pending request for the same change.", OrderRequestDocument, REQUEST),
+    parameters=[key_parameter(required=True)],
+    request=OrderRequestInput,
+    examples=sent(_RETURN),
+    codes=("idempotency_key_missing", *_CODES),
+    notes=LOST,
+)
+ACCEPT_REQUEST = describe_route(
+    "acceptOrderRequest",
+    "Accept a request",
+    ok(
+        "The refund or void, with its `order`. The request, if nothing is to be paid back.",
+        OperationWithOrderDocument | OrderRequestDocument,
+        examples.REFUNDED,
     ),
-}
-ACCEPT_REQUEST: dict[str, Any] = {
-    "operation_id": "acceptOrderRequest",
-    "summary": "Accept a request",
-    "parameters": [key_parameter(required=False)],
-    "request": AcceptRequestInput,
-    "examples": sent({"restock": True}),
-    "responses": answers(
-        ok(
-            "The refund or void, with its `order`. The request, if nothing is to be paid back.",
-            OperationWithOrderDocument | OrderRequestDocument,
-            examples.REFUNDED,
-        ),
-        ok(
-            "The refund or void. Its outcome is not known yet. This is not a failure.",
-            OperationWithOrderDocument,
-            examples.under_way("refund"),
-            status=202,
-        ),
-        codes=(
-            *_CODES,
-            "amount_changed",
-            "operation_in_progress",
-            "refund_exceeds_captured",
-            "payment_not_settled",
-            "payment_handler_unavailable",
-            "payment_handler_misconfigured",
-        ),
-        notes={"payment_declined": "The request is accepted, but its refund failed.", **LOST},
+    ok(
+        "The refund or void. Its outcome is not known yet. This is not a failure.",
+        OperationWithOrderDocument,
+        examples.under_way("refund"),
+        status=202,
     ),
-}
-APPROVE_RETURN: dict[str, Any] = {
-    "operation_id": "approveOrderReturn",
-    "summary": "Approve a return without refunding it yet",
-    "parameters": [key_parameter(required=False)],
-    "request": ApproveReturnInput,
-    "examples": sent(_INSTRUCTIONS),
-    "responses": answers(
-        ok(
-            "The request, still pending.",
-            OrderRequestDocument,
-            _example(approved_at=examples.AT, **_INSTRUCTIONS),
-        ),
-        codes=_CODES,
-        notes=LOST,
+    parameters=[key_parameter(required=False)],
+    request=AcceptRequestInput,
+    examples=sent({"restock": True}),
+    codes=(
+        *_CODES,
+        "amount_changed",
+        "operation_in_progress",
+        "refund_exceeds_captured",
+        "payment_not_settled",
+        "payment_handler_unavailable",
+        "payment_handler_misconfigured",
     ),
-}
-DECLINE_REQUEST: dict[str, Any] = {
-    "operation_id": "declineOrderRequest",
-    "summary": "Decline a request",
-    "parameters": [key_parameter(required=False)],
-    "request": DeclineRequestInput,
-    "examples": sent(_REPLY),
-    "responses": answers(
-        ok(
-            "The request.",
-            OrderRequestDocument,
-            _example(status=OrderRequest.Status.DECLINED, decided_at=examples.AT, **_REPLY),
-        ),
-        codes=_CODES,
-        notes=LOST,
+    notes={"payment_declined": "The request is accepted, but its refund failed.", **LOST},
+)
+APPROVE_RETURN = describe_route(
+    "approveOrderReturn",
+    "Approve a return without refunding it yet",
+    ok(
+        "The request, still pending.",
+        OrderRequestDocument,
+        _example(approved_at=examples.AT, **_INSTRUCTIONS),
     ),
-}
+    parameters=[key_parameter(required=False)],
+    request=ApproveReturnInput,
+    examples=sent(_INSTRUCTIONS),
+    codes=_CODES,
+    notes=LOST,
+)
+DECLINE_REQUEST = describe_route(
+    "declineOrderRequest",
+    "Decline a request",
+    ok(
+        "The request.",
+        OrderRequestDocument,
+        _example(status=OrderRequest.Status.DECLINED, decided_at=examples.AT, **_REPLY),
+    ),
+    parameters=[key_parameter(required=False)],
+    request=DeclineRequestInput,
+    examples=sent(_REPLY),
+    codes=_CODES,
+    notes=LOST,
+)

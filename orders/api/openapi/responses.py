@@ -99,6 +99,20 @@ def answers(
     return responses
 
 
+def describe_route(
+    operation_id: str,
+    summary: str,
+    *successes: Success,
+    codes: tuple[str, ...] = (),
+    notes: Mapping[str, str] | None = None,
+    everywhere: tuple[str, ...] = EVERYWHERE,
+    **options: Any,
+) -> dict[str, Any]:
+    """Return a route's arguments for `extend_schema`, with the responses that `answers` builds."""
+    responses = answers(*successes, codes=codes, notes=notes, everywhere=everywhere)
+    return {"operation_id": operation_id, "summary": summary, "responses": responses, **options}
+
+
 def _error_description(code: str, note: str | None) -> str:
     retry_advice = " Retry after the `Retry-After` delay." if REFUSALS[code].retryable else ""
     return f"- `{code}`: {note or f'{REFUSALS[code].title}.'}{retry_advice}"

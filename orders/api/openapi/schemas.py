@@ -17,7 +17,7 @@ from orders.api.openapi.responses import (
     WITH_A_KEY,
     WITH_A_MANDATE,
     WITHOUT_API_KEY,
-    answers,
+    describe_route,
     ok,
     page,
 )
@@ -110,66 +110,72 @@ def describe_bodies(result: dict[str, Any], **_: Any) -> dict[str, Any]:
     return result
 
 
-CREATE_CHECKOUT: dict[str, Any] = {
-    "operation_id": "createCheckout",
-    "summary": "Create a checkout session",
-    "parameters": [key_parameter(required=False)],
-    "description": (
+CREATE_CHECKOUT = describe_route(
+    "createCheckout",
+    "Create a checkout session",
+    ok("The checkout session.", CheckoutSessionDocument, examples.OPEN_CHECKOUT, status=201),
+    parameters=[key_parameter(required=False)],
+    description=(
         "With `unit_amount` on each line item, the merchant sets the prices. With only `sku` and"
         " `quantity`, the merchant's store does, and an agent may create the session."
     ),
-    "request": PolymorphicProxySerializer(
+    request=PolymorphicProxySerializer(
         "CreateCheckoutInput",
         serializers=[CheckoutInput, StoreCheckoutInput],
         resource_type_field_name=None,
     ),
-    "examples": sent(examples.CREATE_CHECKOUT),
-    "responses": answers(
-        ok("The checkout session.", CheckoutSessionDocument, examples.OPEN_CHECKOUT, status=201),
-        codes=(*WITH_A_BODY, *WITH_A_KEY, "store_unavailable"),
+    examples=sent(examples.CREATE_CHECKOUT),
+    codes=(*WITH_A_BODY, *WITH_A_KEY, "store_unavailable"),
+)
+UPDATE_CHECKOUT = describe_route(
+    "updateCheckout",
+    "Change a checkout session",
+    ok("The checkout session.", CheckoutSessionDocument, examples.STORE_CHECKOUT),
+    parameters=[key_parameter(required=False)],
+    request=CheckoutUpdateInput,
+    examples=sent(examples.UPDATE_CHECKOUT),
+    codes=(
+        *WITH_A_BODY,
+        *WITH_A_KEY,
+        "checkout_already_completed",
+        "checkout_in_progress",
+        "checkout_canceled",
+        "checkout_expired",
+        "store_unavailable",
     ),
-}
-UPDATE_CHECKOUT: dict[str, Any] = {
-    "operation_id": "updateCheckout",
-    "summary": "Change a checkout session",
-    "parameters": [key_parameter(required=False)],
-    "request": CheckoutUpdateInput,
-    "examples": sent(examples.UPDATE_CHECKOUT),
-    "responses": answers(
-        ok("The checkout session.", CheckoutSessionDocument, examples.STORE_CHECKOUT),
-        codes=(
-            *WITH_A_BODY,
-            *WITH_A_KEY,
-            "checkout_already_completed",
-            "checkout_in_progress",
-            "checkout_canceled",
-            "checkout_expired",
-            "store_unavailable",
-        ),
+)
+READ_CHECKOUT = describe_route(
+    "readCheckout",
+    "Retrieve a checkout session",
+    ok(
+        "The checkout session, with `order_id` or `operation` if it has one.",
+        CheckoutSessionDocument,
+        examples.COMPLETED_CHECKOUT,
     ),
-}
-READ_CHECKOUT: dict[str, Any] = {
-    "operation_id": "readCheckout",
-    "summary": "Retrieve a checkout session",
-    "responses": answers(
-        ok(
-            "The checkout session, with `order_id` or `operation` if it has one.",
-            CheckoutSessionDocument,
-            examples.COMPLETED_CHECKOUT,
-        ),
-        notes=LOST,
-    ),
-}
+    notes=LOST,
+)
 MANDATE = OpenApiParameter(
     "Sarvex-Mandate",
     {"type": "string", "pattern": "^[A-Za-z0-9_]{0,40}$"},
     OpenApiParameter.HEADER,
     description="The mandate to spend under. If you also send `mandate`, both must be the same.",
 )
-COMPLETE_CHECKOUT: dict[str, Any] = {
-    "operation_id": "completeCheckout",
-    "summary": "Complete a checkout session",
-    "description": (
+COMPLETE_CHECKOUT = describe_route(
+    "completeCheckout",
+    "Complete a checkout session",
+    ok(
+        "The order, or the operation if it was cancelled before submission.",
+        OrderDocument | OperationDocument,
+        examples.ORDER,
+    ),
+    ok(
+        "The operation, which is pending (see `waiting_for` and `next_action`) or has an"
+        " unknown outcome. This is not a failure.",
+        OperationDocument,
+        examples.INDETERMINATE,
+        status=202,
+    ),
+    description=(
         "Charges the payment method and creates the order, effectively once: retries never create"
         " a second charge or order. A 200 response contains the order. A 202 response means that"
         " the outcome is not known yet and is NOT a failure. Wait for the `Retry-After` delay,"
@@ -178,161 +184,137 @@ COMPLETE_CHECKOUT: dict[str, Any] = {
         " a new key. If you have no payment token, omit `payment`: the 400 response says whether"
         " the buyer can pay at `buyer_url`. After they have paid, the checkout has an `order_id`."
     ),
-    "parameters": [key_parameter(required=True), PREFER, MANDATE],
-    "request": CompleteInput,
-    "examples": sent(examples.COMPLETE),
-    "responses": answers(
-        ok(
-            "The order, or the operation if it was cancelled before submission.",
-            OrderDocument | OperationDocument,
-            examples.ORDER,
-        ),
-        ok(
-            "The operation, which is pending (see `waiting_for` and `next_action`) or has an"
-            " unknown outcome. This is not a failure.",
-            OperationDocument,
-            examples.INDETERMINATE,
-            status=202,
-        ),
-        codes=(
-            "idempotency_key_missing",
-            "checkout_already_completed",
-            "merchant_order_already_paid",
-            "repeated_purchase",
-            "checkout_canceled",
-            "checkout_expired",
-            "amount_changed",
-            "out_of_stock",
-            "checkout_not_ready",
-            "store_unavailable",
-            "checkout_in_progress",
-            "payment_handler_unavailable",
-            "mandate_required",
-            *WITH_A_MANDATE,
-            "buyer_required",
-            *WITH_A_KEY,
-            *WITH_A_BODY,
-        ),
-        notes={
-            "rate_limited": (
-                "Too many requests, or too many declined payments for this checkout or by this"
-                " agent. This request did nothing, but an earlier one with its key may have."
-            ),
-            "payment_method_unknown": (
-                "The provider does not recognise the token. This is not a decline, but it is"
-                " final for the idempotency key: correct the token and use a new key. A 400"
-                " response without an `operation` was not processed, so its key can be reused."
-            ),
-            "payment_method_unusable": (
-                "The token is already used, expired or unsupported. This result is final for the"
-                " idempotency key: send another token with a new key."
-            ),
-            "payment_declined": (
-                "The payment was declined. This result is final. See `decline_code` for the reason."
-            ),
-            "payment_requires_action": (
-                "The buyer must authenticate. This result is final for the idempotency key: use a"
-                " new key with `payment.return_url` or another payment method, or give the buyer"
-                " the URL in the `Link` header, if there is one."
-            ),
-            "payment_handler_misconfigured": (
-                "The provider rejected the merchant's credentials, account or request. Nothing"
-                " was charged."
-            ),
-        },
+    parameters=[key_parameter(required=True), PREFER, MANDATE],
+    request=CompleteInput,
+    examples=sent(examples.COMPLETE),
+    codes=(
+        "idempotency_key_missing",
+        "checkout_already_completed",
+        "merchant_order_already_paid",
+        "repeated_purchase",
+        "checkout_canceled",
+        "checkout_expired",
+        "amount_changed",
+        "out_of_stock",
+        "checkout_not_ready",
+        "store_unavailable",
+        "checkout_in_progress",
+        "payment_handler_unavailable",
+        "mandate_required",
+        *WITH_A_MANDATE,
+        "buyer_required",
+        *WITH_A_KEY,
+        *WITH_A_BODY,
     ),
-}
-CANCEL_CHECKOUT: dict[str, Any] = {
-    "operation_id": "cancelCheckout",
-    "summary": "Cancel a checkout session",
-    "parameters": [key_parameter(required=False)],
-    "request": NothingInput,
-    "responses": answers(
-        ok("The checkout session.", CheckoutSessionDocument, examples.CANCELED_CHECKOUT),
-        codes=(
-            "checkout_already_completed",
-            "checkout_in_progress",
-            "checkout_expired",
-            "checkout_canceled",
-            *WITH_A_KEY,
-            *WITH_A_BODY,
+    notes={
+        "rate_limited": (
+            "Too many requests, or too many declined payments for this checkout or by this"
+            " agent. This request did nothing, but an earlier one with its key may have."
         ),
+        "payment_method_unknown": (
+            "The provider does not recognise the token. This is not a decline, but it is"
+            " final for the idempotency key: correct the token and use a new key. A 400"
+            " response without an `operation` was not processed, so its key can be reused."
+        ),
+        "payment_method_unusable": (
+            "The token is already used, expired or unsupported. This result is final for the"
+            " idempotency key: send another token with a new key."
+        ),
+        "payment_declined": (
+            "The payment was declined. This result is final. See `decline_code` for the reason."
+        ),
+        "payment_requires_action": (
+            "The buyer must authenticate. This result is final for the idempotency key: use a"
+            " new key with `payment.return_url` or another payment method, or give the buyer"
+            " the URL in the `Link` header, if there is one."
+        ),
+        "payment_handler_misconfigured": (
+            "The provider rejected the merchant's credentials, account or request. Nothing"
+            " was charged."
+        ),
+    },
+)
+CANCEL_CHECKOUT = describe_route(
+    "cancelCheckout",
+    "Cancel a checkout session",
+    ok("The checkout session.", CheckoutSessionDocument, examples.CANCELED_CHECKOUT),
+    parameters=[key_parameter(required=False)],
+    request=NothingInput,
+    codes=(
+        "checkout_already_completed",
+        "checkout_in_progress",
+        "checkout_expired",
+        "checkout_canceled",
+        *WITH_A_KEY,
+        *WITH_A_BODY,
     ),
-}
-LIST_OPERATIONS: dict[str, Any] = {
-    "operation_id": "listOperations",
-    "summary": "List operations",
-    "parameters": [
+)
+LIST_OPERATIONS = describe_route(
+    "listOperations",
+    "List operations",
+    page("A page of operations.", OperationDocument, examples.INDETERMINATE),
+    parameters=[
         query("status", "Only return operations with this status.", schema_of(Operation.Status)),
         query("order_id", "Only return operations for this order."),
         query("idempotency_key", "Only return operations with this idempotency key."),
         *PAGE,
     ],
-    "responses": answers(page("A page of operations.", OperationDocument, examples.INDETERMINATE)),
-}
-READ_OPERATION: dict[str, Any] = {
-    "operation_id": "readOperation",
-    "summary": "Retrieve an operation",
-    "responses": answers(
-        ok("The operation.", OperationDocument, examples.INDETERMINATE), notes=LOST
+)
+READ_OPERATION = describe_route(
+    "readOperation",
+    "Retrieve an operation",
+    ok("The operation.", OperationDocument, examples.INDETERMINATE),
+    notes=LOST,
+)
+CANCEL_OPERATION = describe_route(
+    "cancelOperation",
+    "Cancel an operation",
+    ok(
+        "The cancelled operation. A capture, void or refund includes its `order`.",
+        OperationWithOrderDocument | OperationDocument,
+        examples.CANCELLED,
     ),
-}
-CANCEL_OPERATION: dict[str, Any] = {
-    "operation_id": "cancelOperation",
-    "summary": "Cancel an operation",
-    "parameters": [key_parameter(required=False)],
-    "request": NothingInput,
-    "responses": answers(
-        ok(
-            "The cancelled operation. A capture, void or refund includes its `order`.",
-            OperationWithOrderDocument | OperationDocument,
-            examples.CANCELLED,
-        ),
-        codes=(*WITH_A_BODY, *WITH_A_KEY),
-        notes={
-            "invalid_transition": (
-                "The operation has finished or may already have been submitted."
-            ),
-            **LOST,
-        },
+    parameters=[key_parameter(required=False)],
+    request=NothingInput,
+    codes=(*WITH_A_BODY, *WITH_A_KEY),
+    notes={
+        "invalid_transition": ("The operation has finished or may already have been submitted."),
+        **LOST,
+    },
+)
+END_AUTHENTICATION = describe_route(
+    "endAuthentication",
+    "End a 3-D Secure challenge",
+    ok(
+        "The charge: `failed` if it was cancelled, or `succeeded` if the buyer paid first.",
+        OperationDocument,
+        examples.AUTHENTICATION_ENDED,
     ),
-}
-END_AUTHENTICATION: dict[str, Any] = {
-    "operation_id": "endAuthentication",
-    "summary": "End a 3-D Secure challenge",
-    "parameters": [key_parameter(required=False)],
-    "request": NothingInput,
-    "responses": answers(
-        ok(
-            "The charge: `failed` if it was cancelled, or `succeeded` if the buyer paid first.",
-            OperationDocument,
-            examples.AUTHENTICATION_ENDED,
-        ),
-        ok(
-            "The provider has not confirmed the cancellation, so the checkout is still held.",
-            OperationDocument,
-            examples.INDETERMINATE,
-            status=202,
-        ),
-        codes=(*WITH_A_BODY, *WITH_A_KEY),
-        notes={"invalid_transition": "The operation has no challenge that can be ended.", **LOST},
+    ok(
+        "The provider has not confirmed the cancellation, so the checkout is still held.",
+        OperationDocument,
+        examples.INDETERMINATE,
+        status=202,
     ),
-}
-LOOK_UP_OPERATION: dict[str, Any] = {
-    "operation_id": "lookUpOperation",
-    "summary": "Look up an operation at the provider",
-    "parameters": [key_parameter(required=False)],
-    "request": NothingInput,
-    "responses": answers(
-        ok("The operation after the look-up.", OperationDocument, examples.INDETERMINATE),
-        codes=(*WITH_A_BODY, *WITH_A_KEY),
-        notes=LOST,
-    ),
-}
-LIST_MUTATIONS: dict[str, Any] = {
-    "operation_id": "listMutations",
-    "summary": "List audit log entries",
-    "parameters": [
+    parameters=[key_parameter(required=False)],
+    request=NothingInput,
+    codes=(*WITH_A_BODY, *WITH_A_KEY),
+    notes={"invalid_transition": "The operation has no challenge that can be ended.", **LOST},
+)
+LOOK_UP_OPERATION = describe_route(
+    "lookUpOperation",
+    "Look up an operation at the provider",
+    ok("The operation after the look-up.", OperationDocument, examples.INDETERMINATE),
+    parameters=[key_parameter(required=False)],
+    request=NothingInput,
+    codes=(*WITH_A_BODY, *WITH_A_KEY),
+    notes=LOST,
+)
+LIST_MUTATIONS = describe_route(
+    "listMutations",
+    "List audit log entries",
+    page("A page of audit log entries.", MutationDocument, examples.MUTATION),
+    parameters=[
         query("order_id", "Only return entries for this order."),
         query("idempotency_key", "Only return entries with this idempotency key."),
         query(
@@ -342,42 +324,37 @@ LIST_MUTATIONS: dict[str, Any] = {
         ),
         *PAGE,
     ],
-    "responses": answers(page("A page of audit log entries.", MutationDocument, examples.MUTATION)),
-}
-RECEIVE_PROVIDER_EVENT: dict[str, Any] = {
-    "operation_id": "receiveProviderEvent",
-    "summary": "Receive a provider event",
-    "request": OpenApiTypes.OBJECT,
-    "responses": answers(
-        ok(
-            "The event was stored. `effect` describes the result.",
-            ProviderEventReceivedDocument,
-            {"received": True, "effect": "looked up: succeeded"},
-        ),
-        codes=("payload_too_large",),
-        notes={"invalid_request": "The signature is invalid or has expired."},
-        everywhere=WITHOUT_API_KEY,
+)
+RECEIVE_PROVIDER_EVENT = describe_route(
+    "receiveProviderEvent",
+    "Receive a provider event",
+    ok(
+        "The event was stored. `effect` describes the result.",
+        ProviderEventReceivedDocument,
+        {"received": True, "effect": "looked up: succeeded"},
     ),
-    "auth": [],
-}
-LIST_ANOMALIES: dict[str, Any] = {
-    "operation_id": "listAnomalies",
-    "summary": "List anomalies",
-    "parameters": [
+    request=OpenApiTypes.OBJECT,
+    auth=[],
+    codes=("payload_too_large",),
+    notes={"invalid_request": "The signature is invalid or has expired."},
+    everywhere=WITHOUT_API_KEY,
+)
+LIST_ANOMALIES = describe_route(
+    "listAnomalies",
+    "List anomalies",
+    page("A page of anomalies.", AnomalyDocument, examples.ANOMALY),
+    parameters=[
         query("kind", "Only return anomalies of this kind.", {"type": "string", "enum": [*KINDS]}),
         *PAGE,
     ],
-    "responses": answers(page("A page of anomalies.", AnomalyDocument, examples.ANOMALY)),
-}
-READ_KEY: dict[str, Any] = {
-    "operation_id": "readIdempotencyKey",
-    "summary": "Look up an idempotency key",
-    "responses": answers(
-        ok(
-            "The key's state, fingerprint, response status, order or operation, and request log.",
-            IdempotencyKeyDocument,
-            examples.KEY,
-        ),
-        notes=LOST,
+)
+READ_KEY = describe_route(
+    "readIdempotencyKey",
+    "Look up an idempotency key",
+    ok(
+        "The key's state, fingerprint, response status, order or operation, and request log.",
+        IdempotencyKeyDocument,
+        examples.KEY,
     ),
-}
+    notes=LOST,
+)
