@@ -8,6 +8,7 @@ from django.conf import settings
 from django.contrib.auth.models import User
 
 from idempotency.rows import write
+from orders.mails.notice_letter import notice_letter
 from orders.mails.write import Letter, write_mail
 from orders.models import Beneficiary, Invitation, Mail, Merchant
 from orders.models.secrets import encrypt
@@ -22,20 +23,16 @@ def queue_invitation(invitation: Invitation, *, url: str, inviter: str) -> str:
     """Queue the email in the caller's transaction and return its ID."""
     merchant = invitation.merchant
     days = (invitation.expires_at - invitation.created_at).days
-    letter = Letter(
-        kind=Mail.Kind.INVITATION,
-        subject=f"You are invited to join {merchant.name} on Sarvex",
-        context={
-            "paragraphs": [
-                f"{inviter} invited you to join {merchant.name} on Sarvex as a {invitation.role}.",
-                (
-                    f"The link works once and expires in {days} days. If you were not expecting"
-                    " this invitation, you can ignore it."
-                ),
-            ],
-            "link": url,
-            "link_words": "Accept invitation",
-        },
+    letter = notice_letter(
+        Mail.Kind.INVITATION,
+        f"You are invited to join {merchant.name} on Sarvex",
+        f"{inviter} invited you to join {merchant.name} on Sarvex as a {invitation.role}.",
+        (
+            f"The link works once and expires in {days} days. If you were not expecting"
+            " this invitation, you can ignore it."
+        ),
+        url=url,
+        label="Accept invitation",
     )
     return _queue(letter, invitation.email, merchant, actor=invitation.invited_by)
 
@@ -43,20 +40,16 @@ def queue_invitation(invitation: Invitation, *, url: str, inviter: str) -> str:
 def queue_password_reset(user: User, merchant: Merchant | None, *, url: str, actor: str) -> None:
     """Queue the email in the caller's transaction."""
     account = f"at {merchant.name}" if merchant else "in the back office"
-    letter = Letter(
-        kind=Mail.Kind.PASSWORD_RESET,
-        subject="Reset your Sarvex password",
-        context={
-            "paragraphs": [
-                f"We received a request to reset the password for {user.username} {account}.",
-                (
-                    "The link works once and expires in one hour. If you did not request it, you"
-                    " can ignore this email. Your password has not changed."
-                ),
-            ],
-            "link": url,
-            "link_words": "Reset password",
-        },
+    letter = notice_letter(
+        Mail.Kind.PASSWORD_RESET,
+        "Reset your Sarvex password",
+        f"We received a request to reset the password for {user.username} {account}.",
+        (
+            "The link works once and expires in one hour. If you did not request it, you"
+            " can ignore this email. Your password has not changed."
+        ),
+        url=url,
+        label="Reset password",
     )
     _queue(letter, user.email, merchant, actor=actor)
 
@@ -79,20 +72,16 @@ def queue_onboarding_renewal(
 ) -> None:
     """Queue the email in the caller's transaction."""
     merchant, minutes = beneficiary.merchant, valid_for // timedelta(minutes=1)
-    letter = Letter(
-        kind=Mail.Kind.INVITATION,
-        subject=f"Continue your payout setup for {merchant.name}",
-        context={
-            "paragraphs": [
-                f"Use this link to set up payouts from {merchant.name} to {beneficiary.name}.",
-                (
-                    f"It expires in {minutes} minutes. Do not forward it: anyone who has it can set"
-                    " the bank account. If you did not request it, you can ignore this email."
-                ),
-            ],
-            "link": url,
-            "link_words": "Continue payout setup",
-        },
+    letter = notice_letter(
+        Mail.Kind.INVITATION,
+        f"Continue your payout setup for {merchant.name}",
+        f"Use this link to set up payouts from {merchant.name} to {beneficiary.name}.",
+        (
+            f"It expires in {minutes} minutes. Do not forward it: anyone who has it can set"
+            " the bank account. If you did not request it, you can ignore this email."
+        ),
+        url=url,
+        label="Continue payout setup",
     )
     _queue(letter, email, merchant, actor=actor)
 

@@ -7,6 +7,7 @@ from zoneinfo import ZoneInfo
 from idempotency.rows import Rows
 from orders.clock import database_now
 from orders.currencies import format_amount
+from orders.mails.notice_letter import notice_letter
 from orders.mails.notices import manager_emails
 from orders.mails.write import Letter, link, write_mail
 from orders.models import Beneficiary, ConfirmationIntent, Mail, Mandate
@@ -42,19 +43,15 @@ def _letter(intent: ConfirmationIntent) -> Letter:
     else:
         payee = merchant.name
     deadline = intent.expires_at.astimezone(ZoneInfo(merchant.time_zone))
-    return Letter(
-        kind=Mail.Kind.APPROVAL_REQUESTED,
-        subject=f"{payment} needs approval ({merchant.name})",
+    return notice_letter(
+        Mail.Kind.APPROVAL_REQUESTED,
+        f"{payment} needs approval ({merchant.name})",
+        (
+            f"A payment of {amount} to {payee} needs your approval. It was requested under"
+            f" a mandate of the agent {mandate.agent}, and has not been made."
+        ),
+        f"Approve or reject it under Spending by {deadline:%-d %B %Y, %H:%M %Z}.",
+        url=link(APPROVAL_PATH.format(intent.id)),
+        label="Review payment",
         is_test=body.get("livemode") is False,
-        context={
-            "paragraphs": [
-                (
-                    f"A payment of {amount} to {payee} needs your approval. It was requested under"
-                    f" a mandate of the agent {mandate.agent}, and has not been made."
-                ),
-                f"Approve or reject it under Spending by {deadline:%-d %B %Y, %H:%M %Z}.",
-            ],
-            "link": link(APPROVAL_PATH.format(intent.id)),
-            "link_words": "Review payment",
-        },
     )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from django.urls import reverse
 
+from orders.mails.notice_letter import notice_letter
 from orders.mails.write import Letter, link
 from orders.models import Card, Mail
 
@@ -23,12 +24,10 @@ def card_frozen(card: Card, *, reason: str, detail: str) -> Letter:
     """Return the notice of a freeze. `detail` describes the payment that caused it, if any."""
     name = f"ending in {card.last4}" if card.last4 else card.id
     summary = f"Sarvex froze the card {name}, which the agent {card.mandate.agent} uses."
-    return Letter(
-        kind=Mail.Kind.CARD_FROZEN,
-        subject=f"Card {name} was frozen ({card.merchant.name})",
-        context={
-            "paragraphs": list(filter(None, [summary, detail, EXPLANATIONS[reason]])),
-            "link": link(reverse("pages:card", kwargs={"card_id": card.id})),
-            "link_words": "View card",
-        },
+    return notice_letter(
+        Mail.Kind.CARD_FROZEN,
+        f"Card {name} was frozen ({card.merchant.name})",
+        *filter(None, [summary, detail, EXPLANATIONS[reason]]),
+        url=link(reverse("pages:card", kwargs={"card_id": card.id})),
+        label="View card",
     )

@@ -14,8 +14,9 @@ from orders.clock import database_now
 from orders.core import locks
 from orders.handlers.payment_forms import FormUnavailable
 from orders.handlers.registry import configured_handlers, known_handlers, label_of
+from orders.mails.notice_letter import notice_letter
 from orders.mails.notices import manager_emails
-from orders.mails.write import ACTOR, Letter, link, write_mail
+from orders.mails.write import ACTOR, link, write_mail
 from orders.models import Mail, Merchant, Operation
 
 
@@ -47,14 +48,12 @@ def _daily(merchant: Merchant, cause: str, subject: str, paragraphs: list[str]) 
     """Return an email for each manager who has had none for this cause today, in UTC."""
     cause = f"{cause}:{database_now():%F}"
     locks.named(cause)
-    letter = Letter(
-        kind=Mail.Kind.MISSING_CREDENTIALS,
-        subject=f"{subject} ({merchant.name})",
-        context={
-            "paragraphs": list(filter(None, paragraphs)),
-            "link": link(reverse("pages:setup")),
-            "link_words": "Open Setup",
-        },
+    letter = notice_letter(
+        Mail.Kind.MISSING_CREDENTIALS,
+        f"{subject} ({merchant.name})",
+        *filter(None, paragraphs),
+        url=link(reverse("pages:setup")),
+        label="Open Setup",
     )
     recipients = manager_emails(merchant.id)
     return write_mail(

@@ -10,6 +10,7 @@ from django.urls import reverse
 
 from idempotency.rows import Rows
 from orders.currencies import format_amount
+from orders.mails.notice_letter import notice_letter
 from orders.mails.write import Letter, link, write_mail
 from orders.models import Mail, Member, Order, RefundRequest, WebhookEndpoint
 
@@ -29,18 +30,14 @@ def refund_requested(request: RefundRequest, *, traceparent: str) -> Rows:
     others = approvers.filter(is_staff=True).exclude(username=_username(request.asked_by))
     money = format_amount(request.amount, request.currency)
     username, order_label = _username(request.asked_by), _order_of(request)
-    letter = Letter(
-        kind=Mail.Kind.REFUND_REQUESTED,
-        subject=f"Refund of {money} needs approval",
-        context={
-            "paragraphs": [
-                f"{username} requested a refund of {money} for {order_label}.",
-                f"Reason: {request.reason}",
-                "The refund is not sent until a second person approves it.",
-            ],
-            "link": _request_page(request),
-            "link_words": "Review request",
-        },
+    letter = notice_letter(
+        Mail.Kind.REFUND_REQUESTED,
+        f"Refund of {money} needs approval",
+        f"{username} requested a refund of {money} for {order_label}.",
+        f"Reason: {request.reason}",
+        "The refund is not sent until a second person approves it.",
+        url=_request_page(request),
+        label="Review request",
     )
     return _request_mail(request, letter, others, by=request.asked_by, traceparent=traceparent)
 
@@ -55,17 +52,13 @@ def refund_decided(request: RefundRequest, *, traceparent: str) -> Rows:
         decision, result = "approved", [SENT_TO_PROVIDER]
     else:
         decision, result = "rejected", [f"Reason: {request.note}", "Nothing was refunded."]
-    letter = Letter(
-        kind=Mail.Kind.REFUND_DECIDED,
-        subject=f"Your refund request for {money} was {decision}",
-        context={
-            "paragraphs": [
-                f"{username} {decision} your request to refund {money} for {order_label}.",
-                *result,
-            ],
-            "link": _request_page(request),
-            "link_words": "View request",
-        },
+    letter = notice_letter(
+        Mail.Kind.REFUND_DECIDED,
+        f"Your refund request for {money} was {decision}",
+        f"{username} {decision} your request to refund {money} for {order_label}.",
+        *result,
+        url=_request_page(request),
+        label="View request",
     )
     author = User.objects.filter(username=_username(request.asked_by), is_active=True)
     return _request_mail(request, letter, author, by=request.decided_by, traceparent=traceparent)
@@ -75,17 +68,13 @@ def webhook_disabled(endpoint: WebhookEndpoint, *, by: str) -> Rows:
     """Notify a merchant's managers that a webhook endpoint was disabled."""
     is_gone = endpoint.disabled_reason == WebhookEndpoint.DisabledReason.GONE
     reason = "It returned 410 Gone." if is_gone else "Every delivery has failed for about a day."
-    letter = Letter(
-        kind=Mail.Kind.WEBHOOK_DISABLED,
-        subject=f"{endpoint.merchant.name}: a webhook endpoint was disabled",
-        context={
-            "paragraphs": [
-                f"Sarvex stopped sending events to {endpoint.url}. {reason}",
-                WHAT_TO_DO,
-            ],
-            "link": link(reverse("pages:webhook", args=[endpoint.id])),
-            "link_words": "View endpoint",
-        },
+    letter = notice_letter(
+        Mail.Kind.WEBHOOK_DISABLED,
+        f"{endpoint.merchant.name}: a webhook endpoint was disabled",
+        f"Sarvex stopped sending events to {endpoint.url}. {reason}",
+        WHAT_TO_DO,
+        url=link(reverse("pages:webhook", args=[endpoint.id])),
+        label="View endpoint",
     )
     recipients = manager_emails(endpoint.merchant_id)
     return write_mail(letter, recipients=recipients, merchant=endpoint.merchant, requested_by=by)

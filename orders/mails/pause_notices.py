@@ -10,6 +10,7 @@ from idempotency.rows import Rows
 from orders.core.budget_pauses import explain_pauses
 from orders.core.buyer_links import account_path
 from orders.core.operation_messages import saved_method_name
+from orders.mails.notice_letter import notice_letter
 from orders.mails.notices import manager_emails
 from orders.mails.write import ACTOR, Letter, link, write_mail
 from orders.models import Consent, Mail, Mandate, Order
@@ -54,15 +55,13 @@ def granted_after_dispute(consent: Consent, budget: Mandate) -> Rows:
 
 def _to_managers(budget: Mandate, paragraphs: list[str], *, is_test: bool) -> Rows:
     merchant = budget.merchant
-    letter = Letter(
-        kind=Mail.Kind.DISPUTE,
-        subject=f"A buyer's budget was paused after a dispute ({merchant.name})",
+    letter = notice_letter(
+        Mail.Kind.DISPUTE,
+        f"A buyer's budget was paused after a dispute ({merchant.name})",
+        *paragraphs,
+        url=link(reverse("pages:mandate", kwargs={"mandate_id": budget.id})),
+        label="View budget",
         is_test=is_test,
-        context={
-            "paragraphs": paragraphs,
-            "link": link(reverse("pages:mandate", kwargs={"mandate_id": budget.id})),
-            "link_words": "View budget",
-        },
     )
     managers = manager_emails(merchant.id)
     return write_mail(letter, recipients=managers, merchant=merchant, requested_by=ACTOR)

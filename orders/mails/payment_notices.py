@@ -12,6 +12,7 @@ from orders.core.shipped_refunds import CHECK_PARCELS, has_shipped_despite_refun
 from orders.core.shipping_holds import Code, shipping_holds
 from orders.core.wording import provider_name
 from orders.currencies import format_amount
+from orders.mails.notice_letter import notice_letter
 from orders.mails.write import Letter, link
 from orders.models import ExternalMovement, Mail, Operation, Order
 
@@ -78,13 +79,11 @@ def refund_failed(refund: Operation | ExternalMovement, order: Order) -> Letter 
 
 def order_notice(kind: Mail.Kind, order: Order, subject: str, paragraphs: list[str]) -> Letter:
     """Return a notice to managers that links to the order."""
-    return Letter(
-        kind=kind,
+    return notice_letter(
+        kind,
+        f"{subject} ({order.merchant.name})",
+        *paragraphs,
+        url=link(reverse("pages:purchase", kwargs={"purchase_id": order.id})),
+        label="View order",
         is_test=order.livemode is False,
-        subject=f"{subject} ({order.merchant.name})",
-        context={
-            "paragraphs": paragraphs,
-            "link": link(reverse("pages:purchase", kwargs={"purchase_id": order.id})),
-            "link_words": "View order",
-        },
     )
