@@ -15,10 +15,9 @@ from dataclasses import replace
 
 from sarvex.dev import servers
 from sarvex.dev.bench import people, phases, scale, table
-from sarvex.dev.bench.progress import step
 from sarvex.dev.bench.sizes import FULL, QUICK, TINY, Size
 from sarvex.dev.bench.stack import Stack, stack
-from sarvex.dev.console import show
+from sarvex.dev.console import progress, show
 from sarvex.dev.refusals import Refused
 from sarvex.dev.tether import follow_parent
 
@@ -74,11 +73,11 @@ def main() -> None:
     home = servers.default_home() / "bench"
     try:
         with ExitStack() as started:
-            with step("starting the servers, and migrating the database"):
+            with progress("starting the servers, and migrating the database"):
                 keep_as = str(arguments.pages) if arguments.keep else ""
                 running = started.enter_context(stack(home, keep_as=keep_as))
             if purchases := arguments.pages or arguments.seeded:
-                with step("preparing the purchases"):
+                with progress("preparing the purchases"):
                     scale.seed(running, purchases)
             figures = _measure(running, size, arguments)
     except Refused as error:

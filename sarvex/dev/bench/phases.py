@@ -30,12 +30,11 @@ from sarvex.dev.bench import (
 )
 from sarvex.dev.bench.goods import ACCOUNT, FRESH, WARM, Goods
 from sarvex.dev.bench.load import Result, pour
-from sarvex.dev.bench.progress import step
 from sarvex.dev.bench.provider import provider_delay
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack
 from sarvex.dev.bench.throughput import IDEMKIT, NAIVE
-from sarvex.dev.console import say
+from sarvex.dev.console import progress, say
 
 BURST = 50
 PROVIDER_MS = 250
@@ -99,10 +98,10 @@ def measure(stack: Stack, size: Size) -> Figures:
     """Measure everything."""
     figures = _whole_stack(stack, size, TARGETS)
     with _service(stack) as (goods, web, sandbox):
-        with step("measuring the idle stack"):
+        with progress("measuring the idle stack"):
             figures.idle = idle.measure(stack, goods, {"web": web, "sandbox": sandbox}, size)
         _targets(figures, stack, (goods, web, sandbox), size, TARGETS, compared=throughput.ROWS)
-        with step("measuring bursts"):
+        with progress("measuring bursts"):
             figures.bursts = [_burst(web, goods, sandbox) for _ in range(size.bursts)]
         for name in PARTS:
             _part(figures, name, stack, (goods, web, sandbox), size)
@@ -122,7 +121,7 @@ def _whole_stack(stack: Stack, size: Size, names: Collection[str]) -> Figures:
     """Measure the targets that need whole installations, while nothing else runs."""
     if not WHOLE_STACK.intersection(names):
         return Figures()
-    with step("measuring whole purchases"), _sandbox(stack) as sandbox:
+    with progress("measuring whole purchases"), _sandbox(stack) as sandbox:
         measured = whole_stack.measure(stack, sandbox, size, with_latency="latency" in names)
     return Figures(purchases=measured)
 
@@ -138,36 +137,36 @@ def _targets(
 ) -> None:
     goods, web, sandbox = service
     if "throughput" in names or "idemkit" in names:
-        with step("measuring throughput"):
+        with progress("measuring throughput"):
             rows = compared if "throughput" in names else (IDEMKIT, FRESH)
             figures.rows = throughput.measure(stack, goods, sandbox, size, rows)
     if "list" in names:
-        with step(f"measuring the order list at {size.purchases:,} purchases"):
+        with progress(f"measuring the order list at {size.purchases:,} purchases"):
             figures.listing = order_list.measure(stack, size)
     if "duplicates" in names:
-        with step("measuring purchases beside duplicates"):
+        with progress("measuring purchases beside duplicates"):
             figures.duplicates = duplicates.measure(goods, web, sandbox, size)
     if "memory" in names:
-        with step("measuring memory"):
+        with progress("measuring memory"):
             figures.memory = memory.measure(stack, goods, size)
     if "scale" in names:
-        with step(f"measuring beside {size.purchases:,} purchases"):
+        with progress(f"measuring beside {size.purchases:,} purchases"):
             figures.scale = scale.measure(stack, size)
     if "search" in names:
-        with step("measuring product search"):
+        with progress("measuring product search"):
             figures.searches = product_search.measure(stack, web, size)
     if "oauth" in names:
-        with step("measuring OAuth tokens against API keys"):
+        with progress("measuring OAuth tokens against API keys"):
             figures.tokens = oauth.measure(stack, web, size)
     if "budget" in names:
-        with step("measuring purchases from a budget"):
+        with progress("measuring purchases from a budget"):
             figures.budgets = budget.measure(stack, sandbox, size)
 
 
 def measure_part(stack: Stack, size: Size, name: str) -> Figures:
     """Measure only one of the `PARTS`."""
     if name == "webhooks":  # needs no web server
-        with step(f"measuring {PARTS[name]}"):
+        with progress(f"measuring {PARTS[name]}"):
             return Figures(webhooks=webhooks.measure(stack, Goods(stack), size))
     figures = Figures()
     with _service(stack) as (goods, web, sandbox):
@@ -180,7 +179,7 @@ def measure_part(stack: Stack, size: Size, name: str) -> Figures:
 
 def _part(figures: Figures, name: str, stack: Stack, service: Service, size: Size) -> None:
     goods, web, sandbox = service
-    with step(f"measuring {PARTS[name]}"):
+    with progress(f"measuring {PARTS[name]}"):
         match name:
             case "redis":
                 figures.without_redis = redis_away.measure(stack, goods, web, size)
