@@ -26,12 +26,11 @@ from sarvex.database import privileges
 
 FERNET_HINT = "Generate a key with `openssl rand -base64 32 | tr '+/' '-_'`."
 MAX_NAMED_SECRETS = 10
+AppConfigs = Sequence[AppConfig] | None
 
 
 @register("settings")
-def dotted_paths_can_be_imported(
-    app_configs: Sequence[AppConfig] | None, **_: Any
-) -> list[CheckMessage]:
+def dotted_paths_can_be_imported(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
     """Find handlers and subscribers in the settings that cannot be imported."""
     paths = [("PAYMENT_HANDLERS", path) for path in settings.PAYMENT_HANDLERS.values()]
     for subscribers in settings.OUTBOX_SUBSCRIBERS.values():
@@ -46,9 +45,7 @@ def dotted_paths_can_be_imported(
 
 
 @register("settings")
-def variables_are_spelt_correctly(
-    app_configs: Sequence[AppConfig] | None, **_: Any
-) -> list[CheckMessage]:
+def variables_are_spelt_correctly(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
     return [
         Caution(
             f"{name} is not a setting, and is ignored", f"Did you mean {meant}?", id="sarvex.W012"
@@ -59,18 +56,14 @@ def variables_are_spelt_correctly(
 
 
 @register("settings")
-def encryption_keys_are_keys(
-    app_configs: Sequence[AppConfig] | None, **_: Any
-) -> list[CheckMessage]:
+def encryption_keys_are_keys(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
     """Find entries of SARVEX_ENCRYPTION_KEYS that are not valid Fernet keys."""
     hint = "Copy the key again: it has 44 characters and ends with =."
     return [Error(problem, hint=hint, id="sarvex.E002") for problem in health.malformed_keys()]
 
 
 @register("settings")
-def providers_are_reached_by_http(
-    app_configs: Sequence[AppConfig] | None, **_: Any
-) -> list[CheckMessage]:
+def providers_are_reached_by_http(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
     """Find a SOCKS proxy, which provider requests cannot use."""
     # NO_PROXY can exempt any host, so Stripe's stands for the providers without a simulator.
     addresses = {api_base(name) or "https://api.stripe.com" for name in settings.API_BASE_SETTINGS}
@@ -81,9 +74,7 @@ def providers_are_reached_by_http(
 
 
 @register(Tags.security, deploy=True)
-def production_has_its_secrets(
-    app_configs: Sequence[AppConfig] | None, **_: Any
-) -> list[CheckMessage]:
+def production_has_its_secrets(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
     """Find development settings that are unsafe in production."""
     errors: list[CheckMessage] = []
     if settings.SECRET_KEY_IS_OURS:
@@ -124,9 +115,7 @@ def production_has_its_secrets(
 
 
 @register(Tags.security, deploy=True)
-def allowed_hosts_are_host_names(
-    app_configs: Sequence[AppConfig] | None, **_: Any
-) -> list[CheckMessage]:
+def allowed_hosts_are_host_names(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
     """Find entries that no request can match."""
     return [
         Error(
@@ -141,7 +130,7 @@ def allowed_hosts_are_host_names(
 
 
 @register(Tags.security, deploy=True)
-def public_url_is_usable(app_configs: Sequence[AppConfig] | None, **_: Any) -> list[CheckMessage]:
+def public_url_is_usable(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
     """Find a SARVEX_URL whose links would not work."""
     url, hint = settings.SARVEX_URL, "Set it to the public URL, such as https://pay.example.com."
     if not url:
@@ -173,9 +162,7 @@ def host_of(base_url: str) -> str:
 
 
 @register(Tags.security)
-def misread_keys_are_retired(
-    app_configs: Sequence[AppConfig] | None, **_: Any
-) -> list[CheckMessage]:
+def misread_keys_are_retired(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
     """Warn before an operator tidies a line whose earlier reading still protects data."""
     return [
         Caution(
@@ -189,7 +176,7 @@ def misread_keys_are_retired(
 
 @register(Tags.database)
 def statements_end_in_time(
-    app_configs: Sequence[AppConfig] | None, *, databases: Sequence[str] | None = None, **_: Any
+    app_configs: AppConfigs, *, databases: Sequence[str] | None = None, **_: Any
 ) -> list[CheckMessage]:
     """Find a database without timeouts. A pooler drops those in the connection options."""
     errors: list[CheckMessage] = []
@@ -212,7 +199,7 @@ def statements_end_in_time(
 
 @register(Tags.database)
 def locks_show_what_was_committed(
-    app_configs: Sequence[AppConfig] | None, *, databases: Sequence[str] | None = None, **_: Any
+    app_configs: AppConfigs, *, databases: Sequence[str] | None = None, **_: Any
 ) -> list[CheckMessage]:
     """At a stricter level, a sum after a lock would miss the previous holder's purchase."""
     if "default" not in (databases or ()):
@@ -228,7 +215,7 @@ def locks_show_what_was_committed(
 
 
 def keys_match_the_data(
-    app_configs: Sequence[AppConfig] | None, *, databases: Sequence[str] | None = None, **_: Any
+    app_configs: AppConfigs, *, databases: Sequence[str] | None = None, **_: Any
 ) -> list[CheckMessage]:
     """Find stored secrets and audit signatures whose key is not configured."""
     if "default" not in (databases or ()):
@@ -261,7 +248,7 @@ def keys_match_the_data(
 
 
 def role_has_the_right_privileges(
-    app_configs: Sequence[AppConfig] | None,
+    app_configs: AppConfigs,
     *,
     databases: Sequence[str] | None = None,
     allow_owner: bool = True,

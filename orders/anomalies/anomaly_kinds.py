@@ -104,7 +104,7 @@ class Anomaly:
     id: str
     kind: str
     merchant_id: str
-    key: str
+    key: str = ""
     at: datetime
     detail: str
     order_ids: list[str] = field(default_factory=list)

@@ -125,7 +125,6 @@ def failing_card_writes(page: Page) -> list[Anomaly]:
             id=f"{CARD_WRITE_FAILING}:{card.id}",
             kind=CARD_WRITE_FAILING,
             merchant_id=card.merchant_id,
-            key="",
             at=card.created_at,
             detail=(
                 f"Card {card.id} should be {card.target}, but changing it at the provider keeps"
@@ -145,7 +144,6 @@ def orphan_payouts(page: Page) -> list[Anomaly]:
             id=f"{ORPHAN_PAYOUT}:{orphan.pk:020d}",
             kind=ORPHAN_PAYOUT,
             merchant_id=orphan.merchant_id,
-            key="",
             at=orphan.found_at,
             detail=(
                 f"The provider has a payout of {format_amount(orphan.amount, orphan.currency)} to"
