@@ -22,6 +22,7 @@ from orders.api.openapi import card_schemas as schemas
 from orders.api.path_ids import M
 from orders.api.rest.card_authorizations import DecideAuthorization
 from orders.api.rest.endpoints import Endpoint
+from orders.api.rest.lists import list_response
 from orders.api.rest.optional_keys import replay, store
 from orders.api.rest.orders import one_of
 from orders.api.validation.card_inputs import CardInput, EphemeralKeyInput
@@ -36,7 +37,6 @@ from orders.core.api_objects.card_documents import (
     current_document,
     with_operation,
 )
-from orders.core.paging import page
 from orders.core.responses import done
 from orders.errors import NotFound, ServiceUnavailable
 from orders.models import Card
@@ -85,9 +85,7 @@ class Cards(CardEndpoint):
         if status := parameters.get("status"):
             cards = cards.filter(status=one_of("status", status, Card.Status.values))
         document = partial(current_document, for_agent=self.principal.is_agent)
-        return self.listed(
-            page(with_operation(cards), document=document, order=("-id",), parameters=parameters)
-        )
+        return list_response(self, with_operation(cards), document)
 
     @extend_schema(**schemas.CREATE_CARD)
     def post(self, request: Request, merchant_id: str) -> HttpResponse:
@@ -126,9 +124,8 @@ class ListAuthorizations(CardEndpoint):
     @extend_schema(**schemas.LIST_AUTHORIZATIONS)
     def get(self, request: Request, merchant_id: str, card_id: str) -> Response:
         """Returns the card's purchases and declined attempts, newest first."""
-        rows, parameters = self.card(card_id).authorizations.all(), request.query_params.dict()
-        document = CardAuthorizationDocument.of
-        return self.listed(page(rows, document=document, order=("-id",), parameters=parameters))
+        rows = self.card(card_id).authorizations.all()
+        return list_response(self, rows, CardAuthorizationDocument.of)
 
 
 class StopCard(CardEndpoint):

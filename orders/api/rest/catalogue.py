@@ -26,10 +26,10 @@ from orders.api.openapi.catalogue_schemas import (
 from orders.api.path_ids import M
 from orders.api.protocols.products import product_page
 from orders.api.rest.endpoints import Endpoint
+from orders.api.rest.lists import list_response
 from orders.api.rest.optional_keys import claim_of, write_once
 from orders.api.validation.catalogue_documents import DeletedCatalogueEntryDocument
 from orders.api.validation.inputs import validated
-from orders.core.paging import page
 from orders.core.responses import created, done
 from orders.errors import NotFound
 from orders.models import Merchant
@@ -61,10 +61,7 @@ class Collection(CatalogueEndpoint):
     roles = {"GET": READERS, "POST": WRITERS}
 
     def get(self, request: Request, merchant_id: str) -> Response:
-        document, parameters = self.resource.document.of, request.query_params.dict()
-        return Response(
-            page(self.entries(), document=document, order=("-id",), parameters=parameters)
-        )
+        return list_response(self, self.entries(), self.resource.document.of)
 
     def post(self, request: Request, merchant_id: str) -> HttpResponse:
         resource = self.resource

@@ -17,10 +17,10 @@ from orders.api.idempotent import claim_from, reply, required_key
 from orders.api.openapi import confirmation_schemas as schemas
 from orders.api.path_ids import M
 from orders.api.rest.endpoints import Endpoint
+from orders.api.rest.lists import list_response
 from orders.api.validation.confirmation_inputs import ConfirmationIntentInput, check_body
 from orders.api.validation.inputs import validated
 from orders.core.confirmations import Confirmation
-from orders.core.paging import page
 from orders.errors import NotFound
 from orders.mandates.confirmation_documents import confirmation_document
 from orders.mandates.confirmations import create_confirmation
@@ -37,14 +37,8 @@ class ConfirmationIntents(Endpoint):
     @extend_schema(**schemas.LIST_CONFIRMATIONS)
     def get(self, request: Request, merchant_id: str) -> Response:
         """Returns confirmation intents, newest first."""
-        return self.listed(
-            page(
-                ConfirmationIntent.for_listing().filter(merchant_id=merchant_id),
-                document=partial(_document, request),
-                order=("-id",),
-                parameters=request.query_params.dict(),
-            )
-        )
+        intents = ConfirmationIntent.for_listing().filter(merchant_id=merchant_id)
+        return list_response(self, intents, partial(_document, request))
 
     @extend_schema(**schemas.CREATE_CONFIRMATION)
     def post(self, request: Request, merchant_id: str) -> HttpResponse:

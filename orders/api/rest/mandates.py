@@ -18,6 +18,7 @@ from orders.api.idempotent import claim_from, confirmation_from, reply, required
 from orders.api.openapi import mandate_schemas as schemas
 from orders.api.path_ids import M
 from orders.api.rest.endpoints import Endpoint
+from orders.api.rest.lists import list_response
 from orders.api.validation.inputs import NothingInput, validated
 from orders.api.validation.mandate_inputs import limits_from, terms_from
 from orders.clock import database_now
@@ -120,14 +121,9 @@ class ListReservations(Endpoint):
     def get(self, request: Request, merchant_id: str, mandate_id: str) -> Response:
         """Returns one reservation for each operation under the mandate, newest first."""
         mandate = access.mandate(self.principal, mandate_id)
-        return self.listed(
-            page(
-                mandate.reservations.select_related("operation"),
-                document=partial(reservation_document, for_merchant=not self.principal.is_agent),
-                order=("-operation_id",),
-                parameters=request.query_params.dict(),
-            )
-        )
+        rows = mandate.reservations.select_related("operation")
+        document = partial(reservation_document, for_merchant=not self.principal.is_agent)
+        return list_response(self, rows, document, order=("-operation_id",))
 
 
 class ChangeMandate(Endpoint):

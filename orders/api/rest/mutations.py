@@ -10,9 +10,9 @@ from audit.queries import attempts
 from orders.api.authentication import MERCHANT, OPERATOR
 from orders.api.openapi import schemas
 from orders.api.rest.endpoints import Endpoint
+from orders.api.rest.lists import list_response
 from orders.core.api_objects.audit_documents import mutation_document
 from orders.core.key_aliases import expand_key
-from orders.core.paging import page
 
 
 class ListMutations(Endpoint):
@@ -30,6 +30,4 @@ class ListMutations(Endpoint):
             rows = rows.filter(idempotency_key__in=expand_key(key, merchants=[merchant_id]))
         for name in sorted({"order_id", "mutation_type"} & set(parameters)):
             rows = rows.filter(**{name: parameters[name]})
-        return self.listed(
-            page(rows, document=mutation_document, order=("mutation_id",), parameters=parameters)
-        )
+        return list_response(self, rows, mutation_document, order=("mutation_id",))

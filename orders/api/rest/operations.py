@@ -16,6 +16,7 @@ from orders.api.capacity import slow_request
 from orders.api.idempotent import reply
 from orders.api.openapi import schemas
 from orders.api.rest.endpoints import Endpoint
+from orders.api.rest.lists import list_response
 from orders.api.rest.optional_keys import claim_of, replay, store
 from orders.api.rest.orders import one_of
 from orders.api.validation.inputs import NothingInput, validated
@@ -23,7 +24,6 @@ from orders.clock import database_now
 from orders.core import access
 from orders.core.api_objects.operation_documents import operation_document
 from orders.core.key_aliases import expand_key
-from orders.core.paging import page
 from orders.core.responses import done, under_way
 from orders.models import Operation
 from orders.payments import look_up
@@ -48,14 +48,8 @@ class ListOperations(Endpoint):
             rows = rows.filter(order_id=order_id)
         if key := parameters.get("idempotency_key"):
             rows = rows.filter(idempotency_key__in=expand_key(key, merchants=[merchant_id]))
-        return self.listed(
-            page(
-                rows,
-                document=partial(operation_document, for_merchant=not self.principal.is_agent),
-                order=("-created_at", "-id"),
-                parameters=parameters,
-            )
-        )
+        document = partial(operation_document, for_merchant=not self.principal.is_agent)
+        return list_response(self, rows, document, order=("-created_at", "-id"))
 
 
 class ReadOperation(Endpoint):

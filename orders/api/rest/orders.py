@@ -13,10 +13,10 @@ from rest_framework.response import Response
 from orders.api.authentication import AGENT, MERCHANT, OPERATOR
 from orders.api.openapi import order_schemas as schemas
 from orders.api.rest.endpoints import Endpoint
+from orders.api.rest.lists import list_response
 from orders.core import access
 from orders.core.api_objects.order_documents import order_document
 from orders.core.key_aliases import expand_key
-from orders.core.paging import page
 from orders.core.shipping_holds import shipping_holds
 from orders.errors import Invalid
 from orders.models import Merchant, Order
@@ -106,9 +106,7 @@ class ListOrders(Endpoint):
             order.merchant = merchant
             return merchant_order_document(order, shipping_holds(order))
 
-        response = self.listed(
-            page(rows, document=document, order=NEWEST_FIRST, parameters=parameters)
-        )
+        response = list_response(self, rows, document, order=NEWEST_FIRST)
         if is_incomplete:
             response["Search-Incomplete"] = "true"
         return response

@@ -29,6 +29,7 @@ from orders.api.openapi import payout_schemas as schemas
 from orders.api.path_ids import M
 from orders.api.problems import django_request
 from orders.api.rest.endpoints import DirectEndpoint, Endpoint
+from orders.api.rest.lists import list_response
 from orders.api.rest.orders import one_of
 from orders.api.validation.inputs import validated
 from orders.api.validation.payout_inputs import (
@@ -75,9 +76,7 @@ class Beneficiaries(_KeyedEndpoint):
         parameters, rows = request.query_params.dict(), access.beneficiaries(self.principal)
         if status := parameters.get("status"):
             rows = rows.filter(status=one_of("status", status, Beneficiary.Status.values))
-        return self.listed(
-            page(rows, document=beneficiary_document, order=("-id",), parameters=parameters)
-        )
+        return list_response(self, rows, beneficiary_document)
 
     @extend_schema(**schemas.CREATE_BENEFICIARY)
     def post(self, request: Request, merchant_id: str) -> HttpResponse:

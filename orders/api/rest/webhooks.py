@@ -15,12 +15,12 @@ from orders.api.authentication import MERCHANT
 from orders.api.idempotent import ACCEPTED, reply
 from orders.api.openapi import webhook_schemas as schemas
 from orders.api.rest.endpoints import Endpoint
+from orders.api.rest.lists import list_response
 from orders.api.rest.optional_keys import claim_of, replay, store, write_once
 from orders.api.rest.orders import moment_of, one_of
 from orders.api.validation.inputs import NothingInput, validated
 from orders.api.validation.webhook_inputs import RedeliverInput, WebhookEndpointInput
 from orders.base.json_documents import time_text
-from orders.core.paging import page
 from orders.core.responses import done
 from orders.errors import Invalid
 from orders.models import MerchantEvent, WebhookDelivery, WebhookEndpoint
@@ -53,15 +53,7 @@ class WebhookEndpoints(Endpoint):
     def get(self, request: Request, merchant_id: str) -> Response:
         """Returns the merchant's webhook endpoints, newest first, without their secrets."""
         endpoints = WebhookEndpoint.objects.filter(merchant=merchant_id, deleted_at=None)
-        parameters = request.query_params.dict()
-        return Response(
-            page(
-                endpoints,
-                document=WebhookEndpointDocument.of,
-                order=("-id",),
-                parameters=parameters,
-            )
-        )
+        return list_response(self, endpoints, WebhookEndpointDocument.of)
 
     @extend_schema(**schemas.CREATE_ENDPOINT)
     def post(self, request: Request, merchant_id: str) -> HttpResponse:
@@ -226,14 +218,7 @@ class ListWebhookDeliveries(Endpoint):
         if event_id := parameters.get("event_id"):
             deliveries = deliveries.filter(event__event_id=event_id)
         deliveries = deliveries.select_related("endpoint", "event").prefetch_related("log")
-        return Response(
-            page(
-                deliveries,
-                document=WebhookDeliveryDocument.of,
-                order=("-id",),
-                parameters=parameters,
-            )
-        )
+        return list_response(self, deliveries, WebhookDeliveryDocument.of)
 
 
 class RedeliverWebhook(Endpoint):
@@ -271,9 +256,7 @@ class ListEvents(Endpoint):
         events = MerchantEvent.objects.filter(
             merchant=merchant_id, sequence__gt=_sequence(parameters.get("after", "0"))
         )
-        return Response(
-            page(events, document=event_document, order=("sequence",), parameters=parameters)
-        )
+        return list_response(self, events, event_document, order=("sequence",))
 
 
 def _claim_without_body(view: Endpoint, route: str) -> Claim:
