@@ -192,6 +192,7 @@ ALIASES: dict[str, str] = {
         "orders.core.api_objects.operation_documents:spending_ids"
     ),
     "orders.core.mandate_documents": "orders.core.api_objects.mandate_documents",
+    "orders.core.mandate_documents:Cap": "orders.base.mandate_terms:Cap",
     "orders.core.mandate_rules": "orders.core.rules.mandate_rules",
     "orders.core.order_rules": "orders.core.rules.order_rules",
     "orders.core.payout_documents": "orders.core.api_objects.payout_documents",
@@ -294,6 +295,11 @@ ALIASES: dict[str, str] = {
     "orders.people.spending.links": "orders.ui.spending.links",
     "orders.people.spending.lists": "orders.ui.spending.lists",
     "orders.people.spending.mandate_form": "orders.ui.spending.mandate_form",
+    "orders.people.spending.mandate_form:MAX_PURCHASES": "orders.base.mandate_terms:MAX_COUNT",
+    "orders.people.spending.mandate_form:MAX_SKUS": "orders.base.mandate_terms:MAX_NAMES",
+    "orders.people.spending.mandate_form:MAX_SKU_LENGTH": (
+        "orders.base.mandate_terms:MAX_NAME_LENGTH"
+    ),
     "orders.people.spending.mandate_history": "orders.ui.spending.mandate_history",
     "orders.people.spending.mandate_pages": "orders.ui.spending.mandate_pages",
     "orders.people.spending.mandate_steps": "orders.ui.spending.mandate_steps",

@@ -11,21 +11,23 @@ from django.db.models import BigIntegerField, F, OuterRef, Subquery
 from django.db.models.functions import Coalesce, Greatest
 
 from orders.anomalies.anomaly_kinds import MANDATE_OVER_LIMIT, MOST_OTHERS, Anomaly, Page
+from orders.base.mandate_terms import PERIODIC_LIMITS
 from orders.core.limit_history import exceeded_limit, limit_at
 from orders.core.mandate_usage import PER_PURCHASE, PURCHASES, TOTAL
 from orders.currencies import format_amount
 from orders.models import Finding, Mandate, Reservation
 from orders.models.reservations import UNCHECKED
 
+_PERIOD_ROWS = ", ".join(
+    f"('{name}', m.{name}, date_trunc('{period.unit}', d.day::timestamp)::date, d.held + d.spent)"
+    for name, period in PERIODIC_LIMITS.items()
+)
 # The periods above the lowest limit that their mandate ever had.
-_EXCESSES = """
+_EXCESSES = f"""
 SELECT m.id, used.type, used.start, sum(used.amount)::bigint
 FROM orders_mandate m JOIN orders_mandateday d ON d.mandate_id = m.id,
 LATERAL (VALUES
-    ('max_per_day', m.max_per_day, d.day, d.held + d.spent),
-    ('max_per_week', m.max_per_week, date_trunc('week', d.day::timestamp)::date, d.held + d.spent),
-    ('max_per_month', m.max_per_month, date_trunc('month', d.day::timestamp)::date,
-        d.held + d.spent),
+    {_PERIOD_ROWS},
     ('max_total', m.max_total, NULL, d.held + d.spent),
     ('max_purchases', m.max_purchases, NULL, d.purchases)
 ) AS used (type, maximum, start, amount)
@@ -35,12 +37,11 @@ HAVING sum(used.amount) > least(used.maximum, (
     SELECT min(before) FROM orders_limitchange c WHERE c.mandate_id = m.id AND c.type = used.type
 ))
 ORDER BY used.start DESC, used.type
-"""
+"""  # noqa: S608 (declared names only)
 PERIODS = {
     PER_PURCHASE: "in one payment",
+    **{name: f"in the {period.unit} from {{start}}" for name, period in PERIODIC_LIMITS.items()},
     "max_per_day": "on {start}",
-    "max_per_week": "in the week from {start}",
-    "max_per_month": "in the month from {start}",
     TOTAL: "in total",
 }
 MOST_NAMED = 6

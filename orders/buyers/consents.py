@@ -12,6 +12,7 @@ from django.db import transaction
 from audit.record import record
 from idempotency.rows import write
 from orders.base.actor_names import connection_id_of
+from orders.base.mandate_terms import Terms
 from orders.buyers.automatic_pauses import ACTOR
 from orders.buyers.budgets import MONTHLY, claim_of, lock_connection, lock_owned
 from orders.buyers.inherited_limits import inherited_limits, used_up_limits
@@ -36,7 +37,7 @@ from orders.handlers.vaults import SavedMethod, Vault, VaultUnavailable
 from orders.mails import pause_notices
 from orders.mandates.change_limits import apply_limits
 from orders.mandates.change_mandate import RESUME, REVOKE, SUSPEND, apply_change
-from orders.mandates.create_mandate import Terms, write_mandate
+from orders.mandates.create_mandate import write_mandate
 from orders.models import CheckoutSession, Connection, Consent, Mandate, Merchant
 from orders.models.mandates import new_mandate_id
 

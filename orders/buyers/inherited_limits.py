@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from datetime import datetime
 
+from orders.base.mandate_terms import LIMITS
 from orders.buyers.budgets import MONTHLY
 from orders.buyers.succession import Succession
 from orders.core.budget_pauses import MERCHANT, side_that_did
 from orders.core.mandate_usage import PURCHASES, TOTAL, read_usage
 from orders.mandates.change_limits import current_limits
 from orders.models import Mandate
-from orders.models.mandates import LIMITS
 
 
 def inherited_limits(

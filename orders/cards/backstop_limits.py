@@ -12,10 +12,12 @@ from zoneinfo import ZoneInfo
 
 from django.db.models import Q, Sum
 
+from orders.base.mandate_terms import PERIODIC_LIMITS
 from orders.core.mandate_usage import periods
 from orders.currencies import MOST
 from orders.models import Card, Mandate, Reservation
 
+# The periods that issuers support.
 PERIODS = {"day": "max_per_day", "week": "max_per_week", "month": "max_per_month"}
 FIELDS = {"purchase": "max_per_purchase", **PERIODS, "total": "max_total"}
 # A limit is raised this long before the mandate's period ends, which leaves time for retries.
@@ -25,7 +27,12 @@ LEAD_TIME = timedelta(minutes=15)
 def mandate_limits(mandate: Mandate) -> dict[str, int]:
     """Return the limits of an unused card. An approver can allow more than `approval_above`."""
     limits = {name: amount for name, field in FIELDS.items() if (amount := getattr(mandate, field))}
-    return limits or {"purchase": MOST}  # without any limit, Stripe allows only 500 USD a day
+    # Without any limit, Stripe allows only 500 USD a day.
+    return limits or {"purchase": smallest_periodic_limit(mandate) or MOST}
+
+
+def smallest_periodic_limit(mandate: Mandate) -> int | None:
+    return min(filter(None, (getattr(mandate, name) for name in PERIODIC_LIMITS)), default=None)
 
 
 def card_limits(card: Card, *, now: datetime) -> dict[str, int]:

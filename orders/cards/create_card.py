@@ -10,7 +10,7 @@ from django.conf import settings
 
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
-from orders.cards.backstop_limits import mandate_limits, next_review_at
+from orders.cards.backstop_limits import mandate_limits, next_review_at, smallest_periodic_limit
 from orders.cards.responses import (
     ACCEPTED,
     CREATED,
@@ -76,8 +76,7 @@ def limits_for(mandate: Mandate) -> dict[str, int]:
     """
     limits = {"purchase": mandate.max_per_purchase, "total": mandate.max_total}
     if not any(limits.values()):
-        periods = (mandate.max_per_day, mandate.max_per_week, mandate.max_per_month)
-        limits["purchase"] = min(filter(None, periods), default=None)
+        limits["purchase"] = smallest_periodic_limit(mandate)
     return {name: amount for name, amount in limits.items() if amount}
 
 

@@ -1,7 +1,7 @@
 """Mandate usage and remaining limits.
 
-Periods are calendar days, weeks (from Monday) and months in the mandate's time zone. A budget's
-periods include its predecessors' spending. The SQL function `mandate_is_within` sums the same way.
+Periods follow the mandate's time zone. A budget's periods include its predecessors' spending.
+The SQL function `mandate_is_within` sums the same way.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from zoneinfo import ZoneInfo
 from django.db import connection
 
 from idempotency.guarded import Check
+from orders.base.mandate_terms import LIMITS, PERIODIC_LIMITS
 from orders.models import Mandate, MandateDay
 from orders.models.mandates import EXPIRED, SCHEDULED
 
@@ -93,12 +94,7 @@ def day_of(moment: datetime, time_zone: str = "UTC") -> date:
 def periods(moment: datetime, time_zone: str = "UTC") -> dict[str, tuple[date, date]]:
     """Return, for each periodic limit, the first day of this period and of the next."""
     day = day_of(moment, time_zone)
-    monday, first = day - timedelta(days=day.weekday()), day.replace(day=1)
-    return {
-        "max_per_day": (day, day + DAY),
-        "max_per_week": (monday, monday + timedelta(weeks=1)),
-        "max_per_month": (first, (first + timedelta(days=31)).replace(day=1)),
-    }
+    return {name: period.bounds(day) for name, period in PERIODIC_LIMITS.items()}
 
 
 def read_usages(mandate_ids: Iterable[str], *, now: datetime) -> dict[str, Usage]:
@@ -122,14 +118,15 @@ def read_usages(mandate_ids: Iterable[str], *, now: datetime) -> dict[str, Usage
     usages: dict[str, Usage] = defaultdict(lambda: Usage(at=now))
     for (mandate_id, time_zone), counted in days.items():
         own = [row for row in counted if row.is_own]
-        current = periods(now, time_zone)
+        today = day_of(now, time_zone)
         usages[mandate_id] = Usage(
             at=now,
             total=_sum_since(date.min, own),
             purchases=sum(row.purchases for row in own),
-            day=_sum_since(current["max_per_day"][0], counted),
-            week=_sum_since(current["max_per_week"][0], counted),
-            month=_sum_since(current["max_per_month"][0], counted),
+            **{
+                period.unit: _sum_since(period.start_of(today), counted)
+                for period in PERIODIC_LIMITS.values()
+            },
         )
     return usages
 
@@ -154,7 +151,8 @@ def used_this_month(mandate_ids: Iterable[str], time_zone: str, *, now: datetime
 
 def usage_within(mandate: Mandate, most: Mapping[str, int], *, now: datetime) -> Check:
     """Return the check that the usage of each limit in `most` is no higher than its value."""
-    starts = {name: start for name, (start, _) in periods(now, mandate.time_zone).items()}
+    today = day_of(now, mandate.time_zone)
+    starts = {name: period.start_of(today) for name, period in PERIODIC_LIMITS.items()}
     starts[TOTAL] = date.min
     sums = [name for name in most if name not in (PER_PURCHASE, PURCHASES)]
     since, amounts = [starts[name] for name in sums], [most[name] for name in sums]
@@ -163,23 +161,20 @@ def usage_within(mandate: Mandate, most: Mapping[str, int], *, now: datetime) ->
 
 def limits_of(mandate: Mandate, usage: Usage) -> list[Limit]:
     """Return the limits that the mandate sets, the longest-lasting first."""
-    sums = {
-        PURCHASES: Sums(spent=usage.purchases),
-        TOTAL: usage.total,
-        "max_per_month": usage.month,
-        "max_per_week": usage.week,
-        "max_per_day": usage.day,
-        PER_PURCHASE: NOTHING,
-    }
-    ends = {
-        name: datetime.combine(end, time(), ZoneInfo(mandate.time_zone)).astimezone(UTC)
-        for name, (_, end) in periods(usage.at, mandate.time_zone).items()
-    }
-    return [
-        Limit(type=name, limit=limit, held=held, spent=spent, resets_at=ends.get(name))
-        for name, (held, spent) in sums.items()
-        if (limit := getattr(mandate, name)) is not None
-    ]
+    names = (name for name in reversed(LIMITS) if getattr(mandate, name) is not None)
+    return [_limit(mandate, name, usage) for name in names]
+
+
+def _limit(mandate: Mandate, name: str, usage: Usage) -> Limit:
+    limit, resets_at = getattr(mandate, name), None
+    if period := PERIODIC_LIMITS.get(name):
+        held, spent = getattr(usage, period.unit)
+        _, end = period.bounds(day_of(usage.at, mandate.time_zone))
+        resets_at = datetime.combine(end, time(), ZoneInfo(mandate.time_zone)).astimezone(UTC)
+    else:
+        sums = {PURCHASES: (0, usage.purchases), TOTAL: usage.total, PER_PURCHASE: NOTHING}
+        held, spent = sums[name]
+    return Limit(type=name, limit=limit, held=held, spent=spent, resets_at=resets_at)
 
 
 def amount_left(mandate: Mandate, usage: Usage) -> int | None:

@@ -15,6 +15,7 @@ from django.db.models import Max
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows, write
+from orders.base.mandate_terms import CHANGEABLE
 from orders.cards.backstop import follow_limits
 from orders.clock import database_now
 from orders.core import audit_lines, events, locks
@@ -26,7 +27,6 @@ from orders.core.revocation_log import Kind, log_revocation
 from orders.errors import NotFound, Refusal
 from orders.mails.security_notices import spending_notice
 from orders.models import LimitChange, Mandate
-from orders.models.mandates import CHANGEABLE
 from orders.payments.retries import keys
 
 # The name of the route, of its confirmation action and of its audit entries.

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict
 from datetime import datetime
 from functools import cache
 from zoneinfo import available_timezones
@@ -12,6 +12,7 @@ from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from idempotency.rows import write
 from orders.base.actor_names import is_one_line
+from orders.base.mandate_terms import Terms
 from orders.core import audit_lines, events, locks
 from orders.core.api_objects.mandate_documents import mandate_document
 from orders.core.confirmations import Confirmation, use_confirmation
@@ -26,31 +27,6 @@ from orders.mandates.change_mandate import REVOKE, apply_change
 from orders.models import Beneficiary, Buyer, Mandate, Merchant
 from orders.models.mandates import new_mandate_id
 from orders.payments.retries import keys
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Terms:
-    """A new mandate's fields; see `Mandate`. `replaces_id` names a mandate to revoke with it."""
-
-    agent: str
-    currency: str
-    description: str = ""
-    max_per_purchase: int | None = None
-    max_per_day: int | None = None
-    max_per_week: int | None = None
-    max_per_month: int | None = None
-    max_total: int | None = None
-    max_purchases: int | None = None
-    approval_above: int | None = None
-    time_zone: str = "UTC"
-    enforce: bool = False
-    skus: list[str] = field(default_factory=list)
-    handlers: list[str] = field(default_factory=list)
-    beneficiaries: list[str] = field(default_factory=list)
-    refunds_restore: bool = False
-    not_before: datetime | None = None
-    expires_at: datetime | None = None
-    replaces_id: str | None = None
 
 
 def create_mandate(

@@ -10,18 +10,8 @@ from django.db.models import F, Q
 from django.db.models.expressions import RawSQL
 from django_fsm import ConcurrentTransitionMixin, FSMField, transition
 
+from orders.base.mandate_terms import LIMITS
 from orders.models.merchants import Merchant
-
-LIMITS = (
-    "max_per_purchase",
-    "max_per_day",
-    "max_per_week",
-    "max_per_month",
-    "max_total",
-    "max_purchases",
-)
-APPROVAL_ABOVE = "approval_above"
-CHANGEABLE = (*LIMITS, APPROVAL_ABOVE)
 
 SCHEDULED, EXPIRED = "scheduled", "expired"
 # The opposite of `Mandate.has_ended`, for queries that must not load every expired mandate.

@@ -17,43 +17,53 @@ from orders.api.validation.inputs import (
     Truth,
     validated,
 )
+from orders.base.mandate_terms import (
+    CHANGEABLE,
+    FIXED,
+    LIMITS,
+    MAX_COUNT,
+    MAX_NAME_LENGTH,
+    MAX_NAMES,
+    TERMS,
+    Terms,
+)
 from orders.mandates.change_limits import Limits
-from orders.mandates.create_mandate import Terms
 
 
-def _names(*, longest: int) -> serializers.ListField:
-    return serializers.ListField(
-        child=Text(most=longest), required=False, max_length=1000, error_messages=OF_LISTS
-    )
+def _field(name: str) -> serializers.Field[Any, Any, Any, Any]:
+    kind = TERMS[name].kind
+    match kind:
+        case "amount":
+            return Amount(required=False, allow_null=True, min_value=1 if name in LIMITS else 0)
+        case "count":
+            return Integer(required=False, allow_null=True, min_value=1, max_value=MAX_COUNT)
+        case "flag":
+            return Truth(required=False)
+        case "time":
+            return Time(required=False, allow_null=True, max_length=40)
+        case "time_zone":
+            return Text(required=False, max_length=64)
+        case "names" | "choices":
+            child = Text(max_length=MAX_NAME_LENGTH if kind == "names" else 40)
+            return serializers.ListField(
+                child=child, required=False, max_length=MAX_NAMES, error_messages=OF_LISTS
+            )
 
 
 class LimitsInput(Members):
     """The limits to change. Null removes a limit, and an omitted one stays."""
 
-    max_per_purchase = Amount(required=False, allow_null=True, least=1)
-    max_per_day = Amount(required=False, allow_null=True, least=1)
-    max_per_week = Amount(required=False, allow_null=True, least=1)
-    max_per_month = Amount(required=False, allow_null=True, least=1)
-    max_total = Amount(required=False, allow_null=True, least=1)
-    max_purchases = Integer(required=False, allow_null=True, least=1, most=1_000_000_000)
-    approval_above = Amount(required=False, allow_null=True, least=0)
+    vars().update({name: _field(name) for name in CHANGEABLE})
 
 
 class MandateInput(LimitsInput):
     """Parameters for creating a mandate. Omit a limit to set none."""
 
-    agent = Text(most=100)
+    agent = Text(max_length=100)
     currency = Currency()
-    description = Text(required=False, allow_blank=True, most=200)
-    time_zone = Text(required=False, most=64)
-    enforce = Truth(required=False)
-    skus = _names(longest=100)
-    handlers = _names(longest=40)
-    beneficiaries = _names(longest=40)
-    refunds_restore = Truth(required=False)
-    not_before = Time(required=False, allow_null=True, most=40)
-    expires_at = Time(required=False, allow_null=True, most=40)
-    replaces = Text(required=False, allow_null=True, most=40, source="replaces_id")
+    description = Text(required=False, allow_blank=True, max_length=200)
+    vars().update({name: _field(name) for name in FIXED})
+    replaces = Text(required=False, allow_null=True, max_length=40, source="replaces_id")
 
 
 def terms_from(body: Any) -> Terms:

@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 from datetime import datetime
-from typing import Annotated, Any, Literal
+from typing import Annotated, Any, Literal, get_type_hints
 
 from orders.base.json_documents import GIVEN, Document, source
+from orders.base.mandate_terms import LIMITS, TERMS, Terms
 from orders.core.api_objects.documents import Amount, Currency
 from orders.core.api_objects.operation_documents import OperationDocument, operation_document
 from orders.core.mandate_usage import STATUSES, Usage, amount_left, limits_of, status_of
 from orders.models import Consent, Mandate, Reservation
-from orders.models.mandates import LIMITS
 
-Cap = Annotated[int | None, "In minor units of the currency. Null means no limit."]
+_TERM_TYPES = get_type_hints(Terms, include_extras=True)
 
 
 class LimitDocument(Document):
@@ -51,23 +51,7 @@ class MandateDocument(Document):
     ] = GIVEN
     purchases: Annotated[int, "The number of purchases and payouts, held or spent."] = GIVEN
     limits: list[LimitDocument] = GIVEN
-    max_per_purchase: Cap
-    max_per_day: Cap
-    max_per_week: Cap
-    max_per_month: Cap
-    max_total: Cap
-    max_purchases: int | None
-    approval_above: Annotated[
-        int | None, "A larger purchase or payout needs a person's approval. In minor units."
-    ]
-    time_zone: Annotated[str, "The IANA time zone of the limits' days, weeks and months."]
-    enforce: Annotated[bool, "Whether this mandate makes its agent require a mandate."]
-    skus: Annotated[list[str], "Empty allows all."]
-    handlers: Annotated[list[str], "Empty allows all."]
-    beneficiaries: Annotated[list[str], "Empty allows no payouts."]
-    refunds_restore: Annotated[bool, "Whether refunded money can be spent again."]
-    not_before: datetime | None
-    expires_at: datetime | None
+    __annotations__.update({name: _TERM_TYPES[name] for name in TERMS})
     replaces: str | None = source("replaces_id")
     created_by: str
     created_at: datetime

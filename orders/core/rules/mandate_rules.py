@@ -8,19 +8,15 @@ from datetime import date, datetime
 from typing import Any
 
 from orders.base.json_documents import time_text
-from orders.core.mandate_usage import PER_PURCHASE, PURCHASES, Limit, Usage, limits_of
+from orders.base.mandate_terms import PERIODIC_LIMITS, TERMS
+from orders.core.mandate_usage import PER_PURCHASE, PURCHASES, TOTAL, Limit, Usage, limits_of
 from orders.currencies import format_amount
 from orders.errors import Refusal
 from orders.models import Mandate
 from orders.models.mandates import EXPIRED, SCHEDULED
 
 ASK = "Do not retry, split the payment or pay another way. Ask the person you are acting for."
-PERIODS = {
-    "max_per_day": "per day",
-    "max_per_week": "per week",
-    "max_per_month": "per month",
-    "max_total": "in total",
-}
+PERIODS = {name: TERMS[name].label.lower() for name in (*PERIODIC_LIMITS, TOTAL)}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from orders.base.mandate_terms import LIMITS, TERMS
 from orders.core.operation_messages import payment_method_name
 from orders.models import Card, Mandate
 from orders.purchases.actors import agent_name
@@ -29,15 +30,7 @@ STATES = {
     "unfreeze_pending": State("Unfreezing", "busy", "half"),
     "used": State("Used", "idle", "check"),
 }
-LIMIT_NAMES = {
-    "max_per_purchase": "Per purchase",
-    "max_per_day": "Per day",
-    "max_per_week": "Per week",
-    "max_per_month": "Per month",
-    "max_total": "In total",
-    "max_purchases": "Number of purchases",
-}
-CHANGEABLE_NAMES = LIMIT_NAMES | {"approval_above": "Approval needed above"}
+LIMIT_NAMES = {name: TERMS[name].label for name in LIMITS}
 
 
 def state_of(status: str) -> State:

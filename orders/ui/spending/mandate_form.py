@@ -3,38 +3,46 @@
 from __future__ import annotations
 
 from datetime import UTC, datetime
+from functools import partialmethod
 from typing import Any
 
 from django import forms
 from django.core.exceptions import ValidationError
 from django.utils import timezone
 
-from orders.core.mandate_usage import PURCHASES
+from orders.base.mandate_terms import (
+    CHANGEABLE,
+    FIXED,
+    LIMITS,
+    MAX_COUNT,
+    MAX_NAME_LENGTH,
+    MAX_NAMES,
+    TERMS,
+    terms_in,
+    terms_of_kind,
+)
 from orders.currencies import MAX_AMOUNT, TABLE, decimal_text, format_amount
 from orders.handlers.registry import configured_handlers, label_of
 from orders.mandates.change_limits import current_limits
 from orders.merchants.mandate_requirement import agent_names
 from orders.models import Beneficiary, Mandate
-from orders.models.mandates import APPROVAL_ABOVE, CHANGEABLE
 from orders.ui.forms.fields import AmountField
 from orders.ui.forms.step_forms import StepForm
 from orders.ui.forms.time_zones import time_zone_choices
-from orders.ui.spending.labels import CHANGEABLE_NAMES, LIMIT_NAMES
 from orders.ui.viewer import Viewer
 
-AMOUNT_LIMITS = [name for name in LIMIT_NAMES if name != PURCHASES]
-AMOUNTS = [*AMOUNT_LIMITS, APPROVAL_ABOVE]
-# The API's bounds.
-MAX_PURCHASES, MAX_SKUS, MAX_SKU_LENGTH = 1_000_000_000, 1000, 100
+AMOUNTS = terms_of_kind("amount")
+AMOUNT_LIMITS = [name for name in AMOUNTS if name in LIMITS]
+NAME_LISTS = terms_of_kind("names")
 TIME_FORMAT = "%Y-%m-%dT%H:%M"
 
 
 class LimitField(AmountField):
     """An optional amount."""
 
-    def __init__(self, name: str, *, allows_zero: bool = False, help_text: str = "") -> None:
-        super().__init__(label=CHANGEABLE_NAMES[name], required=False, help_text=help_text)
-        self.allows_zero = allows_zero
+    def __init__(self, name: str) -> None:
+        super().__init__(label=TERMS[name].label, required=False, help_text=TERMS[name].help_text)
+        self.allows_zero = name not in LIMITS
 
     def clean(self, value: Any) -> Any:
         amount = super().clean(value)
@@ -78,34 +86,59 @@ class SeenLimits(forms.RegexField):
         return dict(zip(CHANGEABLE, limits, strict=True))
 
 
+def _field(name: str) -> forms.Field:
+    term = TERMS[name]
+    text: dict[str, Any] = {"label": term.label, "help_text": term.help_text}
+    match term.kind:
+        case "amount":
+            return LimitField(name)
+        case "count":
+            return forms.IntegerField(required=False, min_value=1, max_value=MAX_COUNT, **text)
+        case "flag":
+            return forms.BooleanField(required=False, **text)
+        case "time":
+            return TimeField(**text)
+        case "time_zone":
+            return forms.ChoiceField(required=False, **text)
+        case "names":
+            textarea = forms.Textarea({"rows": 3, "spellcheck": "false"})
+            return forms.CharField(required=False, widget=textarea, **text)
+        case "choices":
+            checkboxes = forms.CheckboxSelectMultiple
+            return forms.MultipleChoiceField(required=False, widget=checkboxes, **text)
+
+
+def _clean_names(self: forms.Form, name: str) -> list[str]:
+    lines = (line.strip() for line in self.cleaned_data[name].splitlines())
+    items = list(dict.fromkeys(filter(None, lines)))
+    if len(items) > MAX_NAMES or any(len(item) > MAX_NAME_LENGTH for item in items):
+        label = TERMS[name].label
+        raise ValidationError(
+            f"Enter at most {MAX_NAMES:,} {label}, of at most {MAX_NAME_LENGTH} characters each."
+        )
+    return items
+
+
 class LimitsForm(StepForm):
     """The limits that can change in place."""
 
     seen = SeenLimits(required=True)
-    max_per_purchase = LimitField("max_per_purchase")
-    max_per_day = LimitField("max_per_day")
-    max_per_week = LimitField("max_per_week")
-    max_per_month = LimitField("max_per_month")
-    max_total = LimitField("max_total")
-    max_purchases = forms.IntegerField(
-        label=LIMIT_NAMES[PURCHASES], required=False, min_value=1, max_value=MAX_PURCHASES
-    )
-    approval_above = LimitField(
-        APPROVAL_ABOVE,
-        allows_zero=True,
-        help_text="A larger purchase or payout waits for a manager's approval. Empty never asks.",
-    )
+    vars().update({name: _field(name) for name in CHANGEABLE})
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         fields: dict[str, Any] = self.fields
         chosen = self.data.get("currency", "") if "currency" in fields else ""
         self.currency_code: str = chosen if chosen in TABLE else self.step.row.currency
-        for name in AMOUNTS:
+        for name in fields.keys() & AMOUNTS:
             fields[name].currency = self.currency_code
 
     def limits(self) -> list[forms.BoundField]:
-        return [self[name] for name in LIMIT_NAMES]
+        return [self[name] for name in LIMITS]
+
+    def sections(self) -> dict[str, list[forms.BoundField]]:
+        sections = {term.section for name, term in TERMS.items() if name in self.fields}
+        return {section: [self[name] for name in terms_in(section)] for section in sections}
 
     def typed(self) -> dict[str, Any]:
         """Include cleared checkboxes. Leave out unedited limits, which may have changed since."""
@@ -125,43 +158,13 @@ class MandateForm(LimitsForm):
     description = forms.CharField(label="Description (optional)", max_length=200, required=False)
     currency = forms.ChoiceField(choices=[(code, code.upper()) for code in sorted(TABLE)])
     seen = SeenLimits(required=False)
-    enforce = forms.BooleanField(
-        label="The agent can pay only under a mandate",
-        required=False,
-        initial=True,
-        help_text="Without this, the agent can ignore these limits. The requirement stays after the"
-        " mandate ends, until you lift it on the API keys page.",
-    )
-    time_zone = forms.ChoiceField(
-        required=False,
-        help_text="Days, weeks (from Monday) and months begin at midnight here. You cannot change"
-        " it later.",
-    )
-    refunds_restore = forms.BooleanField(label="Refunded money can be spent again", required=False)
-    not_before = TimeField(label="Starts", help_text="Empty starts it now.")
-    expires_at = TimeField(label="Expires", help_text="Empty never expires.")
-    skus = forms.CharField(
-        label="SKUs",
-        required=False,
-        widget=forms.Textarea({"rows": 3, "spellcheck": "false"}),
-        help_text="One on each line. Empty allows all. A mandate with SKUs cannot have cards.",
-    )
-    handlers = forms.MultipleChoiceField(
-        label="Payment providers",
-        required=False,
-        widget=forms.CheckboxSelectMultiple,
-        help_text="Select none to allow all.",
-    )
-    beneficiaries = forms.MultipleChoiceField(
-        label="Payouts to",
-        required=False,
-        widget=forms.CheckboxSelectMultiple,
-        help_text="Select none to allow no payouts.",
-    )
+    vars().update({name: _field(name) for name in FIXED})
+    vars().update({f"clean_{name}": partialmethod(_clean_names, name) for name in NAME_LISTS})
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         fields: dict[str, Any] = self.fields
+        fields["enforce"].initial = True
         merchant_id, row = self.step.merchant_id, self.step.row
         replaced = row if isinstance(row, Mandate) else None
         agents = [replaced.agent] if replaced else agent_names(merchant_id)
@@ -187,21 +190,12 @@ class MandateForm(LimitsForm):
     def clean_time_zone(self) -> str:
         return str(self.cleaned_data["time_zone"] or self.step.row.time_zone)
 
-    def clean_skus(self) -> list[str]:
-        lines = (line.strip() for line in self.cleaned_data["skus"].splitlines())
-        skus = list(dict.fromkeys(filter(None, lines)))
-        if len(skus) > MAX_SKUS or any(len(sku) > MAX_SKU_LENGTH for sku in skus):
-            raise ValidationError(
-                f"Enter at most {MAX_SKUS:,} SKUs, of at most {MAX_SKU_LENGTH} characters each."
-            )
-        return skus
-
     def body(self) -> dict[str, Any]:
         """Leave out newer fields that were not sent, so that a form from 0.3.0 still replays."""
         return {
             name: value.isoformat() if isinstance(value, datetime) else value
             for name, value in super().body().items()
-            if name in self.data or name not in ("seen", APPROVAL_ABOVE, "time_zone", "enforce")
+            if name in self.data or name not in ("seen", "approval_above", "time_zone", "enforce")
         }
 
 
@@ -211,7 +205,7 @@ def limit_values(mandate: Mandate) -> dict[str, Any]:
     amounts = {
         name: decimal_text(limit, mandate.currency)
         for name in AMOUNTS
-        if (limit := limits[name]) is not None
+        if (limit := getattr(mandate, name)) is not None
     }
     seen = ",".join("" if limit is None else str(limit) for limit in limits.values())
     return {**limits, **amounts, "seen": seen}
@@ -223,8 +217,8 @@ def form_values(mandate: Mandate, viewer: Viewer) -> dict[str, Any]:
     values = {name: getattr(mandate, name) for name in names} | limit_values(mandate)
     if mandate.has_started(timezone.now()):
         values["not_before"] = None
-    for name in ("not_before", "expires_at"):
+    for name in terms_of_kind("time"):
         values[name] = (
             values[name] and f"{values[name].astimezone(viewer.clock.zone):{TIME_FORMAT}}"
         )
-    return values | {"skus": "\n".join(mandate.skus)}
+    return values | {name: "\n".join(values[name]) for name in NAME_LISTS}

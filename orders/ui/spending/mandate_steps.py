@@ -7,6 +7,7 @@ from typing import Any, ClassVar
 from django.utils import timezone
 
 from idempotency.responses import Answer, Claim
+from orders.base.mandate_terms import TERMS, Terms
 from orders.clock import database_now
 from orders.core.budget_pauses import LIFTED_BY_MERCHANT, pauses_of
 from orders.core.mandate_usage import read_usage
@@ -25,7 +26,7 @@ from orders.mandates.change_mandate import (
     change_mandate,
     why_only_buyer_resumes,
 )
-from orders.mandates.create_mandate import Terms, create_mandate
+from orders.mandates.create_mandate import create_mandate
 from orders.merchants.mandate_requirement import agent_names
 from orders.models import Mandate
 from orders.purchases.actors import agent_name
@@ -34,7 +35,7 @@ from orders.ui.forms.fields import amount_on_button
 from orders.ui.forms.step_forms import StepForm
 from orders.ui.forms.steps import Button
 from orders.ui.spending.bars import main_bar
-from orders.ui.spending.labels import LIMIT_NAMES, mandate_name
+from orders.ui.spending.labels import mandate_name
 from orders.ui.spending.mandate_form import (
     AMOUNT_LIMITS,
     AMOUNTS,
@@ -62,16 +63,16 @@ def _button(label: str, form: StepForm) -> Button:
         return Button(words=label)
     assert isinstance(form, LimitsForm)
     currency = form.currency_code
-    typed = {name: form.data[name].strip() for name in AMOUNTS if form.cleaned_data[name]}
+    typed = {name: form.data[name].strip() for name in AMOUNTS if form.cleaned_data.get(name)}
     if typed.keys().isdisjoint(AMOUNT_LIMITS):
         return Button(
             words=f"{label} without an amount limit",
             explanation="With these terms, the agent can spend any amount.",
         )
     unclear = [
-        f"{amount} {LIMIT_NAMES[name].lower()}"
-        if name in LIMIT_NAMES
-        else f"approval above {amount}"
+        f"approval above {amount}"
+        if name == "approval_above"
+        else f"{amount} {TERMS[name].label.lower()}"
         for name, text in typed.items()
         if (amount := amount_on_button(text, currency)) != f"{text} {currency.upper()}"
     ]

@@ -8,14 +8,12 @@ from typing import Any
 from django.utils.html import format_html, format_html_join
 from django.utils.safestring import SafeString, mark_safe
 
+from orders.base.mandate_terms import CHANGEABLE, FIXED, TERMS, terms_in
 from orders.core.mandate_requirement import is_required
-from orders.core.mandate_usage import PURCHASES
 from orders.currencies import format_amount
 from orders.handlers.registry import label_of
-from orders.mandates.change_limits import Limits
+from orders.mandates.change_limits import Limits, current_limits
 from orders.models import ApiKey, Beneficiary, Mandate, Platform
-from orders.models.mandates import APPROVAL_ABOVE
-from orders.ui.spending.labels import CHANGEABLE_NAMES
 from orders.ui.spending.links import url_of
 from orders.ui.viewer import Viewer
 
@@ -24,43 +22,55 @@ Facts = list[tuple[str, Any]]
 
 def limit_facts(mandate: Mandate) -> Facts:
     """Return every limit, including those that are not set."""
-    return [
-        (label, limit_text(name, getattr(mandate, name), mandate.currency))
-        for name, label in CHANGEABLE_NAMES.items()
-    ]
+    return change_facts({}, current_limits(mandate), mandate.currency)
 
 
 def change_facts(before: Limits, after: Limits, currency: str) -> Facts:
     """Return each limit in `after`, with its earlier value if `before` has a different one."""
     facts: Facts = []
-    for name, label in CHANGEABLE_NAMES.items():
+    for name in CHANGEABLE:
         if name in after:
             old, new = before.get(name, after[name]), after[name]
             prefix = "" if old == new else f"{limit_text(name, old, currency)} → "
-            facts.append((label, prefix + limit_text(name, new, currency)))
+            facts.append((TERMS[name].label, prefix + limit_text(name, new, currency)))
     return facts
 
 
 def limit_text(name: str, limit: int | None, currency: str) -> str:
     if limit is None:
-        return "Never" if name == APPROVAL_ABOVE else "No limit"
-    return f"{limit:,}" if name == PURCHASES else format_amount(limit, currency)
+        return "Never" if name in terms_in("approval") else "No limit"
+    return f"{limit:,}" if TERMS[name].kind == "count" else format_amount(limit, currency)
 
 
 def scope_facts(mandate: Mandate, viewer: Viewer) -> Facts:
     """Return what the mandate can be spent on, and when."""
-    start, end = mandate.not_before, mandate.expires_at
-    skus = _lines(format_html("<code>{}</code>", sku) for sku in mandate.skus)
-    return [
-        ("Currency", mandate.currency.upper()),
-        ("SKUs", skus or "All"),
-        ("Providers", ", ".join(map(label_of, mandate.handlers)) or "All"),
-        ("Payouts to", _beneficiaries(mandate, viewer) or "Nobody"),
-        ("Refunds", "Can be spent again" if mandate.refunds_restore else "Still count as spent"),
-        ("Time zone", mandate.time_zone),
-        ("Starts", viewer.clock.exact(start) if start else "When created"),
-        ("Expires", viewer.clock.exact(end) if end else "Never"),
+    refunds = "Can be spent again" if mandate.refunds_restore else "Still count as spent"
+    custom = {
+        "handlers": ("Providers", ", ".join(map(label_of, mandate.handlers)) or "All"),
+        "beneficiaries": ("Payouts to", _beneficiaries(mandate, viewer) or "Nobody"),
+        "refunds_restore": ("Refunds", refunds),
+    }
+    return [("Currency", mandate.currency.upper())] + [
+        custom.get(name) or (TERMS[name].label, _term_text(mandate, name, viewer))
+        for name in dict.fromkeys([*terms_in("scope"), *custom, *FIXED])
+        if name != "enforce"  # see `enforcement_gaps`
     ]
+
+
+def _term_text(mandate: Mandate, name: str, viewer: Viewer) -> str:
+    value = getattr(mandate, name)
+    match TERMS[name].kind:
+        case "amount" | "count":
+            return limit_text(name, value, mandate.currency)
+        case "flag":
+            return "Yes" if value else "No"
+        case "time":
+            unset = "When created" if name == "not_before" else "Never"
+            return viewer.clock.exact(value) if value else unset
+        case "time_zone":
+            return str(value)
+        case "names" | "choices":
+            return _lines(format_html("<code>{}</code>", item) for item in value) or "All"
 
 
 def _beneficiaries(mandate: Mandate, viewer: Viewer) -> SafeString:

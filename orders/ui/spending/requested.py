@@ -8,11 +8,11 @@ from typing import Any
 from django.utils import timezone
 from django.utils.dateparse import parse_datetime
 
+from orders.base.mandate_terms import CHANGEABLE, FIXED, terms_of_kind
 from orders.core.limit_history import limit_at
 from orders.currencies import format_amount
 from orders.handlers.registry import label_of
 from orders.models import Beneficiary, Card, ConfirmationIntent, Mandate
-from orders.models.mandates import CHANGEABLE
 from orders.payouts.renewal_links import renewal_email
 from orders.purchases.actors import agent_name
 from orders.ui.spending.labels import card_name, mandate_name
@@ -34,12 +34,8 @@ TITLES: dict[str, str] = {
     Action.PAYOUT: "Payout",
     Action.CARD_PAYMENT: "Card payment",
 }
-TERMS = (
-    *CHANGEABLE,
-    "time_zone",
-    *("agent", "currency", "description", "skus", "handlers", "beneficiaries", "refunds_restore"),
-)
-TIMES = ("not_before", "expires_at")
+TERMS = ("agent", "currency", "description", *CHANGEABLE, *FIXED)
+TIMES = terms_of_kind("time")
 LINK_EFFECT = "Whoever opens the link can change the bank account that is paid."
 EMAIL_EFFECT = "The owner of this email address can set the bank account that is paid."
 BENEFICIARY_FIELDS = {
@@ -95,11 +91,11 @@ def request_facts(intent: ConfirmationIntent, viewer: Viewer) -> Facts:
 def _new_mandate(intent: ConfirmationIntent, body: dict[str, Any], viewer: Viewer) -> Facts:
     fields = {name: body.pop(name) for name in TERMS if name in body}
     for name in TIMES:
-        text = body.pop(name, None)
+        text = fields.get(name)
         fields[name] = text and parse_datetime(text.upper())
     mandate = Mandate(merchant_id=intent.merchant_id, **fields)
     facts = [("Description", mandate.description or "None"), *_terms(mandate, viewer)]
-    if body.pop("enforce", False):
+    if mandate.enforce:
         facts.append(("Enforced", "The agent can then pay only under a mandate"))
     if replaces := body.pop("replaces", None):
         old = Mandate.objects.get(merchant=intent.merchant_id, id=replaces)

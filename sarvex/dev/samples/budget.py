@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from audit.record import record
+from orders.base.mandate_terms import Terms
 from orders.buyers.budgets import MONTHLY, claim_of
 from orders.buyers.connections import connect
 from orders.buyers.consents import wording_of
 from orders.core.audit_lines import noted
 from orders.currencies import format_amount
-from orders.mandates.create_mandate import Terms, write_mandate
+from orders.mandates.create_mandate import write_mandate
 from orders.models import Buyer, Connection, Consent
 from orders.models.mandates import new_mandate_id
 from sarvex.dev.demo_buyers import email_of
