@@ -82,8 +82,8 @@ class RemoteClock:
         """Return the provider's estimated time, or None if it is unknown."""
         if self._last_answer is None:
             return None
-        provider_time, asked_at = self._last_answer
-        elapsed = asked_at.surely_ago()
+        provider_time, requested_at = self._last_answer
+        elapsed = requested_at.surely_ago()
         return None if elapsed is None else provider_time + elapsed
 
     @property

@@ -30,7 +30,7 @@ UNIT_AT_STRIPE = {"isk": 2, "ugx": 2, "mga": 0}
 
 # Currency symbols. Any other name is read as an ISO code.
 _DOLLARS = ("usd", "aud", "cad", "hkd", "mxn", "nzd", "sgd", "twd")
-_SIGNS = {
+_SYMBOLS = {
     "$": _DOLLARS, "us$": ("usd",), "€": ("eur",), "£": ("gbp",), "¥": ("jpy", "cny"),
     "kr": ("dkk", "isk", "nok", "sek"), "kr.": ("dkk", "isk", "nok", "sek"), "fr.": ("chf",),
     "zł": ("pln",), "kč": ("czk",), "ft": ("huf",), "r$": ("brl",), "₹": ("inr",), "₩": ("krw",),
@@ -69,13 +69,13 @@ class Currency:
 
     def refusal(self, amount: int, *, charge: bool) -> str | None:
         """Return why an amount is outside these limits, or None. Only a charge has a minimum."""
-        least, most = self.least if charge else self.step, self.most - self.most % self.step
-        if least <= amount <= most and not amount % self.step:
+        minimum, maximum = self.least if charge else self.step, self.most - self.most % self.step
+        if minimum <= amount <= maximum and not amount % self.step:
             return None
         amount_text, lowest, highest, step = (
-            format_amount(units, self.code) for units in (amount, least, most, self.step)
+            format_amount(units, self.code) for units in (amount, minimum, maximum, self.step)
         )
-        if not least <= amount <= self.most:
+        if not minimum <= amount <= self.most:
             return f"Must be from {lowest} to {highest}, not {amount_text}."
         return f"Must be a multiple of {step} for card payments, not {amount_text}."
 
@@ -89,8 +89,8 @@ def _row(code: str, iso_decimals: int) -> Currency:
     decimals = min(exponent, iso_decimals)
     step = 10 if exponent == 3 else 10 ** (exponent - decimals)
     # Nothing smaller than one step can be charged anywhere.
-    least = max(LEAST.get(code, 1), step)
-    return Currency(code, exponent, decimals, step, least, MAXIMUMS.get(code, MOST))
+    minimum = max(LEAST.get(code, 1), step)
+    return Currency(code, exponent, decimals, step, minimum, MAXIMUMS.get(code, MOST))
 
 
 # Funds, metals, bond units and test codes have no minor units, and are not used for prices.
@@ -133,9 +133,9 @@ def format_amount(amount: int, currency: str) -> str:
 
 def _decimals(amount: int, currency: str, *, grouping: str) -> str:
     row = row_of(currency)
-    whole, rest = divmod(abs(amount), 10**row.exponent)
+    whole, fraction = divmod(abs(amount), 10**row.exponent)
     sign = "-" if amount < 0 else ""
-    digits = f"{rest:0{row.exponent}}" if row.exponent else ""
+    digits = f"{fraction:0{row.exponent}}" if row.exponent else ""
     if not int(digits[row.decimals :] or 0):
         digits = digits[: row.decimals]
     text = f"{whole:,}".replace(",", grouping)
@@ -160,7 +160,7 @@ def read_amount(text: str, currency: str) -> int:
             f" such as {decimal_text(1234 * 10**row.exponent, currency)}."
         )
     name = (match["before"] or match["after"] or "").strip().lower()
-    if name and row.code not in _SIGNS.get(name, (name,)):
+    if name and row.code not in _SYMBOLS.get(name, (name,)):
         raise AmountUnreadable(f"Write the amount in {row.code.upper()}, not in {name.upper()}.")
     whole, digits = number
     if len(digits) > row.decimals:

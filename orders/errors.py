@@ -163,7 +163,6 @@ class Refusal(Exception):
 
     @property
     def kind(self) -> Kind:
-        """The code's HTTP status, title and retry advice."""
         return REFUSALS[self.code]
 
     def headers(self) -> dict[str, str]:

@@ -81,12 +81,12 @@ def prune(*, actor: str, now: datetime, legacy_guest_carts: bool = False) -> Pru
     sessions = _prune_sessions(now=now)
     audit_entries = prune_trail(before=before, actor=actor, now=now)
     merchant_events = prune_events()
-    rest = reap(before=before, needed=NEEDED)
+    reaped = reap(before=before, needed=NEEDED)
     carts = prune_guest_carts(include_legacy=legacy_guest_carts, now=now)
     return Pruned(
         lines=audit_entries,
         merchant_events=merchant_events,
-        rest=rest,
+        rest=reaped,
         guest_carts=carts,
         sessions=sessions,
     )

@@ -26,7 +26,7 @@ log = structlog.get_logger(__name__)
 # Seconds for a task to finish at shutdown, beyond the provider call that it may have just begun.
 SHUTDOWN_MARGIN = 30
 SCHEDULER_GRACE = 2.0  # seconds to save the schedule; without a broker, the scheduler blocks
-# Loaded before the fork, so that the parts share them.
+# Loaded before the fork, so that the child processes share them.
 SHARED_MODULES = (
     "celery.apps.worker",
     "celery.worker.consumer",
@@ -60,22 +60,22 @@ def background(arguments: list[str]) -> None:
         parser.error("--concurrency must be at least 1")
     processes.load_settings("DATABASE_URL", "REDIS_URL")
     _load_application()
-    parts = {
+    children = {
         "urgent": partial(_work, "urgent", queue="celery", threads=options.concurrency),
         "long": partial(_work_and_schedule, threads=options.concurrency),
         "webhooks": partial(execute, ["sarvex", "deliver_webhooks", "--skip-checks"]),
     }
     timeout = settings.SARVEX_PROVIDER_TIMEOUT.total_seconds() + SHUTDOWN_MARGIN
-    sys.exit(Supervisor(parts, stop_timeout=timeout).run())
+    sys.exit(Supervisor(children, stop_timeout=timeout).run())
 
 
 def _load_application() -> None:
-    """Import what the parts share. This must open no connection: they would share that too."""
+    """Import the shared modules. This must open no connection: the children would inherit it."""
     from sarvex.celery import app
     from sarvex.logging import mask_standard_error
 
     mask_standard_error()
-    # The checks import every view, which the parts do not need, so they run in their own process.
+    # The checks import every view, which no child needs, so they run in their own process.
     checks = multiprocessing.get_context("fork").Process(target=_check)
     checks.start()
     os.environ["CELERY_SKIP_CHECKS"] = "1"

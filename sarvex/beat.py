@@ -52,6 +52,6 @@ class Scheduler(PersistentScheduler):
             if entry.last_run_at and entry.last_run_at > now:
                 entry.last_run_at = now
                 self.populate_heap()  # recomputes the next run times
-        pause = super().tick(*args, **kwargs)
+        delay = super().tick(*args, **kwargs)
         heartbeats.note(heartbeats.BEAT)
-        return pause
+        return delay

@@ -30,6 +30,5 @@ class OpenApiDocument(APIView):
 
 @cache
 def openapi_document() -> bytes:
-    """Return the document as JSON."""
     schema = SchemaGenerator().get_schema(request=None, public=True)  # type: ignore[no-untyped-call]
     return orjson.dumps(schema, default=str)

@@ -25,7 +25,7 @@ MAX_EXITS = 5  # in a row
 
 
 @dataclass
-class _Part:
+class _Child:
     name: str
     target: Callable[[], object]
     process: BaseProcess | None = None
@@ -34,21 +34,21 @@ class _Part:
 
 
 class Supervisor:
-    """Restarts a part that exits, and stops all parts on a signal or if one keeps exiting."""
+    """Restarts a child that exits, and stops all children on a signal or if one keeps exiting."""
 
     def __init__(self, parts: Mapping[str, Callable[[], object]], *, stop_timeout: float) -> None:
-        self._parts = [_Part(name, target) for name, target in parts.items()]
+        self._children = [_Child(name, target) for name, target in parts.items()]
         self._stop_timeout = stop_timeout
         self._is_stopping = False
 
     def run(self) -> int:
-        """Return the exit code: 0 only if a signal stopped all parts within the timeout."""
-        # Only this process keeps the write end open, so the parts read EOF however it ends.
+        """Return the exit code: 0 only if a signal stopped all children within the timeout."""
+        # Only this process keeps the write end open, so the children read EOF however it ends.
         self._lifeline = os.pipe()
         for number in STOP_SIGNALS:
             signal.signal(number, self._request_stop)
-        gc.freeze()  # or a collection in a part would copy every shared page
-        while not self._is_stopping and all(map(self._keep_running, self._parts)):
+        gc.freeze()  # or a collection in a child would copy every shared page
+        while not self._is_stopping and all(map(self._keep_running, self._children)):
             wait([process.sentinel for process in self._processes()], POLL_INTERVAL)
         is_requested = self._is_stopping
         return 0 if self._stop() and is_requested else 1
@@ -57,53 +57,55 @@ class Supervisor:
         self._is_stopping = True
 
     def _processes(self) -> list[BaseProcess]:
-        return [part.process for part in self._parts if part.process]
+        return [child.process for child in self._children if child.process]
 
-    def _keep_running(self, part: _Part) -> bool:
-        """Start the part if it is due. Return False if it has exited too often."""
+    def _keep_running(self, child: _Child) -> bool:
+        """Start the child if it is due. Return False if it has exited too often."""
         now = time.monotonic()
-        if part.process is None:
-            if now >= part.starts_at:
-                self._start(part)
-        elif not part.process.is_alive() and not self._is_stopping:
-            part.exits = 1 if now - part.starts_at > STABLE_AFTER else part.exits + 1
-            log.error("part_exited", part=part.name, code=part.process.exitcode, exits=part.exits)
-            part.process.close()
-            part.process, part.starts_at = None, now + RESTART_DELAY
-        return part.exits < MAX_EXITS
+        if child.process is None:
+            if now >= child.starts_at:
+                self._start(child)
+        elif not child.process.is_alive() and not self._is_stopping:
+            child.exits = 1 if now - child.starts_at > STABLE_AFTER else child.exits + 1
+            log.error(
+                "part_exited", part=child.name, code=child.process.exitcode, exits=child.exits
+            )
+            child.process.close()
+            child.process, child.starts_at = None, now + RESTART_DELAY
+        return child.exits < MAX_EXITS
 
-    def _start(self, part: _Part) -> None:
-        process = multiprocessing.get_context("fork").Process(target=self._run_part, args=[part])
-        # Until the part has dropped our handlers, they would swallow its signals.
+    def _start(self, child: _Child) -> None:
+        process = multiprocessing.get_context("fork").Process(target=self._run_child, args=[child])
+        # Until the child has dropped our handlers, they would swallow its signals.
         signal.pthread_sigmask(signal.SIG_BLOCK, STOP_SIGNALS)
         try:
             process.start()
         finally:
             signal.pthread_sigmask(signal.SIG_UNBLOCK, STOP_SIGNALS)
-        part.process, part.starts_at = process, time.monotonic()
-        log.info("part_started", part=part.name, part_pid=process.pid)
+        child.process, child.starts_at = process, time.monotonic()
+        log.info("part_started", part=child.name, part_pid=process.pid)
 
-    def _run_part(self, part: _Part) -> None:
+    def _run_child(self, child: _Child) -> None:
         reader, writer = self._lifeline
         os.close(writer)
         Thread(target=_exit_at_eof, args=[reader], name="lifeline", daemon=True).start()
         for number in STOP_SIGNALS:
             signal.signal(number, signal.SIG_DFL)
         signal.pthread_sigmask(signal.SIG_UNBLOCK, STOP_SIGNALS)
-        part.target()
+        child.target()
 
     def _stop(self) -> bool:
-        """Stop the parts, and kill those that outlast the timeout. Return whether none did."""
+        """Stop the children, and kill those that exceed the timeout. Return whether none did."""
         deadline, is_graceful = time.monotonic() + self._stop_timeout, True
         for process in self._processes():
             process.terminate()
-        for part in self._parts:
-            if part.process:
-                part.process.join(max(deadline - time.monotonic(), 0))
-                if part.process.is_alive():
-                    log.error("part_killed", part=part.name, timeout=self._stop_timeout)
-                    part.process.kill()
-                    part.process.join()
+        for child in self._children:
+            if child.process:
+                child.process.join(max(deadline - time.monotonic(), 0))
+                if child.process.is_alive():
+                    log.error("part_killed", part=child.name, timeout=self._stop_timeout)
+                    child.process.kill()
+                    child.process.join()
                     is_graceful = False
         return is_graceful
 

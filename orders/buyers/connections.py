@@ -31,7 +31,7 @@ def connect(
 
 @transaction.atomic
 def disconnect(connection_id: str, *, actor: str, now: datetime) -> None:
-    """End the connection for good, with its tokens, budgets and saved methods."""
+    """End the connection permanently, with its tokens, budgets and saved methods."""
     connection = lock_connection(connection_id)
     if connection.revoked_at is None:
         connection.revoked_at = now

@@ -119,9 +119,9 @@ def activate(consent: Consent, method: SavedMethod, *, now: datetime) -> None:
     consent.next_sync_at = now
     succession = Succession(connection, owned, consent.currency)
     replaced = succession.replaced(consent.replaces)
-    rival_id = connection_id_of(replaced.actor) if replaced else ""
+    replaced_id = connection_id_of(replaced.actor) if replaced else ""
     others = Consent.objects.filter(
-        connection__in=[connection.id, rival_id], currency=consent.currency
+        connection__in=[connection.id, replaced_id], currency=consent.currency
     ).exclude(id=consent.id)
     is_outdated = others.filter(mandate__isnull=False, given_at__gt=consent.given_at).exists()
     if consent.ended_at or connection.revoked_at or is_outdated:
@@ -134,7 +134,7 @@ def activate(consent: Consent, method: SavedMethod, *, now: datetime) -> None:
         log_revocation(Kind.END_CONSENT, merchant_id, consent=old.id, mandate=old.mandate_id)
     active.update(ended_at=now, next_sync_at=now)
     # An older consent that is still pending would bring the replaced budget back.
-    pending = others.filter(connection=rival_id, ended_at=None, given_at__lt=consent.given_at)
+    pending = others.filter(connection=replaced_id, ended_at=None, given_at__lt=consent.given_at)
     pending.update(ended_at=now)
     consent.payment_method, consent.next_sync_at = method.payment_method, None
     _grant(consent, succession, replaced, now=now)

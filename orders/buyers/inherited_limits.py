@@ -16,7 +16,7 @@ from orders.models import Mandate
 def inherited_limits(
     succession: Succession, replaced: Mandate | None, *, now: datetime
 ) -> dict[str, int]:
-    """Return the lowest of each limit. Only the rest of a lifetime limit carries, which can be 0.
+    """Return the lowest of each limit. A lifetime limit carries over its remainder, even 0.
 
     A merchant cannot raise a budget's limits, so its own revocation ends them.
     """
@@ -31,8 +31,8 @@ def inherited_limits(
             continue
         used = own_use if source is current else _lifetime_use(source, now=now)
         for name, value in added.items():
-            rest = max(value - used.get(name, 0), 0)
-            limit = value if source is current else rest + own_use.get(name, 0)
+            remaining = max(value - used.get(name, 0), 0)
+            limit = value if source is current else remaining + own_use.get(name, 0)
             lowest[name] = min(limit, lowest.get(name, limit))
     return lowest
 

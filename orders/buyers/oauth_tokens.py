@@ -17,7 +17,7 @@ MAX_UNUSED_CLIENTS = 10_000
 
 
 def prune_oauth(*, now: datetime) -> None:
-    """Delete what has expired, and old clients that no buyer has ever connected."""
+    """Delete expired codes and tokens, and old clients that no buyer has ever connected."""
     idle_since = now - settings.OAUTH_REFRESH_LIFETIME
     OAuthCode.objects.filter(expires__lt=now).delete()
     # A rotated token is kept for as long, so that its reuse is noticed.
@@ -46,7 +46,7 @@ def count_signed_in_assistants() -> int:
 
 @transaction.atomic
 def sign_out_assistants(*, actor: str, now: datetime) -> None:
-    """Make every assistant ask its buyer again."""
+    """Delete all assistants' codes and tokens, so that buyers must authorise them again."""
     facts = {"connections": count_signed_in_assistants()}
     OAuthCode.objects.all().delete()
     OAuthRefreshToken.objects.all().delete()

@@ -22,7 +22,7 @@ from orders.payments.settle import pause_before_look
 
 log = structlog.get_logger(__name__)
 
-# How long a provider may take to name the method, and a failed charge to turn out late.
+# How long a provider may take to report the method, or the late success of a failed charge.
 PATIENCE = timedelta(days=3)
 # The maximum backoff while a payment's outcome is unknown. That check makes no provider call.
 RECHECK = timedelta(minutes=1)
@@ -36,9 +36,9 @@ def sync_due(*, at_most: timedelta) -> None:
         consent = Consent.objects.filter(next_sync_at__lte=now).order_by("next_sync_at").first()
         if consent is None:
             return
-        pause = pause_before_look(now - (consent.ended_at or consent.given_at))
+        backoff = pause_before_look(now - (consent.ended_at or consent.given_at))
         unchanged = Consent.objects.filter(id=consent.id, next_sync_at=consent.next_sync_at)
-        if unchanged.update(next_sync_at=now + pause):
+        if unchanged.update(next_sync_at=now + backoff):
             _sync(consent, now=now)
 
 

@@ -1,4 +1,4 @@
-"""Prove an email address with a mailed code. The first proof creates the buyer."""
+"""Verify an email address with an emailed code. The first sign-in creates the buyer."""
 
 from __future__ import annotations
 

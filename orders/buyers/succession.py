@@ -24,7 +24,7 @@ class Succession:
 
     @property
     def budgets(self) -> list[Mandate]:
-        """Those in the currency, newest first."""
+        """The buyer's budgets in this currency, newest first."""
         return [budget for budget in reversed(self.owned) if budget.currency == self.currency]
 
     @property
@@ -51,7 +51,7 @@ class Succession:
         return next(iter(preferred or candidates), None)
 
     def continued(self, replaced: Mandate | None) -> list[Mandate]:
-        """Return the budgets that the connection's follows directly."""
+        """Return the direct predecessors of the connection's budget."""
         ended = self._ended
         if own := [row for row in ended if row in self._earlier]:
             ended = own
@@ -62,7 +62,7 @@ class Succession:
         return [*ended, *filter(None, [replaced])]
 
     def taken_back(self, replaced: Mandate | None) -> list[Mandate]:
-        """Return this assistant's earlier budgets that count towards another's that is kept."""
+        """Return this assistant's earlier budgets that count towards another assistant's."""
         kept = [] if self.current else [other for other in self.others if other != replaced]
         return [
             row
@@ -100,7 +100,7 @@ class Succession:
 
     @property
     def _ended(self) -> list[Mandate]:
-        """The revoked budgets that no other has followed."""
+        """The revoked budgets without a successor."""
         followed = {mandate_id for row in self.budgets for mandate_id in row.predecessors}
         return [row for row in self.budgets if row.is_revoked and row.id not in followed]
 
@@ -116,13 +116,13 @@ class Succession:
 
     def _is_separate(self, budget: Mandate) -> bool:
         """Whether the buyer has kept this budget beside the assistant's last one."""
-        line = _lineage([budget])
-        if not self._earlier or self._earlier[0].id in line:
+        lineage = _lineage([budget])
+        if not self._earlier or self._earlier[0].id in lineage:
             return False
         last = self._earlier[0]
-        began_at = min(row.created_at for row in self.budgets if row.id in line)
-        was_beside = began_at < last.updated_at and not self._has_same_host(budget)
-        return self._has_same_client(last) or was_beside
+        began_at = min(row.created_at for row in self.budgets if row.id in lineage)
+        overlapped = began_at < last.updated_at and not self._has_same_host(budget)
+        return self._has_same_client(last) or overlapped
 
 
 def _lineage(budgets: Iterable[Mandate]) -> set[str]:

@@ -53,7 +53,7 @@ def cancel_checkout(
 
     try:
         response = keys.change_once(claim, cancel, now=now)
-    except Refusal as refusal:
-        keys.note_checkout_refusal(claim, refusal, mutation_type="cancel_checkout", now=now)
+    except Refusal as error:
+        keys.note_checkout_refusal(claim, error, mutation_type="cancel_checkout", now=now)
         raise
     return keys.finish(claim, response, now=now)

@@ -230,16 +230,18 @@ class Charge(Completion):
         has_proof = self.payment.is_signed_in or not sent or "needs_challenge" in sent
         return self.payment.is_buyers_own and has_proof
 
-    def _plan(self, seen: ChargeSnapshot, holds: Rows, *, needs_challenge: bool = False) -> Plan:
-        checkout = seen.checkout.checkout
+    def _plan(
+        self, snapshot: ChargeSnapshot, holds: Rows, *, needs_challenge: bool = False
+    ) -> Plan:
+        checkout = snapshot.checkout.checkout
         details = {
             "buyer": self.buyer,
             "method": self.payment.method,
             "return_url": self.payment.return_url,
-            "hand_off_url": seen.hand_off_url,
-            "description": describe(checkout, seen.planned_order_id),
+            "hand_off_url": snapshot.hand_off_url,
+            "description": describe(checkout, snapshot.planned_order_id),
             "checkout_version": checkout.version,
-            "order_reference": checkout.merchant_order_id or seen.planned_order_id,
+            "order_reference": checkout.merchant_order_id or snapshot.planned_order_id,
             "browser": self.payment.browser and asdict(self.payment.browser),
             "needs_challenge": needs_challenge,
             "signed_in": self.payment.is_signed_in,
@@ -252,22 +254,22 @@ class Charge(Completion):
         request |= {name: value for name, value in details.items() if value}
         if self.payment.is_default_address is not None:
             request["default_address"] = self.payment.is_default_address
-        if seen.earlier and seen.earlier.handler_request:
+        if snapshot.earlier and snapshot.earlier.handler_request:
             # A provider rejects a key whose parameters change, also across an upgrade.
-            request = seen.earlier.handler_request
+            request = snapshot.earlier.handler_request
         return Plan(
             type=Operation.Type.CHARGE,
             amount=checkout.amount_total,
             # A lost charge stays with its provider, even if the retry names another one.
-            handler=seen.earlier.handler if seen.earlier else self.payment.handler,
+            handler=snapshot.earlier.handler if snapshot.earlier else self.payment.handler,
             handler_request=request,
             checkout=checkout,
-            planned_order_id=seen.planned_order_id,
+            planned_order_id=snapshot.planned_order_id,
             preconditions=PASSED,
             changed=[checkout, *holds],
-            earlier=seen.earlier,
-            mandate=seen.mandate,
-            spend=Spend(skus=checkout.skus) if seen.mandate else None,
+            earlier=snapshot.earlier,
+            mandate=snapshot.mandate,
+            spend=Spend(skus=checkout.skus) if snapshot.mandate else None,
         )
 
     def note(self, claim: Claim, refusal: Refusal) -> None:

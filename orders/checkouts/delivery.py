@@ -69,15 +69,15 @@ def destinations(
     """Return the lines to show for a checkout's `pricing` and address, by their heading."""
     quote = Quote.load(pricing["quote"]) if pricing else None
     if quote is None or is_parcel(quote):
-        places = {"Ship to": address_lines(address)}
+        sections = {"Ship to": address_lines(address)}
     else:
         chosen = [rate for rate in quote.shipping_options if rate.id == quote.shipping_option]
         pickup = [text for rate in chosen for text in (rate.name, rate.description) if text]
-        places = {
+        sections = {
             "Pickup": pickup if quote.is_pickup else [],
             "Buyer's address": address_lines(address),
         }
-    return {heading: lines for heading, lines in places.items() if lines}
+    return {heading: lines for heading, lines in sections.items() if lines}
 
 
 def named_field(text: str) -> str:
@@ -92,7 +92,7 @@ def rename_fields(text: str, names: Mapping[str, str], *, quote: str = "`") -> s
 
 
 def check_delivery(cart: Cart, quote: Quote) -> Quote:
-    """Return the quote with an error for whatever prevents delivery, and its amounts unchanged.
+    """Return the quote with an error for each delivery problem, and its amounts unchanged.
 
     It can be applied again, such as to a stored quote with the email that a completion names.
     """

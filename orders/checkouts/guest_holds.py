@@ -72,16 +72,16 @@ def _is_limited(checkout: CheckoutSession, handler: str) -> bool:
 
 
 def _why_too_many(name: str, quantity: int, own: int, held: int, free: int) -> str:
-    """Guests hold `held` units, of which this guest holds `own`. Nobody holds `free`."""
+    """Guests hold `held` units, of which this guest holds `own`. `free` are available."""
     ordinary, stock = settings.SARVEX_GUEST_HOLD_LIMIT, held + free
-    most = max(ordinary, min(2 * ordinary, stock // 2), int(stock * LARGE_SHARE))
-    if quantity > most:
+    limit = max(ordinary, min(2 * ordinary, stock // 2), int(stock * LARGE_SHARE))
+    if quantity > limit:
         return (
-            f"A guest can order at most {most} of {name} at a time. Sign in if this page offers"
+            f"A guest can order at most {limit} of {name} at a time. Sign in if this page offers"
             " it, ask your assistant to order fewer, or contact the shop."
         )
     share = ORDINARY_SHARE if own + quantity <= ordinary else LARGE_SHARE
-    if not held or (own + quantity <= most and held + quantity <= ceil(stock * share)):
+    if not held or (own + quantity <= limit and held + quantity <= ceil(stock * share)):
         return ""
     if own:
         return (

@@ -23,11 +23,11 @@ def quote_cart(quoter: Quoter, merchant: Merchant, cart: Cart, *, lock: bool) ->
     if not used_up:
         return dated
     dropped = {code.casefold() for code in used_up}
-    rest = tuple(code for code in cart.discount_codes if code.casefold() not in dropped)
-    if rest == cart.discount_codes:  # the store's spelling differs, or it adds the code itself
+    remaining = tuple(code for code in cart.discount_codes if code.casefold() not in dropped)
+    if remaining == cart.discount_codes:  # the store's spelling differs, or it adds the code itself
         warnings = [replace(discount_code_invalid(code, USED_UP), type="error") for code in used_up]
     else:
-        dated = quote_cart(quoter, merchant, replace(cart, discount_codes=rest), lock=lock)
+        dated = quote_cart(quoter, merchant, replace(cart, discount_codes=remaining), lock=lock)
         warnings = [discount_code_invalid(code, USED_UP) for code in used_up]
     return replace(dated, quote=replace(dated.quote, messages=(*dated.quote.messages, *warnings)))
 

@@ -29,7 +29,7 @@ from orders.stores.quotes import Cart, Message, Quote
 
 # The buyer is waiting, and there is a fallback.
 QUOTE_TIMEOUT = 5.0  # seconds
-# How long the last quote stands in for a store that cannot be reached.
+# How long the last quote stays usable while the store is unreachable.
 QUOTE_LIFETIME = timedelta(minutes=15)
 
 
@@ -111,7 +111,7 @@ def read_offer(
 def take_offer(checkout: CheckoutSession, offer: Offer) -> Rows:
     """Keep the current quote in the checkout, and return the holds on its stock and codes.
 
-    A different price is never taken over here: a retry would then charge a total that the caller
+    A different price is never accepted here: a retry would then charge a total that the caller
     may not have seen.
 
     Raises:
@@ -153,7 +153,7 @@ def take_offer(checkout: CheckoutSession, offer: Offer) -> Rows:
 
 
 def withdraw_quote(claim: Claim, error: Refusal, quoter: Quoter) -> None:
-    """Store the objection, so that a retry cannot use the old quote if the store is down."""
+    """Mark the quote as withdrawn, so that a retry cannot use it if the store is down."""
     if quoter.has_response and isinstance(error, OutOfStock | CheckoutNotReady | PriceChanged):
         with transaction.atomic(durable=True):
             checkout = locks.checkout(merchant_id=claim.merchant, checkout_id=claim.subject)

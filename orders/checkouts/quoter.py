@@ -63,7 +63,7 @@ class Quoter:
 
     @property
     def has_response(self) -> bool:
-        """Whether a remote store has responded with a quote or an objection."""
+        """Whether a remote store has responded with a quote or a rejection."""
         return any(not isinstance(result, StoreNotReached) for *_, result in self._results)
 
     def quote(self, merchant: Merchant, cart: Cart) -> DatedQuote:

@@ -63,16 +63,18 @@ class RecoveringCharge(Charge):
         Raises:
             KeyReused, CheckoutInProgress: an orphan blocks this request and cannot be adopted.
         """
-        seen = super().read(replace(turn, earlier=turn.earlier or self.stray))
-        checkout, earlier = seen.checkout.checkout, seen.earlier
+        snapshot = super().read(replace(turn, earlier=turn.earlier or self.stray))
+        checkout, earlier = snapshot.checkout.checkout, snapshot.earlier
         if not (earlier and earlier.contradicted_by):
             earlier = lost_charge(turn, earlier, checkout, orphan=self.orphan)
-        order_id = lost_order_id(earlier) or seen.planned_order_id
-        seen = replace(seen, earlier=earlier, planned_order_id=order_id, needs_recovery=False)
+        order_id = lost_order_id(earlier) or snapshot.planned_order_id
+        snapshot = replace(
+            snapshot, earlier=earlier, planned_order_id=order_id, needs_recovery=False
+        )
         has_paid = earlier is not None and bool(earlier.contradicted_by)
         offer = None if has_paid else self._read_offer(checkout)
-        seen = replace(seen, offer=offer)
-        return RecoverySnapshot(**vars(seen), takes_up=is_paid_by(earlier, checkout))
+        snapshot = replace(snapshot, offer=offer)
+        return RecoverySnapshot(**vars(snapshot), takes_up=is_paid_by(earlier, checkout))
 
     def decide(self, seen: ChargeSnapshot) -> Plan:
         """Continue a checkout that the payment already holds, even if it has expired since."""
@@ -101,15 +103,15 @@ def take_up_charge(operation_id: str, *, actor: str, now: datetime) -> None:
         CheckoutAlreadyCompleted, CheckoutCanceled, CheckoutInProgress: the checkout cannot take
             the charge, so staff must deal with it.
     """
-    stray = Operation.objects.select_related("record").get(id=operation_id)
+    late_charge = Operation.objects.select_related("record").get(id=operation_id)
     charge = RecoveringCharge(
-        payment=Payment(handler=stray.handler, token=stray.handler_request["token"]),
-        buyer=stray.handler_request.get("buyer"),
-        mandate_id=stray.mandate_id or "",
-        stray=stray,
+        payment=Payment(handler=late_charge.handler, token=late_charge.handler_request["token"]),
+        buyer=late_charge.handler_request.get("buyer"),
+        mandate_id=late_charge.mandate_id or "",
+        stray=late_charge,
         now=now,
     )
-    intent = accept(charge, _claim_behind(stray), now=now)
+    intent = accept(charge, _rebuild_claim(late_charge), now=now)
     if isinstance(intent, Intent):
         submit(intent, actor=actor)
 
@@ -141,7 +143,7 @@ def take_up_orphan(*, orphan_id: int, claim: Claim, now: datetime) -> Answer:
     return move_money(charge, recovery_claim, now=now)
 
 
-def _claim_behind(operation: Operation) -> Claim:
+def _rebuild_claim(operation: Operation) -> Claim:
     """Rebuild the operation's claim, with an internal key if its own has a final response."""
     record = operation.record
     has_response = record.state == State.ANSWERED

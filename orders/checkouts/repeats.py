@@ -43,7 +43,7 @@ AGENT = Purchaser()
 
 
 class Repeat(NamedTuple):
-    """The buyer's latest equal purchase. `is_own` means that the caller may know its ids."""
+    """The buyer's latest matching purchase. `is_own` means that the caller may know its ids."""
 
     charge: EqualCharge
     is_own: bool
@@ -92,7 +92,7 @@ def refuse_repeat(
     buyer: dict[str, Any] | None,
     now: datetime,
 ) -> None:
-    """Lock the buyer, and raise `RepeatedPurchase` unless any equal purchase is named.
+    """Lock the buyer, and raise `RepeatedPurchase` unless any matching purchase is named.
 
     Only the latest one counts as named, so a reorder that is replayed in a new cart pays once.
     """

@@ -47,7 +47,7 @@ class Approval(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SavedPayment:
-    """What `{"handler": "saved"}` stands for. Without a budget, the charge rejects it."""
+    """The payment for `{"handler": "saved"}`. Without a budget, the charge rejects it."""
 
     payment: Payment
     mandate_id: str = ""

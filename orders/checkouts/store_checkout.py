@@ -128,7 +128,7 @@ def update_checkout(
 ) -> Answer:
     """Replace the given fields of an open checkout and price it again; 200 with the session.
 
-    Without changes it only takes over the store's current prices. Nothing else changes a price.
+    Without changes it only applies the store's current prices. Nothing else changes a price.
     After a change `by_buyer`, the claim's actor must read the checkout before it can pay.
 
     Raises:

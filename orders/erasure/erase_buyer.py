@@ -110,7 +110,7 @@ def erase_buyer(
         with connection.cursor() as cursor:
             milliseconds = statement_timeout // timedelta(milliseconds=1)
             cursor.execute(f"SET LOCAL statement_timeout = {milliseconds}")
-            cursor.execute("SET LOCAL sarvex.erasing = 'on'")  # the triggers ask for it
+            cursor.execute("SET LOCAL sarvex.erasing = 'on'")  # the triggers require it
         erasure = _erase(
             selection, force=force, progress=progress, claim=claim, actor=actor, now=now
         )

@@ -10,7 +10,7 @@ from orders.core.revocation_log import Kind, hints, log_revocation
 from orders.erasure.selection import Selection
 from orders.models import Buyer, CheckoutSession, Operation, Order, Revocation
 
-# Ids of each sort in one entry. Log collectors cut or split long lines.
+# Ids of each kind in one entry. Log collectors cut or split long lines.
 BATCH_SIZE = 20
 
 

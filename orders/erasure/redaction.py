@@ -56,7 +56,7 @@ def without_digits(card: dict[str, Any]) -> dict[str, Any]:
 
 
 class Redactor:
-    """Erases what belongs to one buyer. `values` are replaced wherever a text quotes them.
+    """Erases one buyer's personal data. `values` are replaced wherever a text quotes them.
 
     With `only_email`, the purchase is another person's, and only contact details with that email
     address are erased.

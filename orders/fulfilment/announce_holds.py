@@ -27,7 +27,7 @@ OPEN = Order.objects.filter(status__in=[Inline(status) for status in Order.UNSHI
 
 
 def announce_holds(*, at_most: timedelta) -> None:
-    """Note the changed holds, for about `at_most`. Pages and the ship action do not wait for it."""
+    """Record changed holds, for about `at_most`. Pages and the ship action do not wait for it."""
     ids, stopwatch = list(_candidates()), Stopwatch.now()
     shuffle(ids)  # some stay candidates, and must not starve the others
     for start in range(0, len(ids), BATCH_SIZE):

@@ -50,7 +50,7 @@ def confirm_order(*, claim: Claim, stock_available: bool | None = None, now: dat
 
     try:
         response = keys.change_once(claim, confirm, now=now)
-    except Refusal as refusal:
-        note_refusal(claim, refusal, verb="confirm", also_write=save_stock, now=now)
+    except Refusal as error:
+        note_refusal(claim, error, verb="confirm", also_write=save_stock, now=now)
         raise
     return keys.finish(claim, response, now=now)

@@ -45,7 +45,7 @@ def parcel_values(order: Order, changes: Mapping[str, Any], *, now: datetime) ->
 
 
 def corrected_parcel(parcel: Parcel, values: Mapping[str, Any]) -> Parcel:
-    """Apply `parcel_values`. A link that has the old tracking number does not outlive it."""
+    """Apply `parcel_values`. Drop a link that contains a replaced tracking number."""
     link, number = custom_link(parcel), parcel["tracking_number"]
     if link and number and number in link and values.get("tracking_number", number) != number:
         link = None

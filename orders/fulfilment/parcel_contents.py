@@ -13,8 +13,8 @@ from orders.errors import Invalid
 from orders.models import Order
 
 NOTHING_LEFT = "Nothing is left to ship: every item is shipped or refunded."
-REST_IS_HELD = "The items that are left are being refunded."
-REST_IS_OWED = "The refund of the items that are left has failed. To ship them, name them."
+REMAINDER_HELD = "The items that are left are being refunded."
+REMAINDER_OWED = "The refund of the items that are left has failed. To ship them, name them."
 CHANGED = "The order changed after you opened the form or preview. Check what is left to ship."
 
 
@@ -53,13 +53,13 @@ def parcel_contents(
     if not unshipped:
         raise shipping_error(order, NOTHING_LEFT)
     if not allowed and is_only_owed(order):
-        raise shipping_error(order, REST_IS_OWED)
+        raise shipping_error(order, REMAINDER_OWED)
     if not allowed:
-        raise shipping_error(order, REST_IS_HELD, BeingRefunded)
+        raise shipping_error(order, REMAINDER_HELD, BeingRefunded)
     for index, wanted in (quantities or {}).items():
-        if wanted > (most := allowed.get(index, 0)):
+        if wanted > (limit := allowed.get(index, 0)):
             violation = (
-                f"{most} of {line_name(order.line_items[index])} can be shipped, not {wanted}."
+                f"{limit} of {line_name(order.line_items[index])} can be shipped, not {wanted}."
             )
             if wanted > unshipped.get(index, 0):
                 raise shipping_error(order, violation)

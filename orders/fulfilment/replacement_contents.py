@@ -35,7 +35,7 @@ def replacement_contents(
     if tracking_number and (parcel_id, tracking_number) in earlier:
         raise shipping_error(order, "A replacement already has this tracking number.")
     for index, wanted in (quantities or {}).items():
-        if wanted > (most := allowed.get(index, 0)):
+        if wanted > (limit := allowed.get(index, 0)):
             name = line_name(order.line_items[index])
-            raise shipping_error(order, f"{most} of {name} can be sent again, not {wanted}.")
+            raise shipping_error(order, f"{limit} of {name} can be sent again, not {wanted}.")
     return dict(quantities or allowed)

@@ -57,10 +57,10 @@ def _ship(line: ShipmentLine, claim: Claim, *, now: datetime) -> None:
             is_by_user=True,
             now=now,
         )
-    except Refusal as refusal:
+    except Refusal as error:
         # After a retryable error, the line stays ready.
-        status = Status.READY if refusal.kind.retryable else Status.REFUSED
-        detail = refusal.detail
+        status = Status.READY if error.kind.retryable else Status.REFUSED
+        detail = error.detail
     ShipmentLine.objects.filter(id=line.id, status=Status.READY).update(
         status=status, detail=detail
     )

@@ -119,8 +119,8 @@ def ship_order(
 
     try:
         response = keys.change_once(claim, ship, now=now)
-    except Refusal as refusal:
-        note_refusal(claim, refusal, verb="ship", now=now)
+    except Refusal as error:
+        note_refusal(claim, error, verb="ship", now=now)
         raise
     return keys.finish(claim, response, now=now)
 

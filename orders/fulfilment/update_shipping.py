@@ -86,7 +86,7 @@ def update_shipping(
     try:
         response = keys.change_once(claim, update, now=now)
     except Refusal as error:
-        _record_refusal(claim, error, now=now)
+        _record_error(claim, error, now=now)
         raise
     return keys.finish(claim, response, now=now)
 
@@ -175,7 +175,7 @@ def _record(
     return rows
 
 
-def _record_refusal(claim: Claim, error: Refusal, *, now: datetime) -> None:
+def _record_error(claim: Claim, error: Refusal, *, now: datetime) -> None:
     entry = None
     if isinstance(error, InvalidTransition):
         entry = audit_lines.refused(

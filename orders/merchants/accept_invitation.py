@@ -35,7 +35,7 @@ def is_superseded(invitation: Invitation) -> bool:
 def new_account(invitation: Invitation) -> User:
     """Return the unsaved account for an invitation, named by its address if possible.
 
-    Usernames are never reused, so a person who was removed returns as, say, `ann-2`.
+    Usernames are never reused, so a removed user returns as, say, `ann-2`.
     """
     username = User.normalize_username(invitation.email.lower())
     stem = slugify(username.rpartition("@")[0])[:64] or "user"
@@ -61,6 +61,6 @@ def accept_invitation(invitation: Invitation, user: User, *, now: datetime) -> N
     invitation.save(update_fields=["status"])
     audit(invitation, "accept_invitation", actor=actor_for(user), now=now)
     if invitation.role == Member.Role.MANAGER:
-        # From now on only managers add people, so staff's other links must stop working.
+        # From now on only managers add users, so staff's other links must stop working.
         spare = invitation.merchant.invitations.filter(invited_by__startswith="staff:")
         revoke_pending(spare, actor=actor_for(user), now=now)

@@ -24,7 +24,7 @@ def accounts_using(email: str) -> QuerySet[User]:
 
 
 def username_for(identifier: str, *, is_staff: bool) -> str:
-    """Return the username that someone means by a username or an email address.
+    """Resolve a username or an email address to a username.
 
     A person can have a staff account and a merchant account with one address; `is_staff` says
     which to prefer. An address that several accounts share identifies none of them.

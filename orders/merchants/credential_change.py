@@ -80,21 +80,28 @@ class CredentialChange:
         """
         current, new = self._handler(self._stored), self._handler(self._new)
         if offline:
-            present, following = known_account(current.credentials), known_account(new.credentials)
+            old_account, new_account = (
+                known_account(current.credentials),
+                known_account(new.credentials),
+            )
             key_check = KeyCheck()
         else:
-            present, following, key_check = account_of(current), ask_account(new), new.check_key()
+            old_account, new_account, key_check = (
+                account_of(current),
+                ask_account(new),
+                new.check_key(),
+            )
         if not self._was_configured:
-            present = known_account(self._last_used_credentials() or "")
+            old_account = known_account(self._last_used_credentials() or "")
         return Accounts(
-            present=present,
-            next=following,
+            present=old_account,
+            next=new_account,
             key_check=key_check,
             spending_warning=read_spending(self._merchant.id, self._stored.handler).warning(),
         )
 
     def may_switch_account(self, accounts: Accounts) -> bool:
-        """Whether earlier payments may be out of reach with the new credentials."""
+        """Whether earlier payments may be inaccessible with the new credentials."""
         if accounts.present == accounts.next != "":
             return False
         digest = self._handler(self._new).credentials
@@ -112,7 +119,7 @@ class CredentialChange:
             write_row(merchant_id, handler, self._new.sealed)
 
     def notify(self, accounts: Accounts | None, *, actor: str, now: datetime) -> None:
-        """Tell the managers which fields were stored, and which account now gets the money."""
+        """Email the managers which fields were stored, and which account now gets the money."""
         if not self.fields:
             return
         handler = self._stored.handler

@@ -28,9 +28,9 @@ def save_credentials(*, merchant_id: str, handler: str, values: Mapping[str, obj
         NoSuchMerchant
         ValidationError: the values do not match the handler's schema.
     """
-    sealed = seal(schemas()[handler].clean(values))
+    encrypted = seal(schemas()[handler].clean(values))
     find_merchant(merchant_id, lock=True)
-    write_row(merchant_id, handler, sealed)
+    write_row(merchant_id, handler, encrypted)
 
 
 def seal(values: Mapping[str, str]) -> dict[str, str]:

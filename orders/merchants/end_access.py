@@ -58,7 +58,7 @@ def close_account(username: str, *, keep_keys: bool, actor: str, now: datetime) 
     """Do the work of `end_access` in the caller's transaction."""
     member = Member.objects.filter(user__username=username).first()
     merchant_id = member.merchant_id if member else ""
-    if member:  # waits for an invitation or an API key that the person is creating
+    if member:  # waits for an invitation or an API key that the user is creating
         locks.merchant(merchant_id)
     user = User.objects.select_for_update().filter(username=username).first()
     if user is None:

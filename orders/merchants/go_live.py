@@ -1,4 +1,4 @@
-"""Keep `Merchant.is_live` current, and release what test orders hold when a merchant goes live."""
+"""Keep `Merchant.is_live` current, and release test orders' holds when a merchant goes live."""
 
 from __future__ import annotations
 

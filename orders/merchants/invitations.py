@@ -65,12 +65,12 @@ def issued_before(merchant_id: str, invitee: Invitee, *, actor: str) -> IssuedIn
 
 @transaction.atomic(durable=True)
 def invite(*, merchant_id: str, invitee: Invitee, actor: str, now: datetime) -> IssuedInvitation:
-    """Invite someone, replacing any pending invitation to their address.
+    """Invite a user, replacing any pending invitation to their address.
 
     The link is emailed if mail is configured. Submitting the same form again changes nothing.
 
     Raises:
-        Invalid: the person is already a member, or the actor cannot invite now.
+        Invalid: the user is already a member, or the actor cannot invite now.
     """
     merchant = lock_team(merchant_id, actor=actor)
     if issued := issued_before(merchant_id, invitee, actor=actor):
@@ -140,7 +140,7 @@ def revoke_invitation(invitation: Invitation, *, actor: str, now: datetime) -> N
 
 
 def revoke_pending(invitations: QuerySet[Invitation], *, actor: str, now: datetime) -> None:
-    """Revoke those that are pending, in the caller's transaction."""
+    """Revoke the pending invitations, in the caller's transaction."""
     for invitation in invitations.select_for_update().filter(status=Status.PENDING).order_by("id"):
         invitation.status = Status.REVOKED
         invitation.save(update_fields=["status"])

@@ -77,10 +77,10 @@ def create_merchant(
         time_zone=time_zone,
         order_payments=order_payments,
     )
-    sealed = seal({"secret_key": stripe_secret_key, "webhook_secret": stripe_webhook_secret})
+    encrypted = seal({"secret_key": stripe_secret_key, "webhook_secret": stripe_webhook_secret})
     insert_merchant(merchant)
-    if sealed:
-        write_row(merchant_id, "stripe", sealed)
+    if encrypted:
+        write_row(merchant_id, "stripe", encrypted)
     if after_store:
         after_store()
     return {
@@ -101,11 +101,7 @@ def insert_merchant(merchant: Merchant) -> None:
 
 
 def check_settings(merchant: Merchant) -> None:
-    """Validate a saved or unsaved merchant. Raises `ValidationError` with messages by field.
-
-    Raises:
-        ValidationError: with the messages of each value.
-    """
+    """Validate a saved or unsaved merchant. Raises `ValidationError` with messages by field."""
     merchant.clean_fields()
     if not is_one_line(merchant.name):
         raise ValidationError({"name": "Must be a single line of text."})

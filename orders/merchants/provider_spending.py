@@ -13,14 +13,14 @@ ENDED_CARDS = (Card.Status.CLOSED, Card.Status.EXPIRED, Card.Status.FAILED)
 
 
 class ProviderSpending(NamedTuple):
-    """How many of each would be out of reach with another account's credentials."""
+    """How many of each would be inaccessible with another account's credentials."""
 
     cards: int
     payouts: int
     connected_accounts: int
 
     def warning(self) -> str:
-        """Return what a user must know before switching accounts; empty if nothing is affected."""
+        """Return the warning to show before switching accounts; empty if nothing is affected."""
         sentences = [
             (
                 f"Open cards ({self.cards}) may keep spending, and Sarvex could no longer freeze or"
@@ -36,7 +36,7 @@ class ProviderSpending(NamedTuple):
 
 
 def read_spending(merchant_id: str, handler: str) -> ProviderSpending:
-    """Count what depends on the merchant's current account for a handler."""
+    """Count the records that depend on the merchant's current account for a handler."""
     owner = {"merchant_id": merchant_id, "handler": handler}
     payouts = Operation.objects.filter(**owner, type=Operation.Type.PAYOUT)
     # A provider that creates recipients ties them to the account. An email address is not tied.

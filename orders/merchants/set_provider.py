@@ -97,7 +97,7 @@ def set_provider(
 
 
 def warnings_of(doubt: NeedsConfirmation, handler: str) -> list[str]:
-    """Return what a user must know before confirming."""
+    """Return the warnings to show before the user confirms."""
     label, accounts = label_of(handler), doubt.accounts
     warnings = list(accounts.key_check.problems)
     if isinstance(doubt, NotConfirmed):

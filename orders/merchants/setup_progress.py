@@ -1,4 +1,4 @@
-"""How far a merchant is with its setup, derived from its data."""
+"""A merchant's setup progress, derived from its data."""
 
 from __future__ import annotations
 

@@ -20,7 +20,7 @@ def has_wrong_keys() -> bool:
     """
     enabled = ProviderCredential.objects.filter(is_disabled=False).exclude(sealed={})
     rows = enabled.order_by("-updated_at").values_list("sealed", flat=True)[:SAMPLE_SIZE]
-    values = [value for sealed in rows for value in _values(sealed)]
+    values = [value for encrypted in rows for value in _values(encrypted)]
     return bool(values) and not any(map(_is_readable, values))
 
 
@@ -37,10 +37,10 @@ def unreadable_secrets() -> list[str]:
 
 def _stored_secrets() -> Iterator[tuple[str, str, list[object]]]:
     credentials = ProviderCredential.objects.values_list("merchant_id", "handler", "sealed")
-    for merchant_id, handler, sealed in credentials.iterator():
-        yield merchant_id, f"{handler} credentials", _values(sealed)
-    for merchant_id, sealed in Store.objects.values_list("merchant_id", "sealed").iterator():
-        yield merchant_id, "store credentials", _values(sealed)
+    for merchant_id, handler, encrypted in credentials.iterator():
+        yield merchant_id, f"{handler} credentials", _values(encrypted)
+    for merchant_id, encrypted in Store.objects.values_list("merchant_id", "sealed").iterator():
+        yield merchant_id, "store credentials", _values(encrypted)
     endpoints = WebhookEndpoint.objects.filter(deleted_at=None).values_list(
         "merchant_id", "secret_sealed", "shared_secret_sealed"
     )
@@ -51,8 +51,12 @@ def _stored_secrets() -> Iterator[tuple[str, str, list[object]]]:
         yield merchant_id, "signing key", [key]
 
 
-def _values(sealed: object) -> list[object]:
-    return [value for value in sealed.values() if value] if isinstance(sealed, dict) else [sealed]
+def _values(encrypted: object) -> list[object]:
+    return (
+        [value for value in encrypted.values() if value]
+        if isinstance(encrypted, dict)
+        else [encrypted]
+    )
 
 
 def _is_readable(value: object) -> bool:

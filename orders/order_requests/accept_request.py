@@ -48,7 +48,7 @@ REFUND, VOID = Operation.Type.REFUND, Operation.Type.VOID
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Decision:
-    """The merchant's choices, and what they saw. `is_limited` applies support's refund limit."""
+    """The merchant's choices, and expected values. `is_limited` applies support's refund limit."""
 
     options: Options
     message: str = ""
@@ -67,7 +67,7 @@ def accept_request(*, claim: Claim, request_id: str, decision: Decision, now: da
 
     Raises:
         RequestRefused, AmountRefundedChanged, AboveLimit, NotFound, RequestInProgress
-        What a refund or void raises. A pending request then stays pending.
+        Any error of a refund or void. A pending request then stays pending.
     """
     requests = OrderRequest.objects.filter(order=claim.subject, merchant=claim.merchant)
     requests = requests.select_related("order__checkout").filter(id=request_id)
@@ -94,7 +94,7 @@ def accept_request(*, claim: Claim, request_id: str, decision: Decision, now: da
 
 
 def _with_implied_choice(request: OrderRequest, decision: Decision) -> Decision:
-    """An expected amount says whether to deduct. A form that did not ask has not said so."""
+    """Infer `deduct` from the expected amount, except for a form, which must ask explicitly."""
     options, expected = decision.options, decision.expected_amount
     if options.deduct is not None or expected is None or decision.seen:
         return decision
@@ -105,7 +105,7 @@ def _with_implied_choice(request: OrderRequest, decision: Decision) -> Decision:
 
 
 def _must_choose(request: OrderRequest, plan: Acceptance, decision: Decision) -> bool:
-    """The API treats money from before the request as a refund by item does."""
+    """Whether `deduct` is required. Over the API, earlier refunds follow the item refund rules."""
     order = request.order
     if not (plan.needs_choice and plan.items) or decision.options.deduct is not None:
         return False
@@ -158,8 +158,8 @@ def _action_of(request: OrderRequest, decision: Decision) -> str:
 def _check_received(request: OrderRequest, options: Options) -> None:
     expected = units_to_return(request)
     for index, quantity in (options.received or {}).items():
-        if quantity > (most := expected.get(index, 0)):
-            message = f"The request has {most} of line {index} left to return, not {quantity}."
+        if quantity > (limit := expected.get(index, 0)):
+            message = f"The request has {limit} of line {index} left to return, not {quantity}."
             raise Invalid(message, errors={"line_items": [message]})
 
 

@@ -1,4 +1,4 @@
-"""What accepting a request would do to its order's payment. Forms and the action share this."""
+"""Plan the refund or void for accepting a request. Forms and the action share the plan."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ class Options:
     """`restock` defaults to true for a cancellation.
 
     `refund_shipping` is for a return, as is `received`: the units that arrived, by line.
-    `deduct` says whether unassigned money was for the items; None if the merchant has not said.
+    `deduct` says whether unassigned money was for the items; None if the merchant has not chosen.
     """
 
     restock: bool | None = None
@@ -107,7 +107,7 @@ def _less_unassigned(
     request: OrderRequest, items: ItemChoice, price: int, *, deduct: bool
 ) -> Acceptance:
     """Money that was not captured counts towards unshipped units. The merchant decides the rest."""
-    order, rest = request.order, price
+    order, remaining = request.order, price
     unassigned = read_account(order).unassigned
     uncharged: dict[str, int] = {}
     doubtful: dict[str, int] = {}
@@ -115,12 +115,12 @@ def _less_unassigned(
         amount, is_uncaptured = refund.unassigned, refund.id == UNCAPTURED
         if is_uncaptured and request.type == Type.RETURN:
             amount -= _unshipped_value(order)
-        if (amount := min(amount, rest)) > 0:
+        if (amount := min(amount, remaining)) > 0:
             is_certain = is_uncaptured and request.type == Type.CANCEL
             (uncharged if is_certain else doubtful)[refund.reference] = amount
-            rest -= amount
+            remaining -= amount
     in_full = min(price - sum(uncharged.values()), order.amount_refundable)
-    if_deducted = min(rest, in_full)
+    if_deducted = min(remaining, in_full)
     covers = uncharged | doubtful if deduct or in_full == if_deducted else uncharged
     return replace(
         _refund(if_deducted if deduct else in_full, replace(items, covers=covers)),

@@ -1,4 +1,4 @@
-"""Close the requests that a shipment, refund, void or dispute has overtaken."""
+"""Close the requests that a shipment, refund, void or dispute has made obsolete."""
 
 from __future__ import annotations
 

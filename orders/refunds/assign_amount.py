@@ -49,7 +49,7 @@ def assign_amount(
         may_replace = planned.quantities and not planned.skips_bounced
         return refunded_items.as_replacement(planned, order) if may_replace else planned
 
-    return _take_off(claim, "assign_amount", choose, now=now)
+    return _remove_units(claim, "assign_amount", choose, now=now)
 
 
 def plan_assignment(
@@ -62,7 +62,7 @@ def plan_assignment(
     Raises:
         InvalidTransition: nothing is unassigned.
         Invalid: `refund` names no unassigned amount, or the items do not fit it.
-        What `plan_item_refund` raises.
+        Any error from `plan_item_refund`.
     """
     if items.is_everything:
         raise _invalid("line_items", "Name the items or shipping, or call the amount goodwill.")
@@ -85,7 +85,7 @@ def plan_assignment(
 
 
 def remove_free_items(*, claim: Claim, items: ItemChoice, now: datetime) -> Answer:
-    """Take off units that cost nothing; 200 with the order. Raises what a refund of them does."""
+    """Remove free units; 200 with the order. Raises the same errors as a refund of them."""
 
     def choose(order: Order) -> ItemChoice:
         assert are_free(order, items)
@@ -94,7 +94,7 @@ def remove_free_items(*, claim: Claim, items: ItemChoice, now: datetime) -> Answ
         plan_item_refund(order, items)
         return items
 
-    return _take_off(claim, "remove_items", choose, now=now)
+    return _remove_units(claim, "remove_items", choose, now=now)
 
 
 def _source(order: Order, unassigned: list[SplitRefund], name: str) -> SplitRefund:
@@ -114,7 +114,7 @@ def _source(order: Order, unassigned: list[SplitRefund], name: str) -> SplitRefu
     raise _invalid("refund", f"Name one of the unassigned amounts: {choices}.")
 
 
-def _take_off(
+def _remove_units(
     claim: Claim, action: str, choose: Callable[[Order], ItemChoice], *, now: datetime
 ) -> Answer:
     def change(key: ClaimedKey | None) -> Change:
@@ -129,8 +129,8 @@ def _take_off(
 
     try:
         response = keys.change_once(claim, change, now=now)
-    except Refusal as refusal:
-        keys.note_refusal(claim, refusal, None, now=now)
+    except Refusal as error:
+        keys.note_refusal(claim, error, None, now=now)
         raise
     return keys.finish(claim, response, now=now)
 

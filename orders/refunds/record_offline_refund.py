@@ -35,10 +35,10 @@ def why_no_offline_refund(order: Order, *, owed: int) -> str:
 def record_offline_refund(
     *, amount: int, note: str, expected_owed: int, claim: Claim, now: datetime
 ) -> Answer:
-    """Record it once for the claim's key. The amount is then neither owed nor refundable.
+    """Record the refund once per key. The amount is then neither owed nor refundable.
 
     Raises:
-        InvalidTransition: nothing is owed, the amount owed has changed, or a request waits.
+        InvalidTransition: nothing is owed, the amount owed has changed, or a request is pending.
         Invalid: the amount is more than is owed.
         NotFound, KeyReused, RequestInProgress
     """
@@ -62,15 +62,15 @@ def record_offline_refund(
         entry = audit_lines.decided(
             claim, "offline_refund", order=order, facts=facts, reason=note, now=now
         )
-        steps = balance.complete_shipping(order, origin=keys.origin(claim, key, now=now))
+        shipping_rows = balance.complete_shipping(order, origin=keys.origin(claim, key, now=now))
         event = events.update_event(order, traceparent=claim.traceparent)
-        rows = [refund, order, entry, *steps, event]
+        rows = [refund, order, entry, *shipping_rows, event]
         return Change(rows=rows, answer=done(facts), result_id=order.id)
 
     try:
         return keys.change_once(claim, record, now=now)
-    except Refusal as refusal:
-        keys.note_refusal(claim, refusal, None, now=now)
+    except Refusal as error:
+        keys.note_refusal(claim, error, None, now=now)
         raise
 
 

@@ -50,8 +50,8 @@ def request_refund(
     """
     try:
         return _request(claim, amount, items, reason, seen, now=now)
-    except Refusal as refusal:
-        note_refusal(claim, refusal, verb="refund", now=now)
+    except Refusal as error:
+        note_refusal(claim, error, verb="refund", now=now)
         raise
 
 

@@ -1,1 +1,1 @@
-"""After a restore, end the access that was ended in the lost period, or may have been."""
+"""Reapply the revocations that a database restore has lost, or may have lost."""

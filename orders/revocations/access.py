@@ -1,4 +1,4 @@
-"""End the access of clients and users again. Each function yields a line for what it changed."""
+"""Reapply revocations of clients and users. Each function yields a message per change."""
 
 from __future__ import annotations
 

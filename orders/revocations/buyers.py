@@ -1,4 +1,4 @@
-"""Repeat buyers' changes and erasures. Each function yields a line for what it changed."""
+"""Reapply buyers' changes and erasures. Each function yields a message per change."""
 
 from __future__ import annotations
 

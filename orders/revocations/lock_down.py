@@ -1,6 +1,6 @@
-"""End the access that its owner can easily get back, and list the rest for review.
+"""After a restore, revoke access that is easy to regain, and list other access for review.
 
-No log proves that it is complete, so this happens with a log too.
+This runs even if there is a revocation log, because the log may be incomplete.
 """
 
 from __future__ import annotations

@@ -51,15 +51,15 @@ def read_logs(paths: Iterable[Path]) -> Logs:
     logs = Logs()
     for path in dict.fromkeys([*sorted(settings.SARVEX_REVOCATION_DIR.glob(FILES)), *paths]):
         _read_path(path, logs)
-    places = [
-        place
-        for text, place in logs.rejected.items()
+    ignored = [
+        location
+        for text, location in logs.rejected.items()
         if not any(entry.startswith(text) for entry in logs.entries)
     ]
-    if places:
+    if ignored:
         logs.notes.append(
-            f"Warning: {len(places)} entries are ignored, because they are cut off, damaged or not"
-            f" signed with SECRET_KEY or its fallbacks: {', '.join(places[:MAX_NAMED])}"
+            f"Warning: {len(ignored)} entries are ignored, because they are cut off, damaged or"
+            f" not signed with SECRET_KEY or its fallbacks: {', '.join(ignored[:MAX_NAMED])}"
         )
     return logs
 

@@ -1,6 +1,6 @@
 """Apply the log entries that the database has lost.
 
-An entry only ever takes away, so order, repeats and gaps in the log cannot widen any access.
+Entries only remove access, so reordered, repeated or missing entries cannot grant any.
 """
 
 from __future__ import annotations
@@ -65,7 +65,7 @@ def pending() -> QuerySet[Revocation]:
 def apply_pending() -> tuple[list[str], list[str]]:
     """Return a line for each change, and one for each entry that must wait."""
     changes, waiting = [], []
-    # END_CONSENT revokes a budget that lived on. Its later pauses and limits must reach it first,
+    # END_CONSENT revokes a budget still in use. Its later pauses and limits must reach it first,
     # so that the next budget inherits them.
     for entry in sorted(pending(), key=lambda row: row.kind == Kind.END_CONSENT):
         scope = entry.merchant_id or "users"

@@ -1,4 +1,4 @@
-"""Restrict mandates and cards again. Each function yields a line for what it changed."""
+"""Reapply restrictions on mandates and cards. Each function yields a message per change."""
 
 from __future__ import annotations
 

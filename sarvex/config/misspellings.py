@@ -11,7 +11,7 @@ from sarvex.config.variables import variables
 PREFIX = "SARVEX_"
 # Read by commands, not by the settings.
 OTHER_VARIABLES = ("SARVEX_POSTGRES_BIN", "SARVEX_SERVER_ACCOUNT")
-# What other programs call them.
+# Other programs' names for these settings.
 SYNONYMS = {
     "EMAIL_FROM": "DEFAULT_FROM_EMAIL",
     "EMAIL_PASS": "EMAIL_HOST_PASSWORD",
@@ -26,15 +26,15 @@ def misspelt_variables() -> dict[str, str]:
     known = {*variables.names_read, *OTHER_VARIABLES}
     referenced = set(re.findall(r"\$\{?(\w+)", " ".join(os.environ.values())))
     return {
-        name: meant
+        name: setting
         for name, value in sorted(os.environ.items())
         # Kubernetes sets NAME_PORT to such a URL for each service.
         if name not in known | referenced and not value.startswith("tcp://")
-        if (meant := _meant_by(name, known))
+        if (setting := _closest_setting(name, known))
     }
 
 
-def _meant_by(name: str, known: set[str]) -> str:
+def _closest_setting(name: str, known: set[str]) -> str:
     spelling = re.sub(r"^(SMTP|MAIL)_", "EMAIL_", name.upper())
     stem = spelling.removeprefix(PREFIX)
     stems = {each.removeprefix(PREFIX): each for each in sorted(known, reverse=True)} | SYNONYMS

@@ -59,13 +59,13 @@ def switch(name: str, *, default: bool = False) -> bool:
 def url(name: str, schemes: set[str]) -> str:
     """Read a URL with one of the schemes. Return "" if the variable is unset."""
     text = env.str(name, default="").strip()
-    scheme, separator, rest = text.partition("://")
+    scheme, separator, remainder = text.partition("://")
     if text and (not separator or scheme.lower() not in schemes):
         raise ImproperlyConfigured(
             f"{variables.label(name)} must be a URL that starts with"
             f" {' or '.join(sorted(schemes))}://"
         )
-    return scheme.lower() + separator + rest
+    return scheme.lower() + separator + remainder
 
 
 def items(name: str, default: str = "") -> list[str]:

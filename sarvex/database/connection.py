@@ -120,7 +120,7 @@ class Connection(psycopg.Connection[Any]):
                 return  # the first statement begins it, and may only read
 
     def can_retry(self) -> bool:
-        """Whether this connection, having met a read-only session, can reach a writable one."""
+        """Whether this connection, after getting a read-only session, can reach a writable one."""
         return self.pooler_can_write is not None and self.pooler_can_write()
 
     def follow_statement_timeout(self, *, is_local: bool) -> None:
@@ -147,7 +147,7 @@ class Connection(psycopg.Connection[Any]):
 
     @property
     def is_read_only(self) -> bool:
-        """What the server reported with its last response. A pooler does not pass this on."""
+        """As reported by the server in its last response. A pooler does not pass this on."""
         status = self.pgconn.parameter_status
         return b"on" in (status(b"default_transaction_read_only"), status(b"in_hot_standby"))
 

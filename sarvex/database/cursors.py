@@ -28,8 +28,8 @@ class _Cursor(psycopg.Cursor[Any]):
                 super().execute(query, params, **options)
                 break
             except ReadOnlySqlTransaction:
-                is_alone = connection.pgconn.transaction_status == TransactionStatus.IDLE
-                if not (is_alone and attempts < MAX_SESSIONS_TRIED and connection.can_retry()):
+                is_idle = connection.pgconn.transaction_status == TransactionStatus.IDLE
+                if not (is_idle and attempts < MAX_SESSIONS_TRIED and connection.can_retry()):
                     raise
                 attempts += 1
         # Migrations and other long work lift the limit this way.

@@ -1,4 +1,4 @@
-"""A connection pool that hands out nothing left over from before a failover."""
+"""A connection pool that discards connections from before a failover."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ class Pool(ConnectionPool[Connection]):
             self.check()
 
     def _take(self, timeout: float) -> Connection:
-        """Wait for a connection. In an outage few threads may, or none is left for `/readyz`."""
+        """Wait for a connection. An outage limits the waiters, to leave a thread for `/readyz`."""
         is_stalled = self._is_stalled and not self.get_stats()["pool_available"]
         if is_stalled and not self._stalled_waiters.acquire(blocking=False):
             raise TooManyRequests("too many threads are waiting for an unresponsive database")
@@ -82,8 +82,8 @@ class Pool(ConnectionPool[Connection]):
         if connection.closed:
             return False
         # Behind a pooler, the next statement may reach another session than a ping would.
-        is_rested = self._is_direct and time.monotonic() - connection.idle_since > PING_AFTER
-        if (is_rested or connection.has_input()) and not connection.ping():
+        needs_ping = self._is_direct and time.monotonic() - connection.idle_since > PING_AFTER
+        if (needs_ping or connection.has_input()) and not connection.ping():
             self.renew()
             return False
         if self._is_direct and connection.is_read_only and self.probe.can_write():

@@ -1,4 +1,4 @@
-"""Tell a database that is read-only from a session that is left over from when it was.
+"""Distinguish a read-only database from a stale read-only session.
 
 A session keeps the `default_transaction_read_only` that its database or role had when it began, and
 stays on a standby after the host name has moved on. Only a new session shows the present state.
@@ -36,12 +36,12 @@ class WriteProbe:
         self._result: Future[bool] | None = None
 
     def can_write(self) -> bool:
-        """Whether the database accepts writes as of this call; False if that cannot be learned."""
-        asked_at = time.monotonic()
-        give_up_at = asked_at + limit_wait(TIMEOUT)
+        """Whether the database accepts writes as of this call; False if unknown."""
+        called_at = time.monotonic()
+        give_up_at = called_at + limit_wait(TIMEOUT)
         while True:
             with self._lock:
-                if self._result is None or (self._result.done() and self._started_at < asked_at):
+                if self._result is None or (self._result.done() and self._started_at < called_at):
                     self._result, self._started_at = Future(), time.monotonic()
                     # In a thread, because `connect_timeout` is too coarse for a deadline.
                     Thread(target=self._run, args=[self._result], daemon=True).start()
@@ -51,7 +51,7 @@ class WriteProbe:
             except TimeoutError:
                 note_timeout()
                 return False
-            if started_at >= asked_at:
+            if started_at >= called_at:
                 return can_write
 
     def _run(self, result: Future[bool]) -> None:

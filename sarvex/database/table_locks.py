@@ -1,7 +1,7 @@
 """Take the table locks of a migration without deadlocking with purchases.
 
 Purchases use their tables in several orders, so no fixed order is safe. A migration takes all its
-locks together, and gives them back before a waiting purchase looks for a deadlock.
+locks together, and releases them before a waiting purchase looks for a deadlock.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from psycopg.errors import DeadlockDetected, LockNotAvailable
 
 # In sum they stay below PostgreSQL's `deadlock_timeout` of one second.
 FIRST_WAIT, FURTHER_WAIT = "500ms", "50ms"
-ATTEMPTS, PAUSE = 20, 0.2  # seconds in which the waiting purchases finish
+ATTEMPTS, RETRY_DELAY = 20, 0.2  # seconds in which the waiting purchases finish
 
 _NOT_EXECUTED = re.compile(r"--[^\n]*|(\$\w*\$).*?\1|'[^']*'", re.DOTALL)
 _TABLE = r'\s+(?:IF (?:NOT )?EXISTS\s+)?(?:ONLY\s+)?(?:public\.)?"?(\w++)"?+'
@@ -33,7 +33,7 @@ _EXISTING = "SELECT name FROM unnest(%s::text[]) AS name WHERE to_regclass(name)
 
 
 def tables_to_lock(script: str) -> list[str]:
-    """Return the existing tables that a script closes to writers, and those it then writes to."""
+    """Return the existing tables that a script write-locks, and those it then writes to."""
     script = _NOT_EXECUTED.sub("", script)
     created = set(_CREATED.findall(script))
     locked = [table for table in _LOCKED.findall(script) if table not in created]
@@ -46,7 +46,7 @@ def is_lock_conflict(error: OperationalError) -> bool:
 
 
 class LockingSchemaEditor(DatabaseSchemaEditor):
-    """Holds an atomic migration's SQL back until it ends, or until something else sends a query.
+    """Buffers an atomic migration's SQL until it ends, or until other code sends a query.
 
     Its tables are then known, and are not locked while Django builds models between the statements.
     """
@@ -104,5 +104,5 @@ def _lock_together(connection: BaseDatabaseWrapper, tables: list[str]) -> None:
                 if not is_lock_conflict(error) or table == tables[0] or not attempts_left:
                     raise
             tables = [table, *(other for other in tables if other != table)]  # the busy one first
-            time.sleep(PAUSE)
+            time.sleep(RETRY_DELAY)
         cursor.execute(f"SET LOCAL lock_timeout = '{usual_wait}'")

@@ -32,7 +32,7 @@ SESSION = {
 PAYMENT = {"payment": {"handler": "stripe", "token": "pm_card_visa"}}
 MANDATE_REQUIRED = "mandate_required"
 UNAVAILABLE = "service_unavailable"
-BUSY = {"idempotency_request_in_progress", UNAVAILABLE}  # what a slow machine responds with
+BUSY = {"idempotency_request_in_progress", UNAVAILABLE}  # error codes of a slow machine
 BROKEN = 3  # the exit status of a demo that found a broken guarantee
 
 
@@ -71,11 +71,11 @@ def new_session() -> dict[str, Any]:
 
 def at_once(send: Callable[[int], Answer]) -> list[Answer]:
     """Call `send` from fifty threads at the same instant, and return the responses."""
-    gate = threading.Barrier(REQUESTS)
+    barrier = threading.Barrier(REQUESTS)
     responses: list[Answer] = []
 
     def send_one(number: int) -> None:
-        gate.wait()
+        barrier.wait()
         responses.append(send(number))
 
     threads = [threading.Thread(target=send_one, args=(number,)) for number in range(REQUESTS)]
@@ -164,7 +164,6 @@ def count_charges(stripe: Api, name: str, value: str) -> int:
 
 
 def table(rows: list[Row]) -> list[str]:
-    """Lay the rows out in columns."""
     columns = ("requests", "answers", "orders", "charges", "replays")
     lines = [f"  {'':8}" + "".join(f"{column:>10}" for column in columns)]
     for row in rows:

@@ -1,4 +1,4 @@
-"""A forgetful assistant starts one errand fifty times at once, each time in a new cart."""
+"""An assistant repeats one purchase fifty times at once, each time in a new cart."""
 
 from __future__ import annotations
 

@@ -18,7 +18,7 @@ _LINE = re.compile(r"(?P<name>[a-z][a-z0-9_-]*):\s*(?P<command>\S.*)")
 
 
 def development_commands(environment: Mapping[str, str]) -> dict[str, list[str]]:
-    """Return the lines of both Procfiles. Those of `sarvex run` replace their namesakes."""
+    """Return the lines of both Procfiles. Development entries override production ones."""
     return commands_of(PRODUCTION, environment) | commands_of(DEVELOPMENT, environment)
 
 

@@ -17,15 +17,15 @@ from sarvex.dev.servers import default_home
 def main() -> None:
     """Print the table and record the cart's order. Only a broken guarantee fails."""
     home = default_home()
-    known = demo.read(home)
-    assert known is not None, "the demo merchant has been seeded"
-    clients = burst.clients_of(known)
+    demo_state = demo.read(home)
+    assert demo_state is not None, "the demo merchant has been seeded"
+    clients = burst.clients_of(demo_state)
     rows = _compare(*clients)
     notes = []
     with ThreadPoolExecutor(1) as pool:  # the cart spends most of its time waiting to retry
-        running_errand = pool.submit(_run_errand, known)
+        running_errand = pool.submit(_run_errand, demo_state)
         # An error in a later demo must not hide a broken guarantee.
-        cart = None if _is_broken(rows) else _buy_cart(known, *clients)
+        cart = None if _is_broken(rows) else _buy_cart(demo_state, *clients)
     if cart:
         rows.append(cart.row)
         notes += cart.notes()
@@ -38,7 +38,7 @@ def main() -> None:
     if cart and not cart.is_consistent:
         burst.exit_broken("the mandate's spend differs from the cart's charge")
     if cart and cart.orders:
-        demo.write(home, replace(known, cart_order=cart.orders[0]["order_id"]))
+        demo.write(home, replace(demo_state, cart_order=cart.orders[0]["order_id"]))
 
 
 def _is_broken(rows: list[Row]) -> bool:
@@ -56,9 +56,9 @@ def _compare(merchant: Api, agent: Api, sandbox: Api) -> list[Row]:
     return rows
 
 
-def _buy_cart(known: demo.Demo, merchant: Api, agent: Api, sandbox: Api) -> CartResult | None:
+def _buy_cart(demo_state: demo.Demo, merchant: Api, agent: Api, sandbox: Api) -> CartResult | None:
     """A developer's changes to the demo merchant, such as a deleted product, only skip this."""
-    if known.has_remote_store:  # the order would be written to it
+    if demo_state.has_remote_store:  # the order would be written to it
         say("the demo merchant is connected to a store: skipping the cart demo")
         return None
     try:
@@ -68,8 +68,8 @@ def _buy_cart(known: demo.Demo, merchant: Api, agent: Api, sandbox: Api) -> Cart
         return None
 
 
-def _run_errand(known: demo.Demo) -> Row | None:
-    shop, (service, _, sandbox) = known.errand, burst.clients_of(known)
+def _run_errand(demo_state: demo.Demo) -> Row | None:
+    shop, (service, _, sandbox) = demo_state.errand, burst.clients_of(demo_state)
     try:
         return errand_burst.run_errand(
             replace(service, key=shop.api_keys["merchant"]),

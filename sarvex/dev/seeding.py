@@ -63,7 +63,7 @@ def _seed(home: Path) -> None:
     from orders.models import Merchant  # needs Django's setup
 
     demonstration = demo.read(home)
-    assert demonstration is not None, "`make run` writes down what is to be created"
+    assert demonstration is not None, "`make run` saves the demo state first"
     if demonstration.complete and not Merchant.objects.filter(id=MERCHANT).exists():
         demo.path_in(home).unlink()  # the database has been replaced
         return
@@ -79,8 +79,8 @@ def _seed(home: Path) -> None:
         if "stripe" in demonstration.handlers:
             _prepare_samples(home, demonstration)
             _prepare_errand(home, demonstration)
-    except CommandError as refusal:
-        sys.exit(str(refusal))
+    except CommandError as error:
+        sys.exit(str(error))
     demo.write(home, demonstration)
 
 
@@ -184,8 +184,8 @@ def _merchant_keys(
     options += [f"--stripe-webhook-secret={demonstration.stripe_webhook_secret}"]
     try:
         keys: dict[str, str] = _json("create_merchant", merchant_id, *options)["api_keys"]
-    except CommandError as refusal:
-        if "already" not in str(refusal):
+    except CommandError as error:
+        if "already" not in str(error):
             raise
         keys = {
             role: _json("create_api_key", merchant_id, f"--role={role}", "--name=default")[
@@ -211,13 +211,13 @@ def _create(command: str, arguments: list[str], password: str) -> None:
     try:
         address = f"--email={arguments[-2]}@example.com"
         call_command(command, *arguments, address, f"--password={password}", stdout=StringIO())
-    except CommandError as refusal:
-        if "already" not in str(refusal):  # of an interrupted seeding, with this password
+    except CommandError as error:
+        if "already" not in str(error):  # an interrupted run created it with this password
             raise
 
 
 def _json(command: str, *arguments: str) -> dict[str, Any]:
-    """Run a command and return what it printed."""
+    """Run a command and parse its JSON output."""
     output = StringIO()
     call_command(command, *arguments, "--json", stdout=output)
     result: dict[str, Any] = json.loads(output.getvalue())

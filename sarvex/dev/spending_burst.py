@@ -120,7 +120,7 @@ class Spender:
         )
 
     def _capture_approved(self, card: str, responses: list[Answer]) -> Counter[str]:
-        """Capture what was approved, as a seller does, and return each payment's outcome."""
+        """Capture approved payments, as a seller does, and return each payment's outcome."""
         recorded = self.merchant.read("GET", f"{BASE}/cards/{card}/authorizations?limit=100")
         reasons = {
             authorization["reference"]: request["reason"]

@@ -116,7 +116,7 @@ class Supervisor:
         return child.returncode
 
     def ask(self, command: list[str], *, purpose: str) -> str:
-        """Run a command and return what it printed.
+        """Run a command and return its output.
 
         Raises:
             Refused: the command failed. Its output is in the message, or has been printed.

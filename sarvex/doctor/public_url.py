@@ -148,28 +148,28 @@ def _check_forwarding(report: Report) -> list[Finding]:
     return findings
 
 
-def _check_forged_headers(honest: Report) -> list[Finding]:
+def _check_forged_headers(baseline: Report) -> list[Finding]:
     forged = {"X-Forwarded-For": FORGED_CHAIN, "X-Forwarded-Host": "forged.invalid"}
-    if honest["scheme"] == "https":
+    if baseline["scheme"] == "https":
         forged["X-Forwarded-Proto"] = "http"
-    if chosen := _chosen_by_client(honest, _request(forged)):
+    if chosen := _chosen_by_client(baseline, _request(forged)):
         fix = (
             "Have the proxy overwrite X-Forwarded-Proto, keep Host and append to X-Forwarded-For,"
             f" and count only such proxies in SARVEX_PROXIES ({HELP})."
         )
         return [problem(f"a client can choose {chosen}", fix)]
     underscored = {name.replace("-", "_"): value for name, value in forged.items()}
-    if chosen := _chosen_by_client(honest, _request(underscored)):
+    if chosen := _chosen_by_client(baseline, _request(underscored)):
         text = f"a client can choose {chosen} through headers with underscores"
         return [problem(text, f"Have the proxy drop such headers ({HELP}).")]
     return []
 
 
-def _chosen_by_client(honest: Report, forged: Report) -> str:
+def _chosen_by_client(baseline: Report, forged: Report) -> str:
     changes = {
         "its IP address": forged["client"] == FORGED_ADDRESS,
-        "the scheme": forged["scheme"] != honest["scheme"],
-        "the host": forged["host"] != honest["host"],
+        "the scheme": forged["scheme"] != baseline["scheme"],
+        "the host": forged["host"] != baseline["host"],
     }
     return " and ".join(name for name, is_changed in changes.items() if is_changed)
 

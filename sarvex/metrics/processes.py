@@ -39,26 +39,26 @@ def _locked_folder() -> Iterator[Path]:
     try:
         fcntl.flock(lock, fcntl.LOCK_EX)
         with suppress(OSError):  # on a full disk, read the files unmerged
-            _retire_ended_processes(folder)
+            _merge_exited_processes(folder)
         yield folder
     finally:
         os.close(lock)
 
 
-def _retire_ended_processes(folder: Path) -> None:
-    ended = [
+def _merge_exited_processes(folder: Path) -> None:
+    exited = [
         path
         for path in folder.glob("*_[0-9]*.db")
         if not _is_alive(int(path.stem.rpartition("_")[2]))
     ]
     for kind in ("counter", "histogram"):  # an exited process's gauges are dropped
-        if paths := [path for path in ended if path.name.startswith(kind)]:
-            _add_up(paths, to=folder / f"{kind}_ended.db")
-    for path in ended:
+        if paths := [path for path in exited if path.name.startswith(kind)]:
+            _merge(paths, to=folder / f"{kind}_ended.db")
+    for path in exited:
         path.unlink()
 
 
-def _add_up(paths: list[Path], *, to: Path) -> None:
+def _merge(paths: list[Path], *, to: Path) -> None:
     """Merge files into `to` atomically, so that the counts of charges and orders stay equal."""
     totals: dict[str, float] = {}
     for path in (to, *paths) if to.exists() else paths:

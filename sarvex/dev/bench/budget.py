@@ -75,10 +75,10 @@ def measure(stack: Stack, sandbox: Server, size: Size) -> Costs:
     buyers, per_turn = size.first_purchases, max(round(RATE * size.seconds / SLICES), 1)
     total = len(loads) * (buyers + size.target_rounds * SLICES * per_turn)
     with goods.database, stack.running("web-budget", "web", **MAIL) as web:
-        errands = _prepare(stack, goods, web, sandbox, buyers=buyers, purchases=total)
+        purchases = _prepare(stack, goods, web, sandbox, buyers=buyers, purchases=total)
 
         def send(load: Load, count: int = per_turn) -> Result:
-            requests = (load.create(*next(errands)) for _ in range(count))
+            requests = (load.create(*next(purchases)) for _ in range(count))
             return pour(web.port, requests, connections=1, then=load.complete)
 
         for load in loads:
@@ -95,7 +95,7 @@ def measure(stack: Stack, sandbox: Server, size: Size) -> Costs:
 def _prepare(
     stack: Stack, goods: Goods, web: Server, sandbox: Server, *, buyers: int, purchases: int
 ) -> Iterator[tuple[str, Assistant]]:
-    """Have each buyer grant a budget on the payment page. Return the errands that remain."""
+    """Have each buyer grant a budget on the payment page. Return the remaining purchases."""
     skus = [f"COFFEE-{number}" for number in range(purchases // buyers + 2)]
     code = BUYERS.format(
         merchant=MERCHANT, skus=skus, url=sandbox.url, account=goods.account, count=buyers

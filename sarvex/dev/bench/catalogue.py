@@ -67,8 +67,8 @@ def measure_imports(stack: Stack, goods: Goods, size: Size) -> list[Import]:
         file = stack.home / "products.csv"
         _write_products(file, count)
         goods.vacuum()
-        words = ("-m", "sarvex.dev.bench.timed_import", f"import-{count}-{number}", str(file))
-        run = Import(**json.loads(stack.python(*words)))
+        arguments = ("-m", "sarvex.dev.bench.timed_import", f"import-{count}-{number}", str(file))
+        run = Import(**json.loads(stack.python(*arguments)))
         if run.products != count:
             raise Refused(f"{run.products:,} of {count:,} products were imported")
         say(f"import, round {number + 1}: {count:,} products in {run.seconds:.2f} s")

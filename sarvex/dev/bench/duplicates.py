@@ -18,7 +18,7 @@ PROVIDER_MS = 300  # without latency, most duplicates would be replays and none 
 
 @dataclass(frozen=True)
 class Round:
-    """Purchases alone, and as many beside the duplicates. `charges` are those of both."""
+    """Purchases without and with concurrent duplicates. `charges` covers both runs."""
 
     alone: Result
     beside: Result
@@ -27,7 +27,7 @@ class Round:
 
     @property
     def errors(self) -> int:
-        """Count failed purchases, and charges beyond or short of one for each other key."""
+        """Count failed purchases, and extra or missing charges."""
         failed = self.alone.errors(replays=False) + self.beside.errors(replays=False)
         return failed + abs(self.charges - (2 * OTHERS + 1 - failed))
 

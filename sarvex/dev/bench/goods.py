@@ -111,8 +111,8 @@ class Goods:
         if missing <= 0:
             return
         ids = [f"cs_{uuid6.uuid7().hex}" for _ in range(missing)]
-        words = vector(merchant=self.merchant, texts=TEXTS, ids=[], marks=["$3500"])
-        values = (self.merchant, json.dumps(LINE_ITEMS), AMOUNT, words, ids)
+        terms = vector(merchant=self.merchant, texts=TEXTS, ids=[], marks=["$3500"])
+        values = (self.merchant, json.dumps(LINE_ITEMS), AMOUNT, terms, ids)
         self.database.execute(CHECKOUTS, values)
         self._open.extend(ids)
 

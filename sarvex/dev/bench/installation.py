@@ -27,7 +27,7 @@ MAKE_DUE = """
 UPDATE idempotency_outboxevent SET due_at = now()
 WHERE delivered_at IS NULL AND attempts = 0 AND due_at > now()
 """
-# What is still to do, as queries that return a row while there is some.
+# Each query returns a row until its backlog is empty.
 BACKLOGS = {
     "the outbox": "SELECT FROM idempotency_outboxevent"
     " WHERE delivered_at IS NULL AND parked_at IS NULL ORDER BY due_at LIMIT 1",
@@ -64,7 +64,7 @@ class Installation:
         return {"web": self.web.pss() / MIB, BACKGROUND: background / MIB}
 
     def drain(self) -> None:
-        """Return when all work that purchases left behind is done, including their emails."""
+        """Wait for the purchases' background work, including their emails."""
         database, deadline = self.goods.database, time.monotonic() + TIMEOUT
         database.execute(MAKE_DUE)
         with Celery(broker=self.stack.redis_url) as queue:  # beat would wait up to a minute

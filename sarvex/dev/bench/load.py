@@ -42,7 +42,6 @@ class Result:
         return self.answers - min(self.statuses[200], expected)
 
     def add(self, other: Result) -> None:
-        """Add another run's results to these."""
         self.seconds += other.seconds
         self.cpu += other.cpu
         self.latencies.extend(other.latencies)
@@ -114,8 +113,6 @@ async def _volley(port: int, requests: list[tuple[str, bytes]]) -> dict[str, Res
 
 
 class _LoadRun:
-    """One run of the generator."""
-
     def __init__(
         self,
         port: int,

@@ -1,4 +1,4 @@
-"""Response times of the web UIs beside a large merchant.
+"""Response times of the web UIs for a large merchant.
 
 Signed-in users request every page over HTTP. Pages take turns, so that all meet the same
 conditions, and each round is about another order.
@@ -107,7 +107,7 @@ def measure(stack: Stack, size: Size, *, only: str = "") -> list[Wait]:
 
 
 def catch_up(stack: Stack) -> None:
-    """Do what PostgreSQL and the workers would have done while the purchases were made."""
+    """Run the vacuum and the anomaly scan that seeding skips."""
     with psycopg.connect(stack.database_url, autocommit=True) as database:
         database.execute("VACUUM ANALYZE")
     stack.manage("shell", "-c", WATCH_ANOMALIES)

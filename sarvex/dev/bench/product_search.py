@@ -104,7 +104,7 @@ def _products(count: int) -> Iterator[tuple[object, ...]]:
         article, colour = ARTICLES[number % len(ARTICLES)], COLOURS[number % len(COLOURS)]
         size, brand = SIZES[number % len(SIZES)], words[number % 101].title()
         description = [
-            *(text for place, text in enumerate(SENTENCES, 1) if random.random() < 0.5**place),
+            *(text for rank, text in enumerate(SENTENCES, 1) if random.random() < 0.5**rank),
             *random.choices(words, cum_weights=weights, k=DESCRIPTION_WORDS),
         ]
         yield (

@@ -40,7 +40,7 @@ class Purchases(ABC):
         return pour(self.installation.web.port, requests, then=self._complete_created)
 
     def buy_at(self, rate: float, *, seconds: float) -> Result:
-        """Start so many purchases a second, with connections for two seconds of them."""
+        """Start `rate` purchases a second, with connections for two seconds of them."""
         return pour(
             self.installation.web.port,
             iter(self._next, None),

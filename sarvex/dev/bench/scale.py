@@ -1,4 +1,4 @@
-"""New purchases of a merchant that has many, against one that has a tenth as many."""
+"""Compare purchase throughput in a large database and in one a tenth of its size."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from sarvex.dev.console import say
 
 @dataclass
 class Side:
-    """Each round's purchases beside so many existing ones."""
+    """Each round's results, with `purchases` existing purchases in the database."""
 
     purchases: int
     rounds: list[Result] = field(default_factory=list)

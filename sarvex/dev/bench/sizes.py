@@ -13,7 +13,7 @@ class Size:
     target_rounds: int  # the same for the speed targets, which report the median
     warm_up: float  # seconds before each row
     seconds: float  # of each row in each round
-    idle: float  # seconds without a request; beat's rarest tasks but one come every minute
+    idle: float  # seconds without a request; most periodic tasks run within a minute
     bursts: int
     first_purchases: int  # in each of the two warm-ups of a new installation
     turn_purchases: int  # in each turn that measures the whole stack's CPU

@@ -42,7 +42,7 @@ MAX_GROWTH = 0.05  # of memory that counts as flat
 
 @dataclass(frozen=True)
 class Target:
-    """One line of the closing table. `is_met` is None where there is nothing to meet."""
+    """One line of the closing table. `is_met` is None if the baseline is unavailable."""
 
     name: str
     measured: str
@@ -123,11 +123,11 @@ def notes(figures: Figures) -> Iterator[str]:
 def _cpu(costs: dict[str, Cost]) -> Iterator[Target]:
     agent, merchant = costs[AGENT], costs[MERCHANT]
     for baseline, label in ((RELEASE, release.COMMIT), (MERCHANT, MERCHANT)):
-        name, most = f"CPU, {AGENT} / {label}", MAX_CPU_RATIO[baseline]
+        name, maximum = f"CPU, {AGENT} / {label}", MAX_CPU_RATIO[baseline]
         if other := costs.get(baseline):
-            yield _ratio(name, agent.cpu_ms(), other.cpu_ms(), most, agent.errors + other.errors)
+            yield _ratio(name, agent.cpu_ms(), other.cpu_ms(), maximum, agent.errors + other.errors)
         else:
-            yield Target(name, release.MISSING, f"<= {most}", None)
+            yield Target(name, release.MISSING, f"<= {maximum}", None)
     share = merchant.cpu_ms(BACKGROUND) / merchant.cpu_ms()
     yield Target(
         f"background's share of a {MERCHANT}",
@@ -138,18 +138,18 @@ def _cpu(costs: dict[str, Cost]) -> Iterator[Target]:
     )
 
 
-def _ratio(name: str, ms: float, baseline_ms: float, most: float, errors: int = 0) -> Target:
+def _ratio(name: str, ms: float, baseline_ms: float, maximum: float, errors: int = 0) -> Target:
     measured = f"{ms / baseline_ms:.2f} ({ms:.1f} ms against {baseline_ms:.1f} ms)"
-    return Target(name, measured, f"<= {most}", ms <= most * baseline_ms, errors)
+    return Target(name, measured, f"<= {maximum}", ms <= maximum * baseline_ms, errors)
 
 
-def _throughput(name: str, row: Row, baseline: Row | None, least: float) -> Target:
+def _throughput(name: str, row: Row, baseline: Row | None, minimum: float) -> Target:
     if baseline is None:
-        return Target(name, "idemkit is not installed", f">= {least}", None)
+        return Target(name, "idemkit is not installed", f">= {minimum}", None)
     ours, theirs = _rate(row.rounds), _rate(baseline.rounds)
     measured = f"{ours / theirs:.2f} ({ours:.0f}/s against {theirs:.0f}/s)"
     errors = row.errors + baseline.errors
-    return Target(name, measured, f">= {least}", ours >= least * theirs, errors)
+    return Target(name, measured, f">= {minimum}", ours >= minimum * theirs, errors)
 
 
 def _latency(kind: str, latency: Latency) -> Target:
@@ -160,8 +160,11 @@ def _latency(kind: str, latency: Latency) -> Target:
     return Target(
         f"added to {PROVIDER_MS} ms, {kind} at {latency.rate:.0f}/s, p50 and p99",
         " and ".join(f"{ms / PROVIDER_MS:.1%} ({ms:.0f} ms)" for ms in added.values()),
-        "<= " + " and ".join(f"{most:.0%}" for most in MAX_ADDED_SHARE.values()),
-        all(added[quantile] <= most * PROVIDER_MS for quantile, most in MAX_ADDED_SHARE.items()),
+        "<= " + " and ".join(f"{maximum:.0%}" for maximum in MAX_ADDED_SHARE.values()),
+        all(
+            added[quantile] <= maximum * PROVIDER_MS
+            for quantile, maximum in MAX_ADDED_SHARE.items()
+        ),
         latency.errors,
     )
 

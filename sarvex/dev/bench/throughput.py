@@ -1,4 +1,4 @@
-"""New purchases and replays, beside a naive view with and without `idemkit`."""
+"""New purchases and replays, compared with a naive view with and without `idemkit`."""
 
 from __future__ import annotations
 

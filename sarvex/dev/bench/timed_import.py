@@ -20,7 +20,7 @@ django.setup()
 
 from django.core.management import call_command, load_command_class  # noqa: E402
 
-from orders.models import Merchant  # noqa: E402 (the apps must be there first)
+from orders.models import Merchant  # noqa: E402 (needs django.setup())
 from sarvex.dev.console import show  # noqa: E402
 
 

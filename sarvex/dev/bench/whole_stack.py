@@ -44,7 +44,7 @@ class Latency:
 
 @dataclass
 class Measurements:
-    """By kind of purchase. Without the git history, there is nothing of the release."""
+    """Results by kind of purchase. Without the git history, the release is not measured."""
 
     costs: dict[str, Cost] = field(default_factory=dict)
     latencies: dict[str, Latency] = field(default_factory=dict)

@@ -16,8 +16,8 @@ from sarvex.dev.servers import default_home
 def main() -> None:
     """Every step can be repeated, so `make run` starts this again after a failure."""
     home = default_home()
-    known = demo.read(home)
-    assert known is not None, "the demo merchants exist"
+    demo_state = demo.read(home)
+    assert demo_state is not None, "the demo merchants exist"
     with progress(f"adding a month of orders to {demo.MERCHANT}"):
         collect_less_often()
         os.environ.setdefault("DJANGO_SETTINGS_MODULE", "sarvex.settings")
@@ -27,11 +27,11 @@ def main() -> None:
         from sarvex.dev.samples.history import add_history
 
         sandbox = SandboxControl(f"http://127.0.0.1:{os.environ['SANDBOX_PORT']}")
-        add_history(demo.MERCHANT, sandbox, known.stripe_secret_key)
+        add_history(demo.MERCHANT, sandbox, demo_state.stripe_secret_key)
     with progress(f"adding disputes, declines and other cases to {demo.GALLERY_MERCHANT}"):
-        add_gallery(home, known, sandbox, service_url=f"http://127.0.0.1:{os.environ['PORT']}")
-    known.has_samples = True
-    demo.write(home, known)
+        add_gallery(home, demo_state, sandbox, service_url=f"http://127.0.0.1:{os.environ['PORT']}")
+    demo_state.has_samples = True
+    demo.write(home, demo_state)
     say("the samples are complete")
 
 

@@ -1,4 +1,4 @@
-"""Fictional buyers and what they put in their baskets."""
+"""Fictional buyers and their baskets."""
 
 from __future__ import annotations
 
@@ -44,19 +44,19 @@ def basket(name: str, *, currency: str) -> dict[str, Any]:
     buyer = {"name": name, "email": f"{slugify(name).replace('-', '.')}@{DOMAINS[seed % 3]}"}
     if currency == "usd":
         street, city, state, postal_code = US_PLACES[seed % len(US_PLACES)]
-        place = {"city": city, "state": state, "postal_code": postal_code, "country": "US"}
-        place["line1"] = f"{seed % 900 + 10} {street}"
+        address = {"city": city, "state": state, "postal_code": postal_code, "country": "US"}
+        address["line1"] = f"{seed % 900 + 10} {street}"
         buyer["phone"] = f"+1 202 555 01{seed % 100:02}"  # reserved for fiction
     else:
-        place = {"city": "Berlin", "postal_code": "10435", "country": "DE"}
-        place["line1"] = f"Kastanienallee {seed % 90 + 1}"
+        address = {"city": "Berlin", "postal_code": "10435", "country": "DE"}
+        address["line1"] = f"Kastanienallee {seed % 90 + 1}"
     return {
         "currency": currency,
         "line_items": items,
         "shipping_amount": 0 if subtotal >= FREE_SHIPPING_FROM else SHIPPING,
         "tax_amount": subtotal * TAX_PERCENT // 100,
         "buyer": buyer,
-        "shipping_address": {"name": name, **place},
+        "shipping_address": {"name": name, **address},
     }
 
 

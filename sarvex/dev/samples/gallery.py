@@ -21,32 +21,32 @@ TIMEOUT = timedelta(seconds=30)
 PROVIDER_SIDE = ("refund.", "charge.dispute.", "payment_intent.canceled", "radar.", "review.")
 
 
-def add_gallery(home: Path, known: demo.Demo, sandbox: SandboxControl, *, service_url: str) -> None:
+def add_gallery(home: Path, state: demo.Demo, sandbox: SandboxControl, *, service_url: str) -> None:
     """Play the stories that are not recorded as finished."""
-    gallery = known.gallery
+    gallery = state.gallery
     merchant, agent = (Api(service_url, gallery.api_keys[role]) for role in ("merchant", "agent"))
     clients = Clients(merchant, agent, sandbox, gallery.stripe_secret_key)
     missing = [number for number in STORIES if number not in gallery.finished]
     _resend_lost_events(clients)
-    _play(clients, [number for number in missing if number < FIRST_AFTER_PAYOUT], home, known)
+    _play(clients, [number for number in missing if number < FIRST_AFTER_PAYOUT], home, state)
     if not clients.stripe_list("payouts"):
         sandbox.pay_out(clients.account)
-    _play(clients, [number for number in missing if number >= FIRST_AFTER_PAYOUT], home, known)
+    _play(clients, [number for number in missing if number >= FIRST_AFTER_PAYOUT], home, state)
     # A worker would take minutes to read the fees and find the anomalies.
     read_balance(Merchant.objects.get(id=demo.GALLERY_MERCHANT), at_most=TIMEOUT)
     sandbox.webhooks(settled_within=TIMEOUT.total_seconds())
     watch_anomalies()
 
 
-def _play(clients: Clients, numbers: list[int], home: Path, known: demo.Demo) -> None:
+def _play(clients: Clients, numbers: list[int], home: Path, state: demo.Demo) -> None:
     def play(number: int) -> int:
         STORIES[number].play(Purchase(clients, number))
         return number
 
     with ThreadPoolExecutor(CONCURRENCY) as pool:
         for number in pool.map(play, numbers):
-            known.gallery.finished.append(number)
-            demo.write(home, known)
+            state.gallery.finished.append(number)
+            demo.write(home, state)
 
 
 def _resend_lost_events(clients: Clients) -> None:

@@ -21,7 +21,7 @@ from sarvex.dev.samples.past_stripe import PastStripe
 
 RETURNED_ORDER = LAST_NUMBER - 11
 SHIPPED_AFTER, REFUNDED_AFTER = timedelta(hours=5), timedelta(days=4)
-# The user's webhook endpoints and mailbox must not get a month of old news.
+# The user's webhook endpoints and mailbox must not get a month of backdated events.
 DROP_OWN_EVENTS = "DELETE FROM idempotency_outboxevent WHERE xmin = pg_current_xact_id()::xid"
 
 

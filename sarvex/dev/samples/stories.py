@@ -1,4 +1,4 @@
-"""What happens to each sample purchase. Append new ones: a position is an order number."""
+"""The sample purchases' scenarios. Append new ones, because the position sets the order number."""
 
 from __future__ import annotations
 

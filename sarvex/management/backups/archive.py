@@ -52,8 +52,10 @@ class Archive:
         """Describe what the configured keys cannot decrypt or verify."""
         unreadable = set()
         for row in self._rows(schema, *TABLES_WITH_SECRETS):
-            sealed = " ".join(value for column, value in row.items() if column.endswith("sealed"))
-            if not all(map(_is_readable, FERNET_TOKEN.findall(sealed))):
+            encrypted = " ".join(
+                value for column, value in row.items() if column.endswith("sealed")
+            )
+            if not all(map(_is_readable, FERNET_TOKEN.findall(encrypted))):
                 unreadable.add(row.get("merchant_id") or row["id"])
         problems = []
         if unreadable:

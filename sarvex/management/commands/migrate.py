@@ -95,7 +95,7 @@ class Command(migrate.Command):
             cursor.execute("SET idle_in_transaction_session_timeout = '5min'")
         migrate_all = super().handle
         with own_executor(), connection.execute_wrapper(self._execute):
-            self._try_again(lambda: migrate_all(*args, **options))
+            self._retry(lambda: migrate_all(*args, **options))
         if options["plan"] or options["check_unapplied"] or options["fake"]:
             return
         if app_role:
@@ -136,7 +136,7 @@ class Command(migrate.Command):
         if connection.in_atomic_block:
             return execute(sql, parameters, many, context)
         if " CONCURRENTLY " not in sql:
-            return self._try_again(lambda: execute(sql, parameters, many, context))
+            return self._retry(lambda: execute(sql, parameters, many, context))
         # A concurrent index build waits for older transactions, but blocks no queries.
         with connection.connection.cursor() as cursor:
             cursor.execute("SET lock_timeout = 0")
@@ -145,7 +145,7 @@ class Command(migrate.Command):
             finally:
                 cursor.execute(LOCK_TIMEOUT)
 
-    def _try_again(self, attempt: Callable[[], Any]) -> Any:
+    def _retry(self, attempt: Callable[[], Any]) -> Any:
         while True:
             try:
                 return attempt()

@@ -31,7 +31,7 @@ def table_owner(admin: Session) -> str | None:
 
 
 def check_server(admin: Session, *, database_exists: bool, creates_roles: bool) -> None:
-    """Raise `CommandError` if the server, the database or the administrator will not do."""
+    """Raise `CommandError` if the server, the database or the administrator is unsuitable."""
     version = admin.info.server_version // 10_000
     if version < OLDEST_SERVER:
         raise CommandError(f"Sarvex needs PostgreSQL {OLDEST_SERVER} or later, not {version}.")
