@@ -164,10 +164,11 @@ def count_charges(stripe: Api, name: str, value: str) -> int:
 
 
 def table(rows: list[Row]) -> list[str]:
-    columns = ("requests", "answers", "orders", "charges", "replays")
+    columns = ("requests", "responses", "orders", "charges", "replays")
     lines = [f"  {'':8}" + "".join(f"{column:>10}" for column in columns)]
     for row in rows:
-        counts = "".join(f"{getattr(row, column):>10}" for column in columns)
+        values = row.requests, row.answers, row.orders, row.charges, row.replays
+        counts = "".join(f"{value:>10}" for value in values)
         lines.append(f"  {row.name}{counts.lstrip():>{len(counts) + 8 - len(row.name)}}")
     return lines
 

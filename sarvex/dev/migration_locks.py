@@ -41,15 +41,15 @@ NOT_ABOUT_WAITING = (
     "require-statement-timeout",
 )
 ADVICE = """\
-These migrations stop orders while a large table is read, or break the code that still runs. Write:
+These migrations block orders while they scan a large table, or break the running release. Use:
   index             AddIndexConcurrently, RemoveIndexConcurrently
   unique constraint RunSQL("CREATE UNIQUE INDEX CONCURRENTLY ...", "DROP INDEX CONCURRENTLY ...",
                     state_operations=[AddConstraint(...)])
   check constraint  AddConstraintNotValid, and ValidateConstraint in the next migration
   new column        null=True or db_default=...; a foreign key with db_index=False, its index alone
   column or table   stop using it in one release, and drop it in the next
-What says CONCURRENTLY needs a migration of its own, with atomic = False. The operations are in
-django.contrib.postgres.operations. A RunSQL that is meant all the same says so in its SQL:
+A concurrent operation needs its own migration, with atomic = False. The operations are in
+django.contrib.postgres.operations. To allow a RunSQL statement anyway, add this to its SQL:
 -- squawk-ignore <rule>"""
 
 
