@@ -171,7 +171,6 @@ class Refusal(Exception):
         return {"Retry-After": str(retry_after)} if self.kind.retryable and retry_after else {}
 
     def body(self, request_id: str) -> bytes:
-        """Return the problem document (RFC 9457) as JSON."""
         return problem(self.code, self.detail, request_id=request_id, **self.members)
 
 

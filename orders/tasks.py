@@ -90,7 +90,6 @@ def roll_up_attempts() -> None:
 
 @shared_task(name="orders.close_requests", ignore_result=True)
 def close_requests() -> None:
-    """Close the buyers' requests that no longer apply to their orders."""
     close_overtaken(now=timezone.now())
 
 

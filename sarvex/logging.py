@@ -150,8 +150,6 @@ class _Output(logging.StreamHandler[TextIO]):
 
 
 class _MaskedStream:
-    """A text stream that masks what is written to it."""
-
     def __init__(self, stream: TextIO) -> None:
         self._stream = stream
 

@@ -227,8 +227,6 @@ def _is_upload(request: HttpRequest) -> bool:
 
 
 class PeopleCsrf(_UiOnly, CsrfViewMiddleware):
-    """CSRF protection."""
-
     def process_view(self, request, callback, args, kwargs):  # type: ignore[no-untyped-def]
         """Check only UI paths. The API uses no cookies, so CSRF does not apply to it."""
         if request.path_info.startswith(PEOPLE):

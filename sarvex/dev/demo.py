@@ -199,5 +199,4 @@ def read(home: Path) -> Demo | None:
 
 
 def write(home: Path, demo: Demo) -> None:
-    """Save the demo in a file that only its owner can read."""
     write_private(path_in(home), json.dumps(asdict(demo), indent=1))

@@ -46,7 +46,6 @@ def write(home: Path, endpoints: Endpoints) -> None:
 
 
 def forget(home: Path) -> None:
-    """Delete the saved endpoints."""
     path_in(home).unlink(missing_ok=True)
 
 

@@ -16,7 +16,6 @@ BIN = Path(sys.executable).parent
 
 
 def main() -> None:
-    """Run every static check; exit 1 and name the failed ones when any failed."""
     with ThreadPoolExecutor(2) as pool:  # mypy takes longer than all the others together
         results = {name: pool.submit(_passes, name, command) for name, command in _checks().items()}
     if failed := [name for name, passed in results.items() if not passed.result()]:

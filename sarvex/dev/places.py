@@ -38,7 +38,6 @@ class Places:
 
     @property
     def valkey_data(self) -> Path:
-        """Valkey's working folder."""
         return self.root / "valkey"
 
     @property

@@ -28,8 +28,6 @@ ENDPOINTS = f"/merchants/{demo.MERCHANT}/webhook-endpoints"
 
 
 class Shop(BaseHTTPRequestHandler):
-    """Serves webhooks, new carts and the readiness check."""
-
     secret = ""
     agent: Api
 

@@ -77,7 +77,6 @@ def stop(places: Places) -> None:
 
 
 def url(server: RunningValkey) -> str:
-    """Return the URL that redis-py and Celery both take."""
     return f"redis://:{server.password}@127.0.0.1:{server.port}/0"
 
 

@@ -16,7 +16,6 @@ from sarvex.metrics import installation, processes, workers
 
 class _AllMetrics(Collector):
     def collect(self) -> Iterator[Metric]:
-        """Yield this host's counters and the installation-wide gauges."""
         yield from processes.read()
         yield from installation.read()
         yield from workers.read()

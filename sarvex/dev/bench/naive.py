@@ -58,8 +58,6 @@ def _client(merchant_id: str) -> stripe.StripeClient:
 
 
 class Purchase(Endpoint):
-    """Charge, then insert."""
-
     roles = {"POST": frozenset({AGENT})}
 
     def post(self, request: Request) -> Response:
