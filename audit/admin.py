@@ -40,7 +40,6 @@ class TrailFilters(forms.Form):
         return rows
 
     def with_key(self, key: str) -> Q:
-        """Return the condition for the entries of an idempotency key."""
         return Q(idempotency_key=key)
 
 

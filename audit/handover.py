@@ -79,7 +79,7 @@ def _require_in_chain(newest: Witnessed | None) -> None:
 
 
 class File:
-    """A digest file. Its last line records how far the export has come.
+    """A digest file. Its last line records the export's progress.
 
     The operator must create the file, because a missing one may mean an unmounted volume.
     """

@@ -1,6 +1,6 @@
 """Check audit entries against the chain of seals that version 0.1.0 wrote.
 
-A seal is an HMAC over its entries, so checking it takes its key and every one of those entries.
+A seal is an HMAC over its entries, so checking it requires its key and all of those entries.
 """
 
 from __future__ import annotations

@@ -22,11 +22,11 @@ def attempts(*, merchant_id: str | None) -> QuerySet[MutationAttempt]:
     """
     outer_phase = ExpressionWrapper(OuterRef("phase"), output_field=CharField())
     newer = (
-        MutationAttempt.objects.annotate(of_line=outer_phase)
+        MutationAttempt.objects.annotate(outer_phase=outer_phase)
         .filter(mutation_id=OuterRef("mutation_id"))
         .exclude(phase=Phase.ATTEMPTED)
         .exclude(phase=OuterRef("phase"))
-        .exclude(of_line=Phase.COMPLETED)
+        .exclude(outer_phase=Phase.COMPLETED)
     )
     entries = MutationAttempt.objects.filter(
         mutation_id=OuterRef("mutation_id"), phase=Phase.ATTEMPTED

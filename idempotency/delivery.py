@@ -169,11 +169,11 @@ def record_failure(event: OutboxEvent, error: Exception) -> None:
     if delay is None:
         log.error("delivery_parked", topic=event.topic, event_id=event.event_id)
     _update_event(
-        "SET due_at = statement_timestamp() + COALESCE(%(pause)s, interval '0'),"
-        " parked_at = CASE WHEN %(pause)s::interval IS NULL THEN statement_timestamp() END,"
-        " lease_until = NULL, last_error = %(why)s" + _WHERE_LEASED,
-        pause=delay,
-        why=error_line(error)[:500],
+        "SET due_at = statement_timestamp() + COALESCE(%(delay)s, interval '0'),"
+        " parked_at = CASE WHEN %(delay)s::interval IS NULL THEN statement_timestamp() END,"
+        " lease_until = NULL, last_error = %(error)s" + _WHERE_LEASED,
+        delay=delay,
+        error=error_line(error)[:500],
         id=event.id,
         token=event.attempts,
     )

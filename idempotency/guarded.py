@@ -26,7 +26,7 @@ class NeedsLocks(Exception):
 
 
 class Guard(NamedTuple):
-    """Everything that a decision has read.
+    """The rows that a decision depends on.
 
     The `locked` and `read` rows must still have their versions. `locked` ones are locked in this
     order, and must not be locked by another transaction. No row may match an entry of `absent`.
@@ -44,7 +44,7 @@ class Guard(NamedTuple):
 class Check:
     """A call of a volatile database function that returns a boolean.
 
-    It stands in for a read that concurrent requests keep outdating, such as a sum under a lock.
+    It replaces a read that concurrent requests often invalidate, such as a sum under a lock.
     """
 
     def __init__(self, function: str, *arguments: str | int | Sequence[object] | None) -> None:
@@ -52,7 +52,7 @@ class Check:
         self.arguments = [_as_text(argument) for argument in arguments]
 
     def defer(self) -> bool:
-        """Inside `without_queries`, make the guarded statement require it, and return True."""
+        """Inside `without_queries`, add this check to the guarded statement and return True."""
         checks = _deferred.get()
         if checks is not None:
             checks.append(self)

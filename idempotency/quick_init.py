@@ -23,8 +23,8 @@ class QuickInit(models.Model):
             super().__init__(*args, **fields)
             return
         related = [(name, fields.pop(name)) for name in relations if name in fields]
-        made = {name: make() for name, make in factories if name not in fields}
-        vars(self).update(constants, **made, **fields, _state=ModelState())
+        generated = {name: factory() for name, factory in factories if name not in fields}
+        vars(self).update(constants, **generated, **fields, _state=ModelState())
         for name, row in related:
             if relations[name] not in fields:  # as in Django, an id takes precedence
                 setattr(self, name, row)

@@ -106,9 +106,9 @@ def is_up() -> bool:
 
 
 def forget(*, merchant: str, keys: Iterable[str]) -> bool:
-    """Delete these keys' cached responses, those from before a failover too.
+    """Delete these keys' cached responses, including those from before a failover.
 
-    An empty entry takes their place, so that a request that has read the old response cannot cache
+    A tombstone replaces each entry, so that a request that has read the old response cannot cache
     it again. Returns whether they are known to be gone.
     """
     if not (timeline_id := timeline()):

@@ -41,14 +41,14 @@ class LaterWriter(Generic[Note]):
         rest: float = 0.0,
     ) -> None:
         """Collect items for `gather` seconds before a write, and sleep `rest` seconds after it."""
-        self.name, self._gather, self._rest = name, gather, rest
+        self.name, self._batch_window, self._cooldown = name, gather, rest
         self._write = write
         self._reset()
         os.register_at_fork(after_in_child=self._reset)
 
     def _reset(self) -> None:
         """Start with no items and no thread. After a fork, the parent writes the older items."""
-        self._waiting: deque[Note] = deque()
+        self._items: deque[Note] = deque()
         self._has_items = threading.Event()
         self._writing = threading.Lock()
         self._starting = threading.Lock()
@@ -56,10 +56,10 @@ class LaterWriter(Generic[Note]):
 
     def add(self, note: Note) -> None:
         """Buffer an item, without I/O."""
-        if len(self._waiting) >= MOST_KEPT:
-            self._waiting.popleft()
+        if len(self._items) >= MOST_KEPT:
+            self._items.popleft()
             log.error("note_let_go", writer=self.name, kept=MOST_KEPT)
-        self._waiting.append(note)
+        self._items.append(note)
         self._ensure_thread()
         if not self._has_items.is_set():  # the thread clears it before it takes the items
             self._has_items.set()
@@ -67,20 +67,20 @@ class LaterWriter(Generic[Note]):
     def write_out(self) -> None:
         """Flush the buffer. If the database is unavailable, keep the items for the next flush."""
         with self._writing:
-            while self._waiting:
-                batch = [self._waiting.popleft() for _ in range(min(BATCH, len(self._waiting)))]
+            while self._items:
+                batch = [self._items.popleft() for _ in range(min(BATCH, len(self._items)))]
                 try:
                     self._write(batch)
                 except DataError:
                     # Drop the batch: it would fail on every retry and block all later items.
                     log.exception("notes_refused", writer=self.name, lost=len(batch))
                 except (DatabaseError, InterfaceError) as error:
-                    self._waiting.extendleft(reversed(batch))
+                    self._items.extendleft(reversed(batch))
                     log.warning(
                         "notes_not_written",
                         writer=self.name,
                         error=type(error).__name__,
-                        kept=len(self._waiting),
+                        kept=len(self._items),
                     )
                     return
 
@@ -96,8 +96,8 @@ class LaterWriter(Generic[Note]):
 
     def _run(self) -> None:
         while True:
-            self._has_items.wait(RETRY_AFTER if self._waiting else None)
-            time.sleep(self._gather)
+            self._has_items.wait(RETRY_AFTER if self._items else None)
+            time.sleep(self._batch_window)
             self._has_items.clear()
             try:
                 self.write_out()
@@ -106,7 +106,7 @@ class LaterWriter(Generic[Note]):
                 log.exception("later_writer_failed", writer=self.name)
             finally:
                 connection.close()
-            time.sleep(self._rest)
+            time.sleep(self._cooldown)
 
     def _finish(self) -> None:
         self.write_out()

@@ -44,7 +44,7 @@ class Stack:
 
 @dataclass(frozen=True, kw_only=True)
 class Run:
-    """The result of one step with one follow-up."""
+    """The result of one scenario (`step`) with one kind of retry (`follow_up`)."""
 
     step: str
     follow_up: str
@@ -76,19 +76,19 @@ def steps(stack: Stack) -> dict[str, dict[str, Any]]:
                     "kill": kill_command,
                     "headers": headers,
                 }
-    return {step: fault for step, fault in faults.items() if stack.only in step}
+    return {scenario: fault for scenario, fault in faults.items() if stack.only in scenario}
 
 
 def rehearse(stack: Stack) -> Iterator[Run]:
-    """Run every step with every follow-up, and yield each result."""
-    for step, fault in steps(stack).items():
+    """Run every scenario with every kind of retry, and yield each result."""
+    for scenario, fault in steps(stack).items():
         for follow_up in FOLLOW_UPS:
-            yield _TestCase(stack, step, fault, follow_up).run()
+            yield _TestCase(stack, scenario, fault, follow_up).run()
 
 
 class _TestCase:
-    def __init__(self, stack: Stack, step: str, fault: dict[str, Any], follow_up: str) -> None:
-        self.stack, self.step, self.fault, self.follow_up = stack, step, fault, follow_up
+    def __init__(self, stack: Stack, scenario: str, fault: dict[str, Any], follow_up: str) -> None:
+        self.stack, self.scenario, self.fault, self.follow_up = stack, scenario, fault, follow_up
         self.control = SandboxControl(stack.sandbox)
         self.key = f"crashtest-{secrets.token_hex(6)}"
         self.checkout_id = ""
@@ -97,33 +97,33 @@ class _TestCase:
         """Complete a checkout with the fault, retry, and compare charges with orders."""
         outcome = "not retried"
         try:
-            self.checkout_id = self._open()
+            self.checkout_id = self._create_checkout()
             self._complete_with_fault()
             if self.follow_up != "nobody":
                 outcome = self._retry_until_final()
             session = self._wait_until_settled()
         except NotAtRest as error:
-            return self._verdict(outcome, orders=0, why=str(error))
-        return self._verdict(outcome, orders=1 if session["order_id"] else 0)
+            return self._result(outcome, orders=0, failure=str(error))
+        return self._result(outcome, orders=1 if session["order_id"] else 0)
 
-    def _verdict(self, outcome: str, *, orders: int, why: str = "") -> Run:
+    def _result(self, outcome: str, *, orders: int, failure: str = "") -> Run:
         charges = sum(
             self.control.summary(metadata={"sarvex_operation": operation}).charges
             for operation in self._operations()
         )
-        if not why and (charges != orders or charges > 1):
-            why = f"{charges} charges and {orders} orders"
+        if not failure and (charges != orders or charges > 1):
+            failure = f"{charges} charges and {orders} orders"
         return Run(
-            step=self.step,
+            step=self.scenario,
             follow_up=self.follow_up,
             answer=outcome,
             charges=charges,
             orders=orders,
-            held=not why,
-            why=why,
+            held=not failure,
+            why=failure,
         )
 
-    def _open(self) -> str:
+    def _create_checkout(self) -> str:
         checkout = {
             "currency": "usd",
             "line_items": [{"name": "Crash test", "quantity": 1, "unit_amount": 1200}],

@@ -1,4 +1,4 @@
-"""Add what operations need at providers other than Stripe."""
+"""Add the operation columns for providers other than Stripe."""
 
 from __future__ import annotations
 

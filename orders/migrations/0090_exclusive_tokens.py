@@ -1,4 +1,4 @@
-"""Give an exclusive token to one live charge, and index stored events by type."""
+"""Allow one live charge per exclusive token, and index stored events by type."""
 
 from __future__ import annotations
 

@@ -15,7 +15,7 @@ PAYOUTS = (
     [
         *(("pending", status) for status in ("paid", "failed", "cancelled", "indeterminate")),
         *(("indeterminate", status) for status in ("pending", "paid", "failed")),
-        # Another attempt under the same key, or the provider has made it after all.
+        # A retry with the same key, or a payout that the provider reports late.
         ("failed", "pending"),
         ("cancelled", "pending"),
     ],

@@ -1,4 +1,4 @@
-"""Name an order's mandate. Locking orders and operations in one migration could deadlock."""
+"""Store an order's mandate. Locking orders and operations in one migration could deadlock."""
 
 from __future__ import annotations
 

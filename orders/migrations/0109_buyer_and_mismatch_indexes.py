@@ -18,9 +18,9 @@ MISMATCH = re.compile(r"The payment provider has ([\d,.]+) ([A-Z]{3}) \(([\d,.]+
 
 
 def backfill(apps: Any, schema_editor: Any) -> None:
-    """Read the amounts of charges settled by hand from the audit log.
+    """Read the amounts of charges resolved manually from the audit log.
 
-    Staff could settle one that the provider reported as successful only once it was all returned.
+    If the provider reported a success, staff could resolve it only after a full refund or void.
     """
     entries = apps.get_model("audit", "MutationAttempt").objects
     charges = apps.get_model("orders", "Operation").objects.filter(

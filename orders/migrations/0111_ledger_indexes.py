@@ -1,4 +1,4 @@
-"""Index the ledger's sources, date earlier captures, and have recent payouts read again."""
+"""Index the ledger's sources, backfill capture times, and re-import recent payouts."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Store when a dispute took the money."""
+"""Store when a dispute withdrew the funds."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Date earlier disputes' withdrawals from the audit log, before it is pruned."""
+"""Backfill disputes' withdrawal times from the audit log, before it is pruned."""
 
 from __future__ import annotations
 

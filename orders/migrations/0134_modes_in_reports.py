@@ -1,4 +1,4 @@
-"""Let reports and lists tell test payments from live ones."""
+"""Let reports and lists distinguish test payments from live ones."""
 
 from django.contrib.postgres.operations import AddIndexConcurrently, RemoveIndexConcurrently
 from django.db import migrations, models

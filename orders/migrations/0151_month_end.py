@@ -1,8 +1,8 @@
-"""Tax and unknown fees in reports, and the past balances of providers that now report them."""
+"""Add tax and unknown fees to reports, and import past balances of newly supported providers."""
 
 from django.db import migrations, models
 
-# These cursors moved on without reading anything, while their handlers had no balance report.
+# These cursors advanced without reading anything, while their handlers had no balance report.
 READ_AGAIN = """
 UPDATE orders_balancereading SET read_until = begins_at, error = ''
 WHERE handler IN ('adyen', 'braintree', 'paypal', 'shop_pay')

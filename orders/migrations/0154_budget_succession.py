@@ -25,7 +25,7 @@ BEGIN
     );
 END $$;
 """
-# The total starts on 0001-01-01, and is the mandate's own.
+# The total limit's period starts on 0001-01-01, and excludes predecessors.
 WITH_PREDECESSORS = """mandate_id = ANY(mandate || ARRAY(
                 SELECT jsonb_array_elements_text(predecessors) FROM orders_mandate
                 WHERE id = mandate AND since[i] > '0001-01-01'

@@ -1,4 +1,4 @@
-"""Add the functions that find a buyer's equal purchases, and the setting for API keys."""
+"""Add the functions that find a buyer's duplicate purchases, and the setting for API keys."""
 # ruff: noqa: S608
 
 from __future__ import annotations

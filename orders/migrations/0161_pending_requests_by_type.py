@@ -4,7 +4,7 @@ from django.db import migrations, models
 
 OLD, NEW = "one_pending_request_per_order", "one_pending_request_per_type"
 PENDING = "WHERE status = 'pending'"
-# Earlier releases know no address requests, and allow one pending request. A cancellation stays.
+# Earlier releases have no address requests, and allow one pending request. A cancellation stays.
 DECLINE_OTHERS = """
 UPDATE orders_orderrequest request
 SET status = 'declined', decided_by = 'system:downgrade', decided_at = now()

@@ -3,7 +3,7 @@
 from django.db import migrations, models
 
 NAME = "one_tax_rate_per_region"
-# An earlier release would take a class's rate for the standard one.
+# An earlier release would mistake a class's rate for the standard one.
 DELETE_CLASS_RATES = "DELETE FROM orders_taxrate WHERE tax_class <> ''"
 
 

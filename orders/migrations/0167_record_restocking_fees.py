@@ -1,6 +1,6 @@
-"""Record what a refund by item of 0.4.0 paid, if that was less than the price of its items.
+"""Record the amount of each 0.4.0 refund by item that was below its items' price.
 
-Otherwise a restocking fee hides as much unassigned money. A request's refund is left alone: it is
+Otherwise a restocking fee reduces the unassigned amount. A request's refund is left alone: it is
 lower because earlier refunds were deducted, and those do count towards its items.
 """
 

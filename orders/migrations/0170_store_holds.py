@@ -1,4 +1,4 @@
-"""Remember the shipping holds that each store order was last sent."""
+"""Store the shipping holds last sent for each store order."""
 
 from django.db import migrations, models
 

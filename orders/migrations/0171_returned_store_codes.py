@@ -1,4 +1,4 @@
-"""Mark store orders whose discount codes are to be given back."""
+"""Mark store orders whose discount codes must be released."""
 
 from django.db import migrations, models
 

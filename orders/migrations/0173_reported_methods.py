@@ -1,4 +1,4 @@
-"""Keep the ids that a charge's response gives for the method that it saved."""
+"""Store the saved method's ids from a charge's response."""
 
 from django.db import migrations, models
 

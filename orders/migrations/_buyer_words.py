@@ -8,12 +8,12 @@ from django.db.models import Field, Func
 # Everything in ASCII that is neither a letter nor a digit. Other scripts have no word boundaries
 # that every locale agrees on, so their characters are all parts of words.
 _BETWEEN_WORDS = r"[\x01-\x2f\x3a-\x40\x5b-\x60\x7b-\x7f]+"
-# The longest name and the longest address together; a word of that length still fits an index.
+# The maximum length of a name plus an email address. A term of that length still fits an index.
 LONGEST = 460
 
 
 class BuyerWords(Func):
-    """The words of the buyer's name and address in lower case, as a text search vector."""
+    """The words of the buyer's name and email in lower case, as a text search vector."""
 
     template = (
         "(array_to_tsvector(array_remove(regexp_split_to_array(lower(left("

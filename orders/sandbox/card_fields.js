@@ -5,7 +5,7 @@ const sandboxCard = {
     4242424242424242: "succeed",
     4000000000000002: "decline",
     4000000000003220: "challenge",
-    // These two can be saved. Then the bank wants the buyer, or declines.
+    // These two can be saved. Later charges need 3-D Secure, or are declined.
     4000002760003184: "challenge_later",
     4000000000000341: "decline_later",
   },

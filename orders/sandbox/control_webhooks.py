@@ -58,9 +58,9 @@ async def release(command: ControlRequest) -> Any:
 
 
 async def drop_held(command: ControlRequest) -> Any:
-    lost = len(command.world.webhooks.held)
+    dropped = len(command.world.webhooks.held)
     command.world.webhooks.release(backwards=False, copies=0)
-    return {"lost": lost}
+    return {"lost": dropped}
 
 
 async def resend(command: ControlRequest) -> Any:

@@ -21,11 +21,11 @@ def simulator_names() -> list[str]:
 
 def load_provider(world: World, name: str) -> Provider[Any]:
     module = import_module(f"{__package__}.{name}.simulator")
-    for _, member in inspect.getmembers(module, inspect.isclass):
-        if member.__module__ != module.__name__:
+    for _, candidate in inspect.getmembers(module, inspect.isclass):
+        if candidate.__module__ != module.__name__:
             continue
-        if issubclass(member, Simulator):
-            return HostedSimulator(world, name, member(f"{world.origin}/{name}"))
-        if issubclass(member, Provider):
-            return member(world)  # type: ignore[call-arg]
+        if issubclass(candidate, Simulator):
+            return HostedSimulator(world, name, candidate(f"{world.origin}/{name}"))
+        if issubclass(candidate, Provider):
+            return candidate(world)  # type: ignore[call-arg]
     raise ImportError(f"{module.__name__} defines no subclass of Simulator")

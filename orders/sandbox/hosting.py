@@ -1,4 +1,4 @@
-"""Runs a `Simulator`: keeps its accounts, journals them, and schedules its later work."""
+"""Runs a `Simulator`: keeps its accounts, journals them, and schedules its delayed actions."""
 
 from __future__ import annotations
 
@@ -124,6 +124,6 @@ class HostedSimulator(Provider[Account]):
         return {
             name: getattr(self.simulator, name)
             for base in type(self.simulator).__mro__
-            for name, member in vars(base).items()
-            if getattr(member, "is_action", False)
+            for name, attribute in vars(base).items()
+            if getattr(attribute, "is_action", False)
         }

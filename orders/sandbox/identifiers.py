@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import random
 
-_random = random.Random()  # noqa: S311 - names, not secrets
+_random = random.Random()  # noqa: S311 - ids are not secrets
 
 
 def new_id(prefix: str) -> str:

@@ -1,4 +1,4 @@
-"""The path of an authenticated request through faults, gates and its idempotency key."""
+"""Apply faults, gates and idempotency to an authenticated request."""
 
 from __future__ import annotations
 

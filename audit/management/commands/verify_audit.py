@@ -15,8 +15,6 @@ from audit.witness import NoWitness, contradictions, read_witness
 
 
 class Command(BaseCommand):
-    """Verify the audit log."""
-
     help = (
         "Check that audit log entries were sealed on time, and that none has been changed, inserted"
         " or deleted since. Prints BROKEN for each problem and exits with status 1. Prints"
@@ -24,7 +22,6 @@ class Command(BaseCommand):
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
-        """Accept digests kept outside the database, and known sealing delays."""
         parser.add_argument(
             "--digest",
             help="require this digest, from an audit_sealed log message, to be in the chain",
@@ -45,7 +42,6 @@ class Command(BaseCommand):
         )
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Print the findings and a summary."""
         with one_moment():  # entries may be sealed and pruned concurrently
             broken = self._verify(options["digest"], late_through=options["late_through"])
         if options["digests"]:  # outside the snapshot, because the file may have newer links

@@ -16,8 +16,6 @@ PAUSE = 1.0  # seconds between polls of an empty outbox
 
 
 class Command(BaseCommand):
-    """Deliver due events until stopped or, with --once, until none is due."""
-
     help = (
         "Deliver due outbox events until stopped. In production, the background processes do this."
     )
@@ -30,7 +28,6 @@ class Command(BaseCommand):
         )
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Deliver events and print the counts."""
         while True:
             totals = deliver_due(at_most=timedelta(hours=1))
             if options["once"] or totals.delivered or totals.failed:

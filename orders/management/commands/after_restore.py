@@ -41,7 +41,7 @@ class Command(BaseCommand):
         " the command again without --since to resume."
     )
 
-    stealth_options = ("is_secured",)  # by `restore`, before it let the services in
+    stealth_options = ("is_secured",)  # set by `restore`, which has already secured the data
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(
@@ -81,11 +81,11 @@ class Command(BaseCommand):
             sign_out_assistants(actor=ACTOR, now=timezone.now())
             self.stdout.write(f"{count} assistants are signed out until buyers connect them again")
         self._write(read_skipped())
-        if left := time_to_wait().total_seconds():
-            self.stdout.write(f"waiting {left:.0f} s for requests that are still on their way")
-            time.sleep(left)
+        if seconds := time_to_wait().total_seconds():
+            self.stdout.write(f"waiting {seconds:.0f} s for requests that are still on their way")
+            time.sleep(seconds)
         discrepancies: Counter[str] = Counter()
-        stay_closed = [
+        still_closed = [
             merchant.id
             for merchant in closed_merchants()
             if not self._reconcile(
@@ -106,8 +106,8 @@ class Command(BaseCommand):
         for lines in apply_pending():
             self._write(lines)
         unread = self._review_unread(skip=skip, given_up=given_up)
-        if stay_closed:
-            raise CommandError(f"still closed: {', '.join(stay_closed)}. Run after_restore again")
+        if still_closed:
+            raise CommandError(f"still closed: {', '.join(still_closed)}. Run after_restore again")
         if unread:
             raise CommandError(f"not counted: {', '.join(unread)}. Run after_restore again")
 
@@ -118,7 +118,7 @@ class Command(BaseCommand):
         """
         logs, lines = logs_at(options["log"]), []
         if options["since"]:
-            count = close_merchants(_time(options["since"]), actor=ACTOR, now=timezone.now())
+            count = close_merchants(_parse_time(options["since"]), actor=ACTOR, now=timezone.now())
             lines.append(f"payments are paused for {count} merchants until they are reconciled")
             if not replay_cache.forget_all():
                 lines.append(
@@ -145,7 +145,7 @@ class Command(BaseCommand):
                     f"{period}: skipped. Until a worker has read it, suspended mandates cannot"
                     " resume, and active ones may allow too much"
                 )
-            elif period.merchant.mandates.exists():  # others need not wait for the worker
+            elif period.merchant.mandates.exists():  # only mandates depend on the unread period
                 unread.append(str(period))
         return unread
 
@@ -192,15 +192,15 @@ def _handlers(pairs: list[str], option: str) -> Handlers:
     return handlers
 
 
-def _time(text: str) -> datetime:
+def _parse_time(text: str) -> datetime:
     """Parse a timestamp, and reject one in the future."""
     try:
-        moment = parse_datetime(text)
+        timestamp = parse_datetime(text)
     except ValueError:
-        moment = None
-    if moment is None:
+        timestamp = None
+    if timestamp is None:
         raise CommandError(f"--since {text}: use the format 2026-01-31T14:05Z")
-    moment = moment if moment.tzinfo else moment.replace(tzinfo=UTC)
-    if moment > timezone.now():
+    timestamp = timestamp if timestamp.tzinfo else timestamp.replace(tzinfo=UTC)
+    if timestamp > timezone.now():
         raise CommandError(f"--since {text} is in the future")
-    return moment
+    return timestamp

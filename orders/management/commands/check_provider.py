@@ -147,7 +147,7 @@ class Command(BaseCommand):
             tokens=list(options["token"]),
             sandbox=sandbox_account(merchant, handler.name),
             report=_read_report(options["report"]),
-            has_person=options["browser"],
+            is_interactive=options["browser"],
         )
         if options["resume"]:
             return run_of(row=_resumable(merchant, handler))

@@ -1,4 +1,4 @@
-"""crashtest URL --merchant-key K --agent-key K: the crash matrix against a running stack."""
+"""crashtest URL --merchant-key K --agent-key K: test a running stack's crash recovery."""
 
 from __future__ import annotations
 
@@ -45,12 +45,12 @@ class Command(BaseCommand):
         stack = self._stack(options)
         total = 3 * len(steps(stack))
         self.stdout.write(HEAD + f"({total} cells)")
-        broken = 0
+        failures = 0
         for run in rehearse(stack):
-            broken += not run.held
+            failures += not run.held
             self.stdout.write(_row(run))
-        if broken:
-            raise CommandError(f"{broken} of {total} test cases failed")
+        if failures:
+            raise CommandError(f"{failures} of {total} test cases failed")
         self.stdout.write(f"all {total} cells hold")
 
     def _stack(self, options: dict[str, Any]) -> Stack:

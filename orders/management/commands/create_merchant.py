@@ -1,4 +1,4 @@
-"""create_merchant ID --name N --currency usd …: a tenant with one API key for each role."""
+"""create_merchant ID --name N --currency usd …: create a merchant and its API keys."""
 
 from __future__ import annotations
 

@@ -78,7 +78,7 @@ class _StoreThread(Thread):
                 self.start()
 
     def run(self) -> None:
-        """End the process on a crash, so that it is restarted rather than half alive."""
+        """Exit on a crash, so that the process restarts instead of running without store sync."""
         try:
             self.sender.run(self._stopping)
         except Exception:

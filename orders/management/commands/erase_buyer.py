@@ -110,15 +110,15 @@ class Command(BaseCommand):
                 "Another buyer's checkouts, which keep their shipping address and notes unless you"
                 f" name them in a separate run with --checkout: {' '.join(erasure.shared_ids)}"
             )
-        for sentence in erasure.at_providers:
-            write(sentence if not is_preview else f"After the erasure: {sentence}")
+        for message in erasure.at_providers:
+            write(message if not is_preview else f"After the erasure: {message}")
         if not erasure.counts:
             write("Nothing to erase: no personal data of this buyer was found.")
             return
         write("Dry run, nothing was erased." if is_preview else "Erased.")
         if erasure.remains:
             write("These records still name the buyer:")
-            write("\n".join(f"  {sentence}" for sentence in erasure.remains))
+            write("\n".join(f"  {message}" for message in erasure.remains))
         write(ALWAYS_KEPT.format(days=settings.SARVEX_AUDIT_RETENTION.days))
 
 

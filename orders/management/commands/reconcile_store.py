@@ -66,11 +66,11 @@ class Command(BaseCommand):
         except StoreError as error:
             return f"{name} was not fully reconciled, and no finding was ended: {error}"
         finally:
-            for difference in counts.differences:
-                self.stdout.write(difference.line())
-        found = len(counts.differences)
+            for discrepancy in counts.differences:
+                self.stdout.write(discrepancy.line())
+        count = len(counts.differences)
         self.stdout.write(
             f"{name}: {counts.listed:,} store orders read, {counts.compared:,} orders compared,"
-            f" {counts.skipped:,} still being synced; discrepancies: {found}"
+            f" {counts.skipped:,} still being synced; discrepancies: {count}"
         )
-        return f"{name}: discrepancies that need review: {found}" if found else ""
+        return f"{name}: discrepancies that need review: {count}" if count else ""

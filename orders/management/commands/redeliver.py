@@ -20,10 +20,10 @@ ACTOR = "system:command"
 
 def a_time(text: str) -> datetime:
     """Parse a timestamp, which must have an offset. Raises `ValueError`."""
-    moment = parse_datetime(text)
-    if moment is None or moment.tzinfo is None:
+    timestamp = parse_datetime(text)
+    if timestamp is None or timestamp.tzinfo is None:
         raise ValueError("expected a timestamp with an offset")
-    return moment
+    return timestamp
 
 
 def _time_argument(text: str) -> datetime:
@@ -84,7 +84,7 @@ class Command(BaseCommand):
         elif event_ids:
             self._redeliver(event_ids)
         else:
-            self._redeliver_parked(topic)
+            self._redeliver_dead_letters(topic)
 
     def _list(self, topic: str) -> None:
         count = 0
@@ -103,7 +103,7 @@ class Command(BaseCommand):
             raise CommandError(f"{error} Nothing was changed.") from error
         self.stdout.write(f"{len(event_ids)} due again")
 
-    def _redeliver_parked(self, topic: str) -> None:
+    def _redeliver_dead_letters(self, topic: str) -> None:
         if topic and not parked_events(topic).exists():
             raise CommandError(f"topic {topic} has no dead-lettered events")
         count = sum(redeliver_parked(topic=topic, actor=ACTOR, now=timezone.now()))

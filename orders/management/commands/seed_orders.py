@@ -79,7 +79,7 @@ class Command(BaseCommand):
             raise CommandError("--days must be 1 or more")
         count, until = options["count"], timezone.now() - timedelta(minutes=5)
         since, run = until - timedelta(days=options["days"]), f"seed-{secrets.token_hex(4)}"
-        began, jobs = time.monotonic(), options["jobs"]
+        started, jobs = time.monotonic(), options["jobs"]
         if new_merchants := options["new_merchants"]:
             merchants, target = _new_merchants(new_merchants, run), f"{new_merchants:,} merchants"
             self._write(_spread(count, merchants, since=since, until=until), count, jobs)
@@ -93,15 +93,15 @@ class Command(BaseCommand):
             self._summarise(merchant, run=run, since=since)
         self.stdout.write("refreshing the planner's statistics …")
         writing.refresh_statistics()
-        took = time.monotonic() - began
-        self.stdout.write(f"{count:,} purchases written for {target} in {took:.0f} s")
+        elapsed = time.monotonic() - started
+        self.stdout.write(f"{count:,} purchases written for {target} in {elapsed:.0f} s")
 
     def _write(self, purchases: Iterator[Purchase], count: int, jobs: int) -> None:
-        began, written = time.monotonic(), 0
+        started, written = time.monotonic(), 0
         batches = iter(lambda: list(islice(purchases, AT_ONCE)), [])
         for size in writing.write_all(batches, jobs=jobs):
             written += size
-            self._show(written, count, took=time.monotonic() - began)
+            self._show_progress(written, count, elapsed=time.monotonic() - started)
 
     def _summarise(self, merchant: Merchant, *, run: str, since: datetime) -> None:
         self.stdout.write("adding payouts and rollups …")
@@ -128,13 +128,13 @@ class Command(BaseCommand):
             )
         return merchant
 
-    def _show(self, written: int, count: int, *, took: float) -> None:
+    def _show_progress(self, written: int, count: int, *, elapsed: float) -> None:
         """Show a progress bar: in place on a terminal, and otherwise at every tenth."""
-        left = took / written * (count - written)
-        full = WIDTH * written // count
+        remaining = elapsed / written * (count - written)
+        filled = WIDTH * written // count
         line = (
-            f"[{'#' * full}{'.' * (WIDTH - full)}] {written:,} of {count:,},"
-            f" {written / took:,.0f}/s, {_format_duration(left)} left"
+            f"[{'#' * filled}{'.' * (WIDTH - filled)}] {written:,} of {count:,},"
+            f" {written / elapsed:,.0f}/s, {_format_duration(remaining)} left"
         )
         if self.stdout.isatty():
             self.stdout.write(f"\r{line:<79}", ending="" if written < count else "\n")
@@ -154,12 +154,12 @@ def _new_merchants(count: int, run: str) -> list[Merchant]:
 def _spread(
     count: int, merchants: list[Merchant], *, since: datetime, until: datetime
 ) -> Iterator[Purchase]:
-    each, rest = divmod(count, len(merchants))
+    per_merchant, remainder = divmod(count, len(merchants))
     for index, merchant in enumerate(merchants):
         generator = Inventor(merchant=merchant.id, currency=merchant.currency, run=merchant.id)
-        yield from generator.purchases(each + (index < rest), since=since, until=until)
+        yield from generator.purchases(per_merchant + (index < remainder), since=since, until=until)
 
 
 def _format_duration(seconds: float) -> str:
-    minutes, rest = divmod(round(seconds), 60)
-    return f"{minutes} min {rest:02} s" if minutes else f"{rest} s"
+    minutes, remainder = divmod(round(seconds), 60)
+    return f"{minutes} min {remainder:02} s" if minutes else f"{remainder} s"

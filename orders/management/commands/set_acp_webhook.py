@@ -26,7 +26,7 @@ class Command(BaseCommand):
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
-        """Take no secret: arguments are visible in the process list."""
+        """Secrets are not arguments, because those are visible in the process list."""
         parser.add_argument("merchant_id", metavar="MERCHANT", help="merchant id, such as acme")
         parser.add_argument("agent", metavar="AGENT", help="the name of the agent's API key")
         parser.add_argument("url", metavar="URL", help="the platform's URL for order events")

@@ -48,7 +48,7 @@ class Command(BaseCommand):
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
-        """Take no secret: arguments are visible in the process list."""
+        """Secrets are not arguments, because those are visible in the process list."""
         parser.add_argument("merchant_id", metavar="MERCHANT", help="merchant id, such as acme")
         parser.add_argument("--name", help="display name")
         parser.add_argument("--currency", help="lower-case ISO 4217 code, such as usd")
@@ -158,7 +158,7 @@ class Command(BaseCommand):
         if not changes and not limits:
             raise CommandError("specify at least one setting to change; see --help")
         try:
-            accounts = self._set(merchant_id, changes, limits, is_sure=options["yes"])
+            accounts = self._set(merchant_id, changes, limits, confirmed=options["yes"])
         except ValidationError as error:
             raise CommandError(in_one_line(error)) from error
         except (NoSuchMerchant, CredentialsRefused, KeyReplacedMeanwhile, Invalid) as error:
@@ -172,7 +172,7 @@ class Command(BaseCommand):
                 self.stdout.write(f"warning: {warning} Use set_provider --update.")
 
     def _set(
-        self, merchant_id: str, changes: dict[str, str], limits: dict[str, int], *, is_sure: bool
+        self, merchant_id: str, changes: dict[str, str], limits: dict[str, int], *, confirmed: bool
     ) -> Accounts | None:
         """Apply the changes; a key that is unusable or of another account needs confirmation."""
         change = partial(
@@ -186,11 +186,11 @@ class Command(BaseCommand):
         try:
             accounts = change(requires_usable_key=True)
         except MayBeAnotherAccount as error:
-            present, following = (
+            current, new = (
                 account or "an unknown account"
                 for account in (error.accounts.present, error.accounts.next)
             )
-            self.stdout.write(WARNING.format(merchant=merchant_id, present=present, next=following))
+            self.stdout.write(WARNING.format(merchant=merchant_id, present=current, next=new))
             if error.accounts.spending_warning:
                 self.stdout.write(error.accounts.spending_warning)
             self._warn(error.accounts)
@@ -199,7 +199,7 @@ class Command(BaseCommand):
         else:
             self._warn(accounts)
             return accounts
-        if not is_sure and not _confirm():
+        if not confirmed and not _confirm():
             raise CommandError("nothing was changed; pass --yes to set the key anyway")
         return change(takes_other_account=True)
 
@@ -209,7 +209,7 @@ class Command(BaseCommand):
 
 
 def _limit(text: str) -> tuple[str, int]:
-    """Return a currency and minor units of `usd=25.00`."""
+    """Parse `usd=25.00` into a currency and an amount in minor units."""
     currency, _, amount = text.partition("=")
     try:
         return currency, read_amount(amount, currency)

@@ -54,12 +54,10 @@ ERRORS = (
 
 
 class HelpFormatter(DjangoHelpFormatter, RawDescriptionHelpFormatter):
-    """Keep the lines of the field list."""
+    """Preserve line breaks in the field list."""
 
 
 class Command(BaseCommand):
-    """Check and store a merchant's credentials for one handler."""
-
     help = (
         "Check a merchant's credentials at a payment provider and store them. Reads one JSON\n"
         "object from standard input: set_provider acme stripe < credentials.json"
@@ -75,7 +73,7 @@ class Command(BaseCommand):
         return super().create_parser(prog_name, subcommand, **options)
 
     def add_arguments(self, parser: CommandParser) -> None:
-        """Take no secret: arguments are visible in the process list."""
+        """Secrets are not arguments, because those are visible in the process list."""
         parser.add_argument("merchant_id", metavar="MERCHANT", help="merchant id, such as acme")
         parser.add_argument("handler", metavar="HANDLER", help=f"one of {', '.join(schemas())}")
         mode = parser.add_mutually_exclusive_group()
@@ -161,8 +159,8 @@ class Command(BaseCommand):
             self.stderr.write(f"warning: the previous account was {accounts.present}")
             if accounts.spending_warning:
                 self.stderr.write(f"warning: {accounts.spending_warning}")
-        kept = kept_key_warnings(merchant_id, handler, accounts, previous_key=previous_key)
-        for problem in (*accounts.key_check.problems, *kept):
+        key_warnings = kept_key_warnings(merchant_id, handler, accounts, previous_key=previous_key)
+        for problem in (*accounts.key_check.problems, *key_warnings):
             self.stderr.write(f"warning: {problem}")
 
     def _switch(self, merchant_id: str, handler: str, *, disabled: bool) -> None:

@@ -18,8 +18,6 @@ ACTOR = "system:command"
 
 
 class Command(BaseCommand):
-    """Check and save a merchant's store."""
-
     help = (
         "Choose the store that sets a merchant's prices and receives its orders. Reads one JSON"
         " object from standard input: set_store acme woocommerce < store.json. woocommerce takes"
@@ -28,7 +26,7 @@ class Command(BaseCommand):
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
-        """Take no secret: arguments are visible in the process list."""
+        """Secrets are not arguments, because those are visible in the process list."""
         parser.add_argument("merchant_id", metavar="MERCHANT", help="merchant id, such as acme")
         parser.add_argument("kind", metavar="KIND", help=f"one of {', '.join(store_kinds())}")
         parser.add_argument("--no-check", action="store_true", help="do not contact the store")

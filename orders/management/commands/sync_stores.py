@@ -29,7 +29,7 @@ class Command(BaseCommand):
         self.stdout.write(f"Retrying {StoreOrder.wake(unsynced)} orders that are not synced.")
         sync_due(merchant or "")
         counts = unsynced.values_list("state").annotate(Count("order")).order_by("state")
-        left = ", ".join(f"{count} {state}" for state, count in counts)
-        self.stdout.write(f"Not synced: {left}." if left else "All orders are synced.")
+        summary = ", ".join(f"{count} {state}" for state, count in counts)
+        self.stdout.write(f"Not synced: {summary}." if summary else "All orders are synced.")
         for store in stores.filter(failures__gt=0):
             self.stderr.write(f"{store}: {store.last_error}")

@@ -32,27 +32,29 @@ class Command(BaseCommand):
 
     def handle(self, *args: Any, **options: Any) -> None:
         try:
-            sealed = open_sealed(options["file"].read_bytes())
+            archive = open_sealed(options["file"].read_bytes())
         except OSError as error:
             raise CommandError(f"{options['file']} cannot be read: {error.strerror}") from error
         except NotSealed as error:
             raise CommandError(
                 f"{options['file']} is not a valid evidence archive: {error}"
             ) from error
-        if options["key"] and options["key"] != sealed.key:
-            raise CommandError(f"it is signed with a different key, {sealed.key}")
-        evidence = orjson.loads(sealed.members["evidence.json"])
-        if broken := list(problems(evidence["trail"])):
-            raise CommandError("; ".join(broken))
+        if options["key"] and options["key"] != archive.key:
+            raise CommandError(f"it is signed with a different key, {archive.key}")
+        evidence = orjson.loads(archive.members["evidence.json"])
+        if errors := list(problems(evidence["trail"])):
+            raise CommandError("; ".join(errors))
         if options["digests"]:
             self._compare(evidence["trail"]["links"], options["digests"])
         order, entries = evidence["order"], evidence["trail"]["lines"]
-        proven = sum(entry["link"] is not None for entry in entries)
+        verified = sum(entry["link"] is not None for entry in entries)
         self.stdout.write(
             f"Unchanged: order {order['order_id']} of {order['merchant_id']}, made"
-            f" {evidence['made_at']}. {proven} of {len(entries)} audit entries verified."
+            f" {evidence['made_at']}. {verified} of {len(entries)} audit entries verified."
         )
-        self.stdout.write(f"Signed with the key {sealed.key}{self._key_note(sealed.key, options)}")
+        self.stdout.write(
+            f"Signed with the key {archive.key}{self._key_note(archive.key, options)}"
+        )
 
     def _compare(self, links: list[dict[str, Any]], file: Path) -> None:
         """Raise `CommandError` unless every link matches its exported digest."""

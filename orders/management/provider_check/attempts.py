@@ -163,19 +163,19 @@ def poll(
     *,
     timeout: timedelta,
     progress: Callable[[str], None],
-    max_pause: float = 60,
+    max_interval: float = 60,
 ) -> T | None:
     """Return the first true value of `find`, or None after the timeout."""
-    began, reported = monotonic(), -PROGRESS_INTERVAL
+    started, reported = monotonic(), -PROGRESS_INTERVAL
     while not (found := find()):
-        waited = monotonic() - began
-        left = timeout.total_seconds() - waited
-        if left <= 0:
+        elapsed = monotonic() - started
+        remaining = timeout.total_seconds() - elapsed
+        if remaining <= 0:
             return None
-        if waited - reported >= PROGRESS_INTERVAL:
-            progress(f"Waiting up to {left:.0f} s for {subject}…")
-            reported = waited
-        sleep(min(left, max_pause, max(POLL_INTERVAL, waited / 5)))
+        if elapsed - reported >= PROGRESS_INTERVAL:
+            progress(f"Waiting up to {remaining:.0f} s for {subject}…")
+            reported = elapsed
+        sleep(min(remaining, max_interval, max(POLL_INTERVAL, elapsed / 5)))
     return found
 
 

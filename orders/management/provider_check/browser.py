@@ -19,11 +19,11 @@ from orders.management.provider_check.run import Run
 from orders.models import ProbeRun
 
 STEP_TIMEOUT = timedelta(minutes=10)
-NEEDS_PERSON = "Needs a person: run again with --resume --browser."
+NEEDS_BROWSER = "Needs a person: run again with --resume --browser."
 
 
 def pay_on_page(run: Run, name: str, instruction: str, **options: bool) -> Attempt:
-    """Charge the method that the person enters or approves, and let them finish any challenge.
+    """Charge the method that the user enters or approves, and let them finish any challenge.
 
     `options` are those of `Run.visit`.
     """
@@ -42,38 +42,40 @@ def pay_on_page(run: Run, name: str, instruction: str, **options: bool) -> Attem
 
 
 def enter(run: Run, visit: Visit, instruction: str) -> tuple[str, Browser]:
-    """Return the token of a card that the person enters, or of a payment that they approve."""
+    """Return the token of a card that the user enters, or of a payment that they approve."""
     form, return_url = run.form, run.new_return_url()
-    require_person(run)
+    require_browser(run)
     if isinstance(form, CardForm):
         fields = asdict(form.fields(replace(visit, saves_method=False)))
         card = {"fields": fields, "saves": visit.saves_method, "email": purchase.BUYER["email"]}
-        reply = _ask(run, instruction, return_url, shipping=purchase.ADDRESS, **card)
+        reply = _prompt_user(run, instruction, return_url, shipping=purchase.ADDRESS, **card)
     elif isinstance(form, RedirectForm):
         link = purchase.base_url() + run.row.path
         redirect = form.start(visit, return_url=return_url, cancel_url=link)
-        reply = _ask(run, instruction, return_url, url=redirect.url) | {"token": redirect.token}
+        reply = _prompt_user(run, instruction, return_url, url=redirect.url) | {
+            "token": redirect.token
+        }
     else:
         raise NotCheckable("The handler's form is neither card fields nor a redirect.")
     return reply["token"], Browser(**reply["browser"], wants_challenge=visit.wants_challenge)
 
 
 def authenticate(run: Run, name: str) -> None:
-    """If the charge waits for its buyer, send the person to the bank, and deliver their return."""
+    """If the charge waits for its buyer, send the user to the bank, and deliver their return."""
     if run.attempts[name].outcome.waiting_for == BUYER:
         deliver_return(run, run.attempts[name], visit_bank(run, name))
 
 
 def visit_bank(run: Run, name: str) -> dict[str, str]:
-    """Return the query with which the person comes back from a charge's challenge."""
+    """Return the query with which the user comes back from a charge's challenge."""
     # Unless they return, the cleanup cancels this charge, and `--resume` begins with another.
     charge = run.attempts.pop(name)
     run.attempts[charge.id] = charge
     run.save()
     if not (url := charge.outcome.action_url):  # it is not stored
-        raise Pending(NEEDS_PERSON)
+        raise Pending(NEEDS_BROWSER)
     instruction = "Pass the test bank's challenge. If it asks for a password, enter: password"
-    reply = _ask(run, instruction, charge.return_url, url=url)
+    reply = _prompt_user(run, instruction, charge.return_url, url=url)
     run.attempts[name] = run.attempts.pop(charge.id)
     run.save()
     return dict(reply["query"])
@@ -91,13 +93,13 @@ def deliver_return(run: Run, charge: Attempt, query: dict[str, str]) -> None:
         run.record(charge, unknown if outcome.result is Result.NOT_SENT else outcome)
 
 
-def require_person(run: Run) -> None:
-    if not run.has_person:
-        raise Pending(NEEDS_PERSON)
+def require_browser(run: Run) -> None:
+    if not run.is_interactive:
+        raise Pending(NEEDS_BROWSER)
 
 
-def _ask(run: Run, instruction: str, return_url: str, **prompt: Any) -> dict[str, Any]:
-    require_person(run)
+def _prompt_user(run: Run, instruction: str, return_url: str, **prompt: Any) -> dict[str, Any]:
+    require_browser(run)
     if run.row.link_expires_at is None:
         run.progress(f"Open this link in a browser: {purchase.base_url()}{run.row.path}")
     run.progress(instruction)
@@ -105,14 +107,16 @@ def _ask(run: Run, instruction: str, return_url: str, **prompt: Any) -> dict[str
     journal.save(run.row, prompt=prompt, reply=None, link_expires_at=timezone.now() + STEP_TIMEOUT)
     replies = ProbeRun.objects.filter(id=run.row.id).values_list("reply", flat=True)
     try:
-        reply = poll(replies.first, "", timeout=STEP_TIMEOUT, progress=lambda _: None, max_pause=1)
+        reply = poll(
+            replies.first, "", timeout=STEP_TIMEOUT, progress=lambda _: None, max_interval=1
+        )
     finally:
         journal.save(
             run.row, prompt=None, reply=None, link_expires_at=timezone.now() + STEP_TIMEOUT
         )
     if not reply:
-        run.has_person = False
-        raise Pending(NEEDS_PERSON)
+        run.is_interactive = False
+        raise Pending(NEEDS_BROWSER)
     if reply.get("skipped"):
         raise Pending("The step was skipped in the browser. Repeat it with --resume --browser.")
     return dict(reply)

@@ -19,7 +19,7 @@ Check = Callable[["Run"], str]
 
 class Stage(IntEnum):
     API = 1
-    BROWSER = 2  # needs a person
+    BROWSER = 2  # needs a user with a browser
     LATE = 3  # needs a webhook or report, so it can stay pending until `--resume`
 
 
@@ -30,7 +30,7 @@ class Unconfirmed(Exception):
 
 
 class Differs(Unconfirmed):
-    """The provider's response contradicts the assumption. Silence never does."""
+    """The provider's response contradicts the assumption. A missing response never counts."""
 
     verdict = Verdict.DIFFERS
 

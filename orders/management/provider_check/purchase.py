@@ -1,4 +1,4 @@
-"""The invented purchase that a check pays for, described by the code that describes real ones."""
+"""A check's sample purchase. Its provider fields come from the same code as a real one's."""
 
 from __future__ import annotations
 

@@ -33,7 +33,7 @@ BY_PROBE, BY_CLEANUP = "probe", "cleanup"
 
 
 class NeedsToken(Pending):
-    """Only a person can create this provider's tokens."""
+    """This provider's tokens can only be created manually."""
 
 
 @dataclass(kw_only=True)
@@ -46,7 +46,7 @@ class Run:
     tokens: list[str] = field(default_factory=list)  # from `--token`
     report: bytes | None = None  # from `--report`
     sandbox: ProviderControl | None = None
-    has_person: bool = False
+    is_interactive: bool = False
     exchanges: list[Exchange] = field(default_factory=list)  # of the current probe
     request_id: str = ""  # of the current probe's last money request
 
@@ -166,7 +166,7 @@ class Run:
         return attempt
 
     def given(self, attempt: Attempt) -> Attempt:
-        """Like `succeeded`, for a preparation: its failure says nothing about the assumption."""
+        """Like `succeeded`, for a setup request, whose failure does not disprove the assumption."""
         try:
             return self.succeeded(attempt)
         except Differs as error:

@@ -59,7 +59,7 @@ def run_probes(run: Run, only: Collection[str]) -> Iterator[ProbeResult]:
         if probe.check and results[probe.name]["verdict"] == Verdict.PENDING:
             run.request_id = ""
             with observing() as run.exchanges:
-                verdict, detail = _judge(run, probe.check)
+                verdict, detail = _evaluate(run, probe.check)
             redactor = _redactor(run)
             results[probe.name] |= {
                 "verdict": verdict,
@@ -103,13 +103,13 @@ def return_real_payments(run: Run) -> list[str]:
         with suppress(Unconfirmed):
             kind = "refund" if run.outcome(charge).captured_amount else "void"
             # The probes use the same names, so neither repeats the other's request.
-            run.succeeded(run.modify(_name_of_return(run, charge, kind), kind, charge))
+            run.succeeded(run.modify(_reversal_name(run, charge, kind), kind, charge))
             advice = "It has been returned."
         problems.append(f"{charge.outcome.reference} was a real payment. {advice}")
     return problems
 
 
-def _name_of_return(run: Run, charge: Attempt, kind: str) -> str:
+def _reversal_name(run: Run, charge: Attempt, kind: str) -> str:
     other = run.attempts.get(kind)
     return f"{kind}:{charge.id}" if other and other.payment != charge.outcome.reference else kind
 
@@ -142,7 +142,7 @@ def _initial(probe: Probe) -> ProbeResult:
     )
 
 
-def _judge(run: Run, check: Check) -> tuple[Verdict, str]:
+def _evaluate(run: Run, check: Check) -> tuple[Verdict, str]:
     try:
         return Verdict.AGREES, check(run)
     except Unconfirmed as error:

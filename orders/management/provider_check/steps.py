@@ -89,7 +89,7 @@ class ProviderCheck:
         return self._same_payment("replay", charge, outcome, payment)
 
     def _same_payment(self, name: str, charge: Attempt, outcome: Outcome, payment: str) -> Step:
-        step = self._judge(name, charge, outcome)
+        step = self._evaluate(name, charge, outcome)
         if step.status is Status.PASSED and step.reference != payment:
             detail = f"This is a second payment beside {payment}. It was not refunded."
             return Step(name, Status.FAILED, step.reference, detail)
@@ -148,9 +148,9 @@ class ProviderCheck:
         if outcome.result is Result.UNKNOWN:
             outcome = self._wait(attempt, outcome.reference)
         attempt.outcome = outcome
-        return self._judge(name, attempt, outcome)
+        return self._evaluate(name, attempt, outcome)
 
-    def _judge(self, name: str, attempt: Attempt, outcome: Outcome) -> Step:
+    def _evaluate(self, name: str, attempt: Attempt, outcome: Outcome) -> Step:
         if outcome.result is not Result.SUCCEEDED:
             status = Status.UNCONFIRMED if outcome.result is Result.UNKNOWN else Status.FAILED
             return Step(name, status, outcome.reference, outcome.message or outcome.code)

@@ -81,8 +81,8 @@ class Redactor:
                 for key, item in value.items()
             }
         if isinstance(value, list):
-            rest = [f"<{len(value) - MAX_ITEMS} more>"] if value[MAX_ITEMS:] else []
-            return [self._value(name, item) for item in value[:MAX_ITEMS]] + rest
+            omitted = [f"<{len(value) - MAX_ITEMS} more>"] if value[MAX_ITEMS:] else []
+            return [self._value(name, item) for item in value[:MAX_ITEMS]] + omitted
         if value is None or isinstance(value, bool):
             return value
         field = "".join(re.findall(r"[a-z][a-z0-9]*", name.lower().replace("_", ""))[-1:])

@@ -131,7 +131,7 @@ class Inventor:
         self.merchant, self.currency, self.run = merchant, currency, run
         self.first_number = first_number
         self.random = random.Random(run)  # noqa: S311 (nothing here is secret)
-        self.fates = [fate for fate, share in FATES for _ in range(share)]
+        self.fates = [outcome for outcome, share in FATES for _ in range(share)]
 
     def purchases(self, count: int, *, since: datetime, until: datetime) -> Iterator[Purchase]:
         """Yield purchases spread evenly over the period, oldest first."""

@@ -66,7 +66,6 @@ def _metadata(purchase: Purchase) -> str:
 
 
 def _search_vector(purchase: Purchase, *ids: str | None) -> str:
-    """Return the purchase's search vector."""
     sku, name, _ = purchase.goods
     buyer, number = purchase.buyer, purchase.order_number
     address = [buyer.address[part] for part in ("line1", "postal_code", "city")]
@@ -223,19 +222,27 @@ def trail(purchase: Purchase) -> Iterator[Row]:
     """Yield the audit entries of the charge, the confirmation and any refund or void."""
     response = _json({"id": purchase.payment, "object": "payment_intent", "amount": purchase.total})
     declined = purchase.fate == "declined"
-    end, to_status = ("failed", "") if declined else ("succeeded", "created")
-    done = purchase.at + MOMENT
+    status, to_status = ("failed", "") if declined else ("succeeded", "created")
+    completed_at = purchase.at + MOMENT
     attempt = (purchase.mutation_ids[1], purchase.operation_id, purchase.key, AGENT, purchase.at)
     yield _entry(purchase, "attempted", "create", attempt, None, "submitting", "", "", "{}")
-    yield _entry(purchase, "completed", "create", attempt, done, end, "", to_status, response)
+    yield _entry(
+        purchase, "completed", "create", attempt, completed_at, status, "", to_status, response
+    )
     if purchase.captured:
-        step = (purchase.mutation_ids[2], "", purchase.key, "system:auto-confirm", done)
+        confirmation = (
+            purchase.mutation_ids[2],
+            "",
+            purchase.key,
+            "system:auto-confirm",
+            completed_at,
+        )
         yield _entry(
             purchase,
             "completed",
             "transition",
-            step,
-            done,
+            confirmation,
+            completed_at,
             "succeeded",
             "created",
             "confirmed",

@@ -31,8 +31,10 @@ def authorise(
     }
     if wrong_amount:
         payment["value"] -= 10 ** wire.decimals(payment["currency"])
-    result, refusal, refusal_code = REFUSALS.get(payment["behaviour"], ("Authorised", "", ""))
-    Ledger(account, payment).authorise(refusal=refusal, manual=payment["manual"])
+    result, refusal_reason, refusal_code = REFUSALS.get(
+        payment["behaviour"], ("Authorised", "", "")
+    )
+    Ledger(account, payment).authorise(refusal=refusal_reason, manual=payment["manual"])
     if payment["behaviour"] == "chargeback" and payment["captured"]:
         Ledger(account, payment).dispute(inquiry=False)
     response = {
@@ -40,8 +42,8 @@ def authorise(
         "resultCode": result,
         "merchantReference": payment["reference"],
     }
-    if refusal:
-        return response | {"refusalReason": refusal, "refusalReasonCode": refusal_code}
+    if refusal_reason:
+        return response | {"refusalReason": refusal_reason, "refusalReasonCode": refusal_code}
     return response | {
         "amount": {"currency": payment["currency"], "value": payment["value"]},
         "paymentMethod": {"brand": payment["method"], "type": payment["type"]},

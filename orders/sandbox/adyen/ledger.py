@@ -29,31 +29,35 @@ class Ledger:
     payment: dict[str, Any]
 
     def authorise(self, *, refusal: str, manual: bool) -> None:
-        payment, own = self.payment, Modification(self.payment["id"])
+        payment, authorisation = self.payment, Modification(self.payment["id"])
         value = payment["value"]
         extra = {f"metadata.{name}": text for name, text in payment["metadata"].items()}
-        self._book("Received", own, value)
+        self._book("Received", authorisation, value)
         if refusal:
             payment["status"] = "declined"
-            self._book("Refused", own, value)
+            self._book("Refused", authorisation, value)
         else:
             payment["status"] = "authorized"
-            self._book("Authorised", own, value, authorised=value)
+            self._book("Authorised", authorisation, value, authorised=value)
         self.notify(
-            "AUTHORISATION", own, value, failure=refusal, extra={**extra, "cardSummary": "1111"}
+            "AUTHORISATION",
+            authorisation,
+            value,
+            failure=refusal,
+            extra={**extra, "cardSummary": "1111"},
         )
         if not refusal and not manual:
             self._capture(Modification(), value)  # no webhook
 
     def capture(self, modification: Modification, value: int) -> None:
-        """Capture once, which releases the rest."""
+        """Capture once, and release the uncaptured amount."""
         is_possible = self.payment["status"] == "authorized" and value <= self.payment["value"]
         if is_possible:
             self._capture(modification, value)
         self.notify("CAPTURE", modification, value, failure="" if is_possible else NO_BALANCE)
 
     def fail_capture(self) -> None:
-        """Have the card scheme reject the capture."""
+        """Simulate the card scheme's rejection of the capture."""
         if self.payment["status"] != "captured" or not self.payment["captured"]:
             raise ValueError("the payment is not captured")
         capture, value = Modification(*self.payment["capture"]), self.payment["captured"]
@@ -185,8 +189,8 @@ class Ledger:
         capture = [modification.id, modification.reference]
         self.payment.update(status="captured", captured=value, capture=capture)
         self._book("SentForSettle", modification, value, authorised=-value, captured=value)
-        if rest := self.payment["value"] - value:
-            self._book("Cancelled", Modification(), rest, authorised=-rest)
+        if uncaptured := self.payment["value"] - value:
+            self._book("Cancelled", Modification(), uncaptured, authorised=-uncaptured)
 
     def _charge_back(self, dispute_id: str, status: str) -> None:
         net = self.account["disputes"][dispute_id]["value"] + CHARGEBACK_FEE

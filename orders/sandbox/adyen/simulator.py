@@ -117,7 +117,7 @@ class AdyenSimulator(Simulator):
             # The bodies are not compared.
             return Response(stored["status"], stored["body"].encode(), replayed=True)
         response = _route(account, request, body)
-        _remember(account, request, response)
+        _store_response(account, request, response)
         return response
 
     def error(self, request: Request, status: int) -> Response:
@@ -137,7 +137,7 @@ class AdyenSimulator(Simulator):
 
     def store_error(self, account: Account, request: Request, response: Response) -> None:
         if "transient-error" not in response.headers:
-            _remember(account, request, response)
+            _store_response(account, request, response)
 
     def create_token(self, account: Account, token: TokenRequest) -> str:
         secret = f"test_{wire.psp_reference()}"
@@ -276,7 +276,7 @@ def _route(account: Account, request: Request, body: dict[str, Any]) -> Response
     return wire.error(404, "000", "HTTP Status Response - Not Found", "security")
 
 
-def _remember(account: Account, request: Request, response: Response) -> None:
+def _store_response(account: Account, request: Request, response: Response) -> None:
     if request.key:
         stored = {"status": response.status, "body": response.body.decode()}
         account.keys[request.key] = {**stored, "at": account.clock.now()}

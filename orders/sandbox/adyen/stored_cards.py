@@ -9,7 +9,7 @@ from orders.sandbox.simulator import Account, Rejected, Request, Response
 
 PATH = "/v72/storedPaymentMethods"
 MODELS = ("CardOnFile", "Subscription", "UnscheduledCardOnFile")
-# How a stored card's payments end, by the behaviour of the card that was saved.
+# The outcome of a stored card's payments, by the behaviour of the card that was saved.
 LATER = {"challenge_later": "authentication_required", "decline_later": "decline"}
 
 
@@ -45,7 +45,7 @@ def save(account: Account, payment: dict[str, Any]) -> dict[str, str]:
 
 
 def behaviour_of(account: Account, body: dict[str, Any]) -> str:
-    """Return how a payment with a stored card ends. Only one without the shopper is exempt."""
+    """Return a stored card's behaviour. Only merchant-initiated payments skip a challenge."""
     card_id = body["paymentMethod"]["storedPaymentMethodId"]
     behaviour = str(_find(account, card_id, body.get("shopperReference"))["behaviour"])
     _check_model(body)

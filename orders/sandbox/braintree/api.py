@@ -75,20 +75,18 @@ class Resolvers:
             "report": {"paymentLevelFees": fee_report},
             "viewer": {"merchant": merchant},
             "search": {f"{kind}s": partial(search, account, kind) for kind in KINDS},
-            "idFromLegacyId": lambda _, **given: nodes.global_id(
-                given["type"].lower(), given["legacyId"]
+            "idFromLegacyId": lambda _, **args: nodes.global_id(
+                args["type"].lower(), args["legacyId"]
             ),
-            "node": lambda _, **given: self._node(given["id"]),
-            "createClientToken": lambda _, **given: self._client_token(given["input"]),
-            "createCustomer": lambda _, **given: {
+            "node": lambda _, **args: self._node(args["id"]),
+            "createClientToken": lambda _, **args: self._client_token(args["input"]),
+            "createCustomer": lambda _, **args: {
                 "customer": nodes.customer(account, vault.create_customer(account)["id"])
             },
-            "deletePaymentMethodFromVault": lambda _, **given: self._delete_card(given["input"]),
-            "tokenizeCreditCard": lambda _, **given: testing.tokenize(account, given["input"]),
-            "performThreeDSecureLookup": lambda _, **given: testing.look_up(
-                account, given["input"]
-            ),
-            "sandboxSettleTransaction": lambda _, **given: testing.settle(account, given["input"]),
+            "deletePaymentMethodFromVault": lambda _, **args: self._delete_card(args["input"]),
+            "tokenizeCreditCard": lambda _, **args: testing.tokenize(account, args["input"]),
+            "performThreeDSecureLookup": lambda _, **args: testing.look_up(account, args["input"]),
+            "sandboxSettleTransaction": lambda _, **args: testing.settle(account, args["input"]),
             "chargePaymentMethod": charge,
             "chargeCreditCard": charge,
             "authorizePaymentMethod": authorize,
@@ -148,7 +146,7 @@ class Resolvers:
         return records.find(account, *entry["object"])
 
     def _sale(self, fields: Record, *, submit: bool) -> Record:
-        nonce, details = fields["paymentMethodId"], self._skewed(fields["transaction"])
+        nonce, details = fields["paymentMethodId"], self._with_amount_fault(fields["transaction"])
         authentication = (fields.get("options") or {}).get("threeDSecureAuthentication") or {}
         is_required = bool(authentication.get("required"))
         sale = gateway.sale(self.account, nonce, details, submit=submit, requires_3ds=is_required)
@@ -157,7 +155,10 @@ class Resolvers:
         return sale
 
     def _capture(self, fields: Record) -> Record:
-        transaction, options = self._transaction(fields), self._skewed(fields.get("transaction"))
+        transaction, options = (
+            self._transaction(fields),
+            self._with_amount_fault(fields.get("transaction")),
+        )
         gateway.capture(self.account, transaction, options.get("amount"))
         return transaction
 
@@ -165,13 +166,13 @@ class Resolvers:
         return gateway.reverse(self.account, self._transaction(fields))
 
     def _refund(self, fields: Record) -> Record:
-        details = self._skewed(fields.get("refund"))
+        details = self._with_amount_fault(fields.get("refund"))
         return gateway.refund(self.account, self._transaction(fields), details)
 
     def _transaction(self, fields: Record) -> Record:
         return nodes.by_global_id(self.account, fields["transactionId"], "transaction")
 
-    def _skewed(self, details: Record | None) -> Record:
+    def _with_amount_fault(self, details: Record | None) -> Record:
         """Apply the fault `wrong_amount`: one unit less in the last digit."""
         if not (details and self.request.wrong_amount and "amount" in details):
             return details or {}

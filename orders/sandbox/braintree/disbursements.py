@@ -19,7 +19,7 @@ COLUMNS = ("Merchant Account ID", "Transaction ID", "Transaction Type", "Settlem
 
 
 def disburse(account: Account) -> None:
-    """Disburse what has settled or was charged back, less fees, for each merchant account."""
+    """Disburse settled payments and chargebacks, less fees, for each merchant account."""
     day = datetime.fromtimestamp(account.clock.now(), UTC).date().isoformat()
     entries = defaultdict(list)
     for kind in ("transaction", "refund"):

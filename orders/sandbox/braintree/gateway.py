@@ -126,11 +126,11 @@ def refund(account: Account, transaction: Record, fields: Record, source: str = 
     if transaction["status"] not in REFUNDABLE:
         raise ApiError("Only a settled transaction can be refunded.", "91506")
     refunded = sum(Decimal(item["amount"]) for item in records.live_refunds(account, transaction))
-    left = Decimal(transaction["amount"]) - refunded
-    if not left:
+    refundable = Decimal(transaction["amount"]) - refunded
+    if not refundable:
         raise ApiError("The transaction has been refunded in full.", "91512")
-    amount = _amount(fields.get("amount") or str(left), transaction["currency"])
-    if Decimal(amount) > left:
+    amount = _amount(fields.get("amount") or str(refundable), transaction["currency"])
+    if Decimal(amount) > refundable:
         raise ApiError("The refund amount is too large.", "91521")
     record = records.create(
         account,
@@ -180,7 +180,7 @@ def _amount(text: object, currency: str) -> str:
 
 
 def _duplicate_of(account: Account, details: Record) -> Record | None:
-    """Find an equal successful sale of the last 30 seconds. Accounts with keys do not check."""
+    """Find an identical successful sale in the last 30 seconds, unless request keys are on."""
     if account.options["api_request_key"]:
         return None
     for earlier in reversed(account["transaction"].records.values()):

@@ -72,7 +72,7 @@ def _is_within(seconds: int, period: Record, *, unit: int) -> bool:
     def bound(name: str) -> float:
         if name not in period:
             return seconds // unit
-        moment = datetime.fromisoformat(period[name])
-        return moment.replace(tzinfo=moment.tzinfo or UTC).timestamp() // unit
+        parsed = datetime.fromisoformat(period[name])
+        return parsed.replace(tzinfo=parsed.tzinfo or UTC).timestamp() // unit
 
     return bound("greaterThanOrEqualTo") <= seconds // unit <= bound("lessThanOrEqualTo")

@@ -45,7 +45,7 @@ PANEL = "CONTROL_PANEL"
 DISBURSED_AFTER = 86400  # seconds
 # Card nonces with these behaviours have skipped 3-D Secure.
 UNVERIFIED = ("unverified", "challenge", "delegated", "vaulted")
-# These cards pay once and can be vaulted. Then the bank wants the buyer, or declines.
+# These cards pay once and can be vaulted. Later charges need 3-D Secure, or are declined.
 LATER = ("challenge_later", "decline_later")
 
 
@@ -154,7 +154,7 @@ class BraintreeSimulator(Simulator):
 
     @action
     def settle(self, account: Account, payment: str | None = None) -> None:
-        """Finish pending authorisations, and settle what was submitted."""
+        """Finish pending authorisations, and settle submitted transactions."""
         for legacy_id in [payment] if payment else list(account["transaction"]):
             transaction = records.find(account, "transaction", legacy_id)
             if transaction["status"] == "AUTHORIZING":

@@ -38,7 +38,7 @@ def store(account: Account, transaction: Record) -> None:
 
 
 def find_card(account: Account, card_id: str) -> Record | None:
-    """Return a card by its global or legacy id, or None for what may be a nonce."""
+    """Return a card by its global or legacy id, or None if the id may be a nonce."""
     card: Record | None = account[CARD].get(card_id) or _find(account, CARD, card_id)
     if card and card.get("is_deleted"):
         raise records.not_found()

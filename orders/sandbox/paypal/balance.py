@@ -10,7 +10,7 @@ DISPUTE_FEE, PAYOUT_FEE = 1500, 200
 
 
 def follow_status(account: Account, record: Record, *, is_complete: bool) -> None:
-    """Book a capture or refund once it completes, and take it back if it fails afterwards."""
+    """Book a capture or refund once it completes, and reverse it if it fails afterwards."""
     if is_complete == record.get("is_booked", False):
         return
     record["is_booked"] = is_complete

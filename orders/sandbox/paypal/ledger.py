@@ -51,9 +51,9 @@ def set_status(account: Account, record: Record, status: str) -> None:
         balance.follow_status(account, record, is_complete=status == "COMPLETED")
     if record["collection"] == "refunds":
         capture = account["captures"][record["parent"][1]]
-        left = refundable(account, capture)
-        partial = "COMPLETED" if left == capture["amount"] else "PARTIALLY_REFUNDED"
-        capture["status"] = partial if left else "REFUNDED"
+        remaining = refundable(account, capture)
+        partial = "COMPLETED" if remaining == capture["amount"] else "PARTIALLY_REFUNDED"
+        capture["status"] = partial if remaining else "REFUNDED"
     if event_type := EVENTS.get((record["collection"], status)):
         webhooks.emit(account, event_type, record["collection"], record)
 

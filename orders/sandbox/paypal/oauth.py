@@ -37,8 +37,8 @@ def issue_token(account: Account, request: Request) -> Response:
 
 def check_token(account: Account, request: Request) -> None:
     _, expires = _token_parts(request)
-    is_genuine = request.headers.get("Authorization") == f"Bearer {_token(account, expires)}"
-    if not is_genuine or expires <= account.clock.now():
+    is_valid = request.headers.get("Authorization") == f"Bearer {_token(account, expires)}"
+    if not is_valid or expires <= account.clock.now():
         raise reject(401)
 
 
@@ -49,6 +49,6 @@ def _token(account: Account, expires: int) -> str:
 
 def _token_parts(request: Request) -> tuple[str, int]:
     token = request.headers.get("Authorization", "").removeprefix("Bearer ")
-    name, _, rest = token.partition(".")
-    expires = rest.partition(".")[0]
+    name, _, suffix = token.partition(".")
+    expires = suffix.partition(".")[0]
     return name, int(expires) if expires.isdecimal() else 0

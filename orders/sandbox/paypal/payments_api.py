@@ -30,13 +30,15 @@ def capture(
     if issue := CAPTURE_ISSUES.get(authorization["status"]):
         raise reject(422, issue)
     captures = ledger.live(account, account["orders"][authorization["order"]], "captures")
-    left = authorization["amount"] - sum(item["amount"] for item in captures)
-    amount = _amount(body, authorization, left, "AUTH_CAPTURE_CURRENCY_MISMATCH")
-    if amount > left:
+    remaining = authorization["amount"] - sum(item["amount"] for item in captures)
+    amount = _amount(body, authorization, remaining, "AUTH_CAPTURE_CURRENCY_MISMATCH")
+    if amount > remaining:
         raise reject(422, "MAX_CAPTURE_AMOUNT_EXCEEDED")
     status, is_final = account.options["capture_status"], body.get("final_capture") is True
     if status not in ledger.FAILED:
-        authorization["status"] = "CAPTURED" if is_final or amount == left else "PARTIALLY_CAPTURED"
+        authorization["status"] = (
+            "CAPTURED" if is_final or amount == remaining else "PARTIALLY_CAPTURED"
+        )
     fields = {**ledger.inherited(authorization["fields"]), "final_capture": is_final}
     return ledger.add(
         account,
@@ -61,7 +63,7 @@ def refund(
     account: Account, capture_id: str, body: Record, *, wrong_amount: bool = False
 ) -> Record:
     parent = find(account, "captures", capture_id)
-    left = ledger.refundable(account, parent)
+    remaining = ledger.refundable(account, parent)
     if parent["status"] == "PENDING":
         raise reject(422, "PENDING_CAPTURE")
     if parent["status"] in ledger.FAILED:
@@ -70,8 +72,8 @@ def refund(
         raise reject(422, "REFUND_NOT_PERMITTED_DUE_TO_CHARGEBACK")
     if parent["status"] == "REFUNDED":
         raise reject(422, "CAPTURE_FULLY_REFUNDED")
-    amount = _amount(body, parent, left, "REFUND_CAPTURE_CURRENCY_MISMATCH")
-    if amount > left:
+    amount = _amount(body, parent, remaining, "REFUND_CAPTURE_CURRENCY_MISMATCH")
+    if amount > remaining:
         raise reject(422, "REFUND_AMOUNT_EXCEEDED")
     is_slow = account["orders"][parent["order"]]["behaviour"] == "slow_refund"
     return ledger.add(

@@ -34,12 +34,12 @@ FEATURES = {"transactions": "transaction_search", "disputes": "disputes"}
 
 
 def classify(request: Request) -> Classification:
-    collection, record_id, verb = _split(request)
+    collection, record_id, action = _split(request)
     if request.method == "GET" and not request.path.startswith(approval_page.PATH):
         return Classification("read")
     if request.path == payouts_api.PREFIX:
         return Classification("payout", payouts_api.sender_batch_id(request))
-    kind = MONEY.get((collection, verb)) if request.method == "POST" else None
+    kind = MONEY.get((collection, action)) if request.method == "POST" else None
     if kind is None:
         return Classification("other")
     key = request.headers.get("PayPal-Request-Id")
@@ -51,12 +51,12 @@ def handle(account: Account, request: Request) -> Response:
         return payouts_api.handle(account, request)
     if request.path.startswith(vault_api.PREFIX):
         return vault_api.handle(account, request)
-    collection, record_id, verb = _split(request)
+    collection, record_id, action = _split(request)
     if collection in FEATURES and not account.options[FEATURES[collection]]:
         raise reject(403, "PERMISSION_DENIED")
-    if request.method == "GET" and not verb:
+    if request.method == "GET" and not action:
         return Response.json(200, _read(account, request, collection, record_id))
-    if (request.method, collection, verb) == ("PATCH", "orders", ""):
+    if (request.method, collection, action) == ("PATCH", "orders", ""):
         orders_api.update(account, request, record_id)
         return Response(204)
     if request.method == "POST":
@@ -65,15 +65,15 @@ def handle(account: Account, request: Request) -> Response:
 
 
 def _post(account: Account, request: Request) -> Response:
-    collection, record_id, verb = _split(request)
+    collection, record_id, action = _split(request)
     if forced := re.search(r'"([A-Z_]+)"', request.headers.get("PayPal-Mock-Response", "")):
         raise reject(422, forced[1])
     if (collection, record_id) == ("orders", ""):
         return _create_order(account, request)
-    if (collection, verb) == ("orders", "confirm-payment-source"):
+    if (collection, action) == ("orders", "confirm-payment-source"):
         order = orders_api.confirm_card(account, record_id, _body(request))
         return _respond(account, request, 200, order)
-    if (collection, verb) in MONEY:
+    if (collection, action) in MONEY:
         return _move_money(account, request)
     raise reject(404)
 
@@ -113,8 +113,8 @@ def _read(account: Account, request: Request, collection: str, record_id: str) -
 
 def _move_money(account: Account, request: Request) -> Response:
     """A known key returns its first object, whatever the request names. Errors are not stored."""
-    collection, record_id, verb = _split(request)
-    body, key = _body(request), f"{collection}/{verb}/{request.key}"
+    collection, record_id, action = _split(request)
+    body, key = _body(request), f"{collection}/{action}/{request.key}"
     stored = account.keys.get(key) if request.key else None
     if stored and account.clock.now() < stored["expires"]:
         response = _respond(account, request, 200, account[stored["collection"]][stored["id"]])
@@ -122,22 +122,22 @@ def _move_money(account: Account, request: Request) -> Response:
         return response
     is_wrong = request.wrong_amount
     if collection == "orders":
-        intent, source = verb.upper(), body.get("payment_source")
+        intent, source = action.upper(), body.get("payment_source")
         record = orders_api.charge(account, record_id, intent, source=source, wrong_amount=is_wrong)
-    elif verb == "capture":
+    elif action == "capture":
         record = payments_api.capture(account, record_id, body, wrong_amount=is_wrong)
-    elif verb == "refund":
+    elif action == "refund":
         record = payments_api.refund(account, record_id, body, wrong_amount=is_wrong)
     else:
         record = payments_api.void(account, record_id)
     if request.key:
-        life = ORDER_KEY_LIFE if collection == "orders" else PAYMENT_KEY_LIFE
+        lifetime = ORDER_KEY_LIFE if collection == "orders" else PAYMENT_KEY_LIFE
         account.keys[key] = {
             "collection": record["collection"],
             "id": record["id"],
-            "expires": account.clock.now() + life,
+            "expires": account.clock.now() + lifetime,
         }
-    return _respond(account, request, 200 if verb == "void" else 201, record)
+    return _respond(account, request, 200 if action == "void" else 201, record)
 
 
 def _respond(account: Account, request: Request, status: int, record: Record) -> Response:

@@ -58,7 +58,7 @@ class PayPalSimulator(Simulator):
         "lists_tokens": True,
         "vault_id_at_capture": True,
         "payouts": True,
-        "payout_status": "SUCCESS",  # what a pending item becomes when it is read or settled
+        "payout_status": "SUCCESS",  # a pending item's status once it is read or settled
         "payout_balance": None,  # for all payouts in one currency, in minor units
         "report_delay": searches.REPORT_DELAY,
         "dispute_list_delay": 0,  # seconds until the list has a new dispute
@@ -316,7 +316,7 @@ class PayPalSimulator(Simulator):
 
     @action
     def return_withdrawal(self, account: Account) -> None:
-        """Have the bank return the newest withdrawal."""
+        """Simulate a bank return of the newest withdrawal."""
         balance.return_withdrawal(account)
 
     @action
@@ -330,16 +330,18 @@ class PayPalSimulator(Simulator):
 
 def _payment(account: Account, attempt: Record) -> Payment:
     order = account["orders"][attempt["order"]]
-    facts = {"reference": order["id"], "amount": attempt["amount"], "currency": order["currency"]}
+    fields = {"reference": order["id"], "amount": attempt["amount"], "currency": order["currency"]}
     record = attempt["record"] and account[attempt["record"][0]][attempt["record"][1]]
     if not record or record["status"] in ledger.FAILED:
-        return Payment(status="declined", **facts)
+        return Payment(status="declined", **fields)
     if record["status"] == "PENDING":
-        return Payment(status="pending", **facts)
+        return Payment(status="pending", **fields)
     captures = ledger.live(account, order, "captures")
     captured = sum(item["amount"] for item in captures if item["status"] != "PENDING")
     if not captured:
-        return Payment(status="canceled" if record["status"] == "VOIDED" else "authorized", **facts)
+        return Payment(
+            status="canceled" if record["status"] == "VOIDED" else "authorized", **fields
+        )
     refunds = ledger.live(account, order, "refunds")
     return Payment(
         status="captured",
@@ -347,7 +349,7 @@ def _payment(account: Account, attempt: Record) -> Payment:
         refunded=sum(refund["amount"] for refund in refunds),
         refunds=len(refunds),
         disputes=sum(item["order"] == order["id"] for item in account["disputes"].values()),
-        **facts,
+        **fields,
     )
 
 

@@ -7,7 +7,7 @@ from . import rendering, webhooks
 from .formats import Record, new_id, reject
 
 PREFIX = "/v3/vault/payment-tokens"
-# How a saved wallet's charges end, by the behaviour of the order that saved it.
+# The outcome of a saved wallet's charges, by the behaviour of the order that saved it.
 LATER = {"challenge_later": "payer_action", "decline_later": "decline"}
 SAVES_AFTER = 5  # seconds
 

@@ -26,18 +26,18 @@ def book_transaction(account: Account, order: Record, transaction: Record, statu
     had_succeeded, amount = transaction.get("status") == "SUCCESS", transaction["amount"]
     if had_succeeded == (status == "SUCCESS"):
         return
-    facts = {
+    fields = {
         "order": order["id"],
         "transaction": transaction["id"],
         "test": order.get("test", True),
     }
     if transaction["kind"] in ("SALE", "CAPTURE") and not had_succeeded:
         fee = round(amount * PERCENT_FEE / 100) + FIXED_FEE
-        _book(account, "CHARGE", amount, order["currency"], fee=fee, **facts)
+        _book(account, "CHARGE", amount, order["currency"], fee=fee, **fields)
     elif transaction["kind"] == "REFUND" and had_succeeded:
-        _book(account, "REFUND_FAILURE", amount, order["currency"], **facts)
+        _book(account, "REFUND_FAILURE", amount, order["currency"], **fields)
     elif transaction["kind"] == "REFUND":
-        _book(account, "REFUND", -amount, order["currency"], **facts)
+        _book(account, "REFUND", -amount, order["currency"], **fields)
 
 
 def book_dispute(account: Account, dispute: Record) -> None:
@@ -47,9 +47,9 @@ def book_dispute(account: Account, dispute: Record) -> None:
         return
     dispute["withdrawn"] = is_withdrawn
     kind, sign = ("DISPUTE_WITHDRAWAL", -1) if is_withdrawn else ("DISPUTE_REVERSAL", 1)
-    facts = {"order": dispute["order"], "source": number_of(dispute["id"])}
+    fields = {"order": dispute["order"], "source": number_of(dispute["id"])}
     amount, fee = sign * dispute["amount"], -sign * DISPUTE_FEE
-    _book(account, kind, amount, dispute["currency"], fee=fee, **facts)
+    _book(account, kind, amount, dispute["currency"], fee=fee, **fields)
 
 
 def pay_out(account: Account) -> list[str]:
@@ -62,8 +62,8 @@ def pay_out(account: Account) -> list[str]:
     for entry in unpaid:
         entry["payout"] = payouts.get(entry["currency"])
     for currency, payout in payouts.items():
-        facts = {"source": number_of(payout), "payout": payout}
-        _book(account, "TRANSFER", -balances[currency], currency, **facts)
+        fields = {"source": number_of(payout), "payout": payout}
+        _book(account, "TRANSFER", -balances[currency], currency, **fields)
     return list(payouts.values())
 
 
@@ -105,7 +105,7 @@ def entry_node(account: Account, entry: Record) -> Record:
     }
 
 
-def _book(account: Account, kind: str, amount: int, currency: str, **facts: object) -> None:
+def _book(account: Account, kind: str, amount: int, currency: str, **fields: object) -> None:
     entry_id = gid("ShopifyPaymentsBalanceTransaction", new_number())
     account["balance"][entry_id] = {
         "id": entry_id,
@@ -117,5 +117,5 @@ def _book(account: Account, kind: str, amount: int, currency: str, **facts: obje
         "test": account.options.get("test_mode", True),
         "source": new_number(),
         **dict.fromkeys(("order", "transaction", "payout")),
-        **facts,
+        **fields,
     }

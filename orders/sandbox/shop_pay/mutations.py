@@ -14,7 +14,7 @@ IN_PROGRESS = "This request is currently in progress, please try again."
 
 
 def rejection(result: str, message: str) -> Record:
-    """Return a payload with a user error. Those of these mutations have no code."""
+    """Return a payload with a user error. These mutations' errors have no code."""
     return {result: None, "userErrors": [{"field": None, "message": message}]}
 
 
@@ -92,8 +92,8 @@ def refund_problem(account: Account, order: Record, parts: list[tuple[str, int]]
     if any(item["type"] == "CHARGEBACK" and item["status"] != "WON" for item in disputes):
         return "Cannot refund an order with a chargeback"
     captures = ledger.find(order, "SALE", "CAPTURE")
-    left = {capture["id"]: ledger.refundable(order, capture) for capture in captures}
-    if not all(0 < amount <= left.get(parent, 0) for parent, amount in parts):
+    refundable = {capture["id"]: ledger.refundable(order, capture) for capture in captures}
+    if not all(0 < amount <= refundable.get(parent, 0) for parent, amount in parts):
         return "Refund amount is greater than the net payment received"
     return ""
 

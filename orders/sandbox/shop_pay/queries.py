@@ -130,16 +130,16 @@ def payments_account(account: Account, arguments: Record) -> Record:
 def _search(records: Iterable[Record], arguments: Record, node: Callable[[Record], Any]) -> Record:
     """Like Shopify, ignore unknown filters, and match text without regard to case."""
     found = list(records)
-    for name, comparison, *spellings in TERM.findall(arguments.get("query") or ""):
-        value = re.sub(r"\\(.)", r"\1", "".join(spellings))
+    for name, comparison, *value_groups in TERM.findall(arguments.get("query") or ""):
+        value = re.sub(r"\\(.)", r"\1", "".join(value_groups))
         if name == "source_identifier":
             found = [item for item in found if item["source"].lower() == value.lower()]
         elif name == "payments_transfer_id":
             found = [item for item in found if item["payout"] == gid(balance.PAYOUT, int(value))]
         elif name in TIME_FILTERS:
             compare = COMPARISONS.get(comparison, operator.eq)
-            moment = datetime.fromisoformat(value).timestamp()
-            found = [item for item in found if compare(item[TIME_FILTERS[name]], moment)]
+            timestamp = datetime.fromisoformat(value).timestamp()
+            found = [item for item in found if compare(item[TIME_FILTERS[name]], timestamp)]
     sort_key = "updated" if arguments.get("sortKey") == "UPDATED_AT" else "created"
     found.sort(key=operator.itemgetter(sort_key))
     return _page(found[::-1] if arguments.get("reverse") else found, arguments, node)

@@ -69,7 +69,7 @@ class ShopPaySimulator(Simulator):
         "test_mode": True,  # the Shopify Payments setting, which new orders report as `test`
         "capture_mode": "automatic",  # the shop's setting; `credentials` reports it
         "search_lags": False,  # searches miss new receipts until `settle`
-        "transaction_status": "SUCCESS",  # of captures, voids and whatever `settle` ends
+        "transaction_status": "SUCCESS",  # of captures, voids and transactions after `settle`
         "denied_fields": [],  # root fields for which the app lacks the scope
     }
 
@@ -274,17 +274,19 @@ class ShopPaySimulator(Simulator):
 
 def _payment(account: Account, receipt: Record) -> Payment:
     order = account["orders"].records.get(receipt["order"])
-    facts = {
+    fields = {
         "reference": receipt["id"],
         "amount": receipt["charged"],
         "currency": receipt["currency"],
     }
     if order is None or ledger.financial_status(order) == "PENDING":
         status = order["transactions"][0]["status"] if order else receipt["state"]
-        return Payment(status="declined" if status in ("FAILED", "FAILURE") else "pending", **facts)
+        return Payment(
+            status="declined" if status in ("FAILED", "FAILURE") else "pending", **fields
+        )
     if not ledger.captured(order):
         is_held = ledger.financial_status(order) == "AUTHORIZED"
-        return Payment(status="authorized" if is_held else "canceled", **facts)
+        return Payment(status="authorized" if is_held else "canceled", **fields)
     refunds = ledger.live_refunds(order)
     return Payment(
         status="captured",
@@ -292,7 +294,7 @@ def _payment(account: Account, receipt: Record) -> Payment:
         refunded=sum(refund["amount"] for refund in refunds),
         refunds=len(refunds),
         disputes=len(order["disputes"]),
-        **facts,
+        **fields,
     )
 
 

@@ -1,4 +1,4 @@
-"""Stripe's side of the tokens and actions that all simulators have."""
+"""Stripe's implementation of the shared token and control actions."""
 
 from __future__ import annotations
 

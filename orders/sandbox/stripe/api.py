@@ -35,8 +35,8 @@ async def serve(world: World, accounts: Accounts, request: web.BaseRequest) -> w
     except Dropped:
         arrival.state = "dropped"
         raise
-    except Refused as refused:
-        reply = refusal(refused)
+    except Refused as api_error:
+        reply = refusal(api_error)
         if reply.status == 409 and arrival.account is not None:
             accounts.of(arrival.account).conflicts += 1
     arrival.state, arrival.status = "answered", reply.status

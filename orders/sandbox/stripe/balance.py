@@ -23,7 +23,7 @@ AVAILABLE_AFTER = 2 * 86400  # seconds
 def charged(account: Account, charge: Charge, *, released: int = 0) -> None:
     """Credit a captured amount, less a fee of 2.9% plus 30 minor units.
 
-    Older API versions credit the `released` rest of a partial capture too, then refund it.
+    Older API versions credit the `released` remainder of a partial capture too, then refund it.
     """
     amount = charge.amount_captured
     fee = min(amount, amount * 29 // 1000 + 30)
@@ -89,13 +89,13 @@ def _add(
 
 def pay_out(account: Account, *, available_by: int | None = None) -> list[Payout]:
     """Pay out the balance, with one payout per currency."""
-    waiting: dict[str, list[BalanceTransaction]] = defaultdict(list)
+    unpaid: dict[str, list[BalanceTransaction]] = defaultdict(list)
     for transaction in account.balance_transactions:
         is_available = available_by is None or transaction.available_on <= available_by
         if transaction.payout is None and is_available:
-            waiting[transaction.currency].append(transaction)
+            unpaid[transaction.currency].append(transaction)
     payouts = []
-    for currency, transactions in waiting.items():
+    for currency, transactions in unpaid.items():
         amount = sum(transaction.net for transaction in transactions)
         if amount <= 0:
             continue

@@ -51,8 +51,8 @@ async def create_payment_method(world: World, request: web.BaseRequest) -> web.R
     try:
         form, _ = parse((await request.read()).decode(errors="replace"))
         return web.json_response(_create(world, form), headers=CORS)
-    except Refused as refused:
-        return web.json_response({"error": refused.error}, status=refused.status, headers=CORS)
+    except Refused as api_error:
+        return web.json_response({"error": api_error.error}, status=api_error.status, headers=CORS)
 
 
 def _create(world: World, form: Form) -> Document:

@@ -30,7 +30,6 @@ class Call:
         return self.account.clock.now()
 
     def save(self, record: Record) -> None:
-        """Store a new or changed record."""
         self.account.save(record)
 
     def emit(self, event_type: str, record: Record) -> None:

@@ -35,7 +35,7 @@ class Card:
     last4: str = "4242"
     wallet: str | None = None
     needs_authentication: bool = False  # 3-D Secure; `decline` applies after it
-    # How 3-D Secure goes: `challenge`, `frictionless` (a redirect that asks nothing), or None if
+    # The 3-D Secure flow: `challenge`, `frictionless` (a redirect without a prompt), or None if
     # the bank only acknowledges the attempt.
     authentication_flow: str | None = "challenge"
     is_exempt_once_set_up: bool = False  # from authentication, in off-session payments

@@ -1,4 +1,4 @@
-"""Charging the card of a payment intent: captured, authorised, challenged or declined."""
+"""Charge a payment intent's card: capture, authorise, challenge or decline."""
 
 from __future__ import annotations
 
@@ -164,7 +164,7 @@ def _declined(
         charge.decline_code, charge.advice_code = decline.decline_code, decline.advice
         intent.latest_charge = charge.id
         call.save(charge)
-    refused = Refused(
+    api_error = Refused(
         402,
         decline.message,
         kind="card_error",
@@ -176,11 +176,11 @@ def _declined(
         payment_method=render(method),
         began=True,
     )
-    _fail(call, intent, refused)
+    _fail(call, intent, api_error)
     if charge is not None:
         call.emit("charge.failed", charge)
-    refused.error["payment_intent"] = render(intent)
-    return refused
+    api_error.error["payment_intent"] = render(intent)
+    return api_error
 
 
 def _fail(call: Call, intent: PaymentIntent, failure: Refused) -> None:

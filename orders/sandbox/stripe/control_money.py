@@ -44,8 +44,8 @@ async def complete_deferred(command: Command) -> Any:
         try:
             await endpoint.prepare(command.world, call)
             results.append(endpoint(call))
-        except Refused as refused:
-            results.append({"error": refused.error})
+        except Refused as api_error:
+            results.append({"error": api_error.error})
         command.world.commit(account)
     return {"data": results}
 

@@ -18,7 +18,7 @@ class Endpoint:
     execute: Callable[[Call], Document]
     returns: str  # a kind of object, as `expansion` names it
     preview: bool = False
-    # Work before `execute` that waits for another server, while other requests go on.
+    # Runs before `execute`, and can await another server without blocking other requests.
     first: Callable[[World, Call], Awaitable[None]] | None = None
 
     def expanded(self, form: Form) -> list[str]:

@@ -61,7 +61,7 @@ def targets(root: str, path: str) -> list[str]:
 
 def expand(account: Account, document: Document, path: str) -> None:
     """Expand, in place, a path that `targets` has accepted."""
-    name, _, rest = path.partition(".")
+    name, _, subpath = path.partition(".")
     value = document.get(name)
     if name == "customer" and isinstance(value, str) and account.customers.get(value) is None:
         return  # version 0.1.0 stored any string
@@ -73,9 +73,9 @@ def expand(account: Account, document: Document, path: str) -> None:
         url = f"/v1/charges/{document['id']}/refunds"
         value = lists.page_of_payment(account.refunds, {"charge": document["id"]}, url=url)
         document[name] = value
-    if rest and value:
+    if subpath and value:
         for child in value if isinstance(value, list) else [value]:
-            expand(account, child, rest)
+            expand(account, child, subpath)
 
 
 def _object(account: Account, object_id: str) -> Document:

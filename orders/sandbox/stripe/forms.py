@@ -58,10 +58,10 @@ def _decoded(text: str) -> str:
 
 
 def _put(form: Form, name: str, value: str) -> None:
-    base, _, rest = name.partition("[")
-    if not rest.endswith("]"):
+    base, _, brackets = name.partition("[")
+    if not brackets.endswith("]"):
         raise invalid(f"Invalid parameter name: {name}", param=name)
-    keys = [base, *rest[:-1].split("][")]
+    keys = [base, *brackets[:-1].split("][")]
     parent = form
     for key in keys[:-1]:
         child = parent.setdefault(key or str(len(parent)), {})

@@ -60,8 +60,8 @@ def page(
 
 def filters(form: Form, *names: str) -> Callable[[Any], bool]:
     """Return a predicate that matches the named fields against the request's parameters."""
-    wanted = [(name, value) for name in names if (value := string(form, name)) is not None]
-    return lambda record: all(getattr(record, name) == value for name, value in wanted)
+    criteria = [(name, value) for name in names if (value := string(form, name)) is not None]
+    return lambda record: all(getattr(record, name) == value for name, value in criteria)
 
 
 def filtered(

@@ -20,14 +20,13 @@ def retriever(record_type: type[Record]) -> Callable[[Call], Document]:
 
     def retrieve(call: Call) -> Document:
         only(call.form, ())
-        shelf = call.account.shelves[record_type]
-        return call.account.render(shelf.require(record_type.object, call.id))
+        records = call.account.shelves[record_type]
+        return call.account.render(records.require(record_type.object, call.id))
 
     return retrieve
 
 
 def retrieve_account(call: Call) -> Document:
-    """Return the API key's account."""
     only(call.form, ())
     return {
         "id": call.account.id,

@@ -68,7 +68,7 @@ class StripeSimulator(Provider[Account]):
         return web.Response(status=404, body=NOT_FOUND, content_type="application/json")
 
     def account(self, name: str) -> Account:
-        """Return the account of an API key, or of a name that stands for one."""
+        """Return the account of an API key, or of an account name."""
         if name == DEMO and self.world.demo_key:
             name = self.world.demo_key
         elif not name.startswith(("sk_", "rk_")):
@@ -136,8 +136,8 @@ class StripeSimulator(Provider[Account]):
     def _webhook_secret(self, account: Account) -> str:
         """The demo merchant has the secret of its first endpoint, from the command line."""
         for endpoint in self.world.webhooks.endpoints if account.key == self.world.demo_key else ():
-            is_demos = endpoint.account in (None, account.key)
-            if endpoint.handler == self.name and is_demos and endpoint.secret:
+            covers_demo = endpoint.account in (None, account.key)
+            if endpoint.handler == self.name and covers_demo and endpoint.secret:
                 return endpoint.secret
         return f"whsec_{derived_secret(account.key, 'webhooks')}"
 

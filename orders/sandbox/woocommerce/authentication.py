@@ -81,7 +81,7 @@ def _oauth(shop: Shop, request: Request, query: Record, nonces: dict[str, int]) 
         raise _failure("Consumer key is invalid.")
     if params["oauth_signature_method"] not in DIGESTS:
         raise _failure("Invalid signature - signature method is invalid.")
-    # The shop's configured address counts, whatever Host the request names.
+    # The signature covers the shop's configured URL, not the request's Host header.
     url = shop.url + request.path.removeprefix(f"/{shop.account.name}")
     expected = signature(request.method, url, params, shop.consumer_secret)
     if unquote(params["oauth_signature"].replace(" ", "+")) != expected:

@@ -1,4 +1,4 @@
-"""A visitor's cart and its price, which is calculated anew for every response."""
+"""A visitor's cart and its price, which is recalculated for every response."""
 
 from __future__ import annotations
 
@@ -127,7 +127,7 @@ class Pricing:
         return self.split(line.product, line.price - line.discount)
 
     def discount(self, codes: list[str]) -> tuple[Decimal, Decimal]:
-        """Return what these coupons take off the net amount, and off the tax."""
+        """Return these coupons' discount on the net amount and on the tax."""
         parts = [
             self.split(line.product, line.discounts.get(code, ZERO))
             for line in self.lines
@@ -139,8 +139,8 @@ class Pricing:
     def _available_methods(self) -> dict[str, Record]:
         """Only the first zone that contains the address counts. The one without regions is last."""
         address, methods = self.cart.customer["shipping"], self.shop.all("shipping_methods")
-        places = {address["country"], f"{address['country']}:{address['state']}"}
-        zones = (method["regions"] for method in methods if places & set(method["regions"]))
+        regions = {address["country"], f"{address['country']}:{address['state']}"}
+        zones = (method["regions"] for method in methods if regions & set(method["regions"]))
         zone: list[str] = next(zones, [])
         spent = max(ZERO, self.shop.round(total_of(self.total(line).net for line in self.lines)))
         has_coupon = any(coupon["free_shipping"] for coupon in self.coupons)
@@ -156,14 +156,14 @@ class Pricing:
     def _choose_rate(self, methods: dict[str, Record]) -> None:
         """The choice returns to the default when it is unknown or the rates on offer change."""
         cart = self.cart
-        may_stay = cart.offered_rates == list(methods) or cart.chosen_rate.startswith(PICKUPS)
-        if cart.chosen_rate not in methods or not may_stay:
+        keeps_choice = cart.offered_rates == list(methods) or cart.chosen_rate.startswith(PICKUPS)
+        if cart.chosen_rate not in methods or not keeps_choice:
             preferred = [name for name in methods if not name.startswith(PICKUPS)]
             if any(coupon["free_shipping"] for coupon in self.coupons):
                 preferred.sort(key=lambda name: not name.startswith("free_shipping"))
             # Pickup is the default only in a shop that ships nowhere.
-            everywhere = self.shop.all("shipping_methods")
-            ships = any(method["method"] not in PICKUPS for method in everywhere)
+            all_methods = self.shop.all("shipping_methods")
+            ships = any(method["method"] not in PICKUPS for method in all_methods)
             cart.chosen_rate = next(iter(preferred if ships else methods), "")
         cart.offered_rates = list(methods)
 
@@ -183,7 +183,7 @@ class Pricing:
 
 
 def _pickup_locations(shop: Shop) -> dict[str, Record]:
-    """They belong to no zone, so every address is offered them."""
+    """Pickup locations belong to no zone, so they are offered for every address."""
     locations = enumerate(shop.all("pickup_locations"))
     return {f"pickup_location:{index}": location for index, location in locations}
 

@@ -169,11 +169,11 @@ def _coupon(pricing: Pricing, coupon: Record) -> Record:
 
 def _package(pricing: Pricing) -> Record:
     address = pricing.cart.customer["shipping"]
-    places = ("address_1", "address_2", "city", "state", "postcode", "country")
+    fields = ("address_1", "address_2", "city", "state", "postcode", "country")
     return {
         "package_id": 0,
         "name": "Shipment",
-        "destination": {name: address[name] for name in places},
+        "destination": {name: address[name] for name in fields},
         "items": [
             {
                 "key": item_key(line.product["id"], line.choices),

@@ -101,28 +101,30 @@ def apply(shop: Shop, coupon: Record, lines: list[Discountable]) -> None:
     lines.sort(key=lambda line: line.price / max(line.quantity, 1), reverse=True)
     cent = Decimal(1).scaleb(-shop.decimals)
 
-    def left(line: Discountable) -> Decimal:
+    def remaining(line: Discountable) -> Decimal:
         return shop.round(line.price - line.discount)
 
-    def take(line: Discountable, wanted: Decimal) -> Decimal:
-        taken = min(wanted, left(line))
-        line.discounts[coupon["code"]] = line.discounts.get(coupon["code"], ZERO) + taken
-        return taken
+    def deduct(line: Discountable, requested: Decimal) -> Decimal:
+        deducted = min(requested, remaining(line))
+        line.discounts[coupon["code"]] = line.discounts.get(coupon["code"], ZERO) + deducted
+        return deducted
 
     remainder = ZERO
     if kind == "fixed_product":
         for line in lines:
-            take(line, amount * line.quantity)
+            deduct(line, amount * line.quantity)
     elif kind == "percent":
-        shares = [(line, shop.round(line.price) * amount / 100) for line in lines if left(line)]
+        shares = [
+            (line, shop.round(line.price) * amount / 100) for line in lines if remaining(line)
+        ]
         remainder = rounded(total_of(share for _, share in shares), shop.decimals, ROUND_HALF_DOWN)
-        remainder -= total_of(take(line, share // cent * cent) for line, share in shares)
+        remainder -= total_of(deduct(line, share // cent * cent) for line, share in shares)
     else:
         remainder = amount
-        while units := sum(line.quantity for line in lines if left(line)):
+        while units := sum(line.quantity for line in lines if remaining(line)):
             per_unit = remainder / units // cent * cent
             if not per_unit:
                 break
-            remainder -= total_of(take(line, per_unit * line.quantity) for line in lines)
+            remainder -= total_of(deduct(line, per_unit * line.quantity) for line in lines)
     for line in lines:
-        remainder -= take(line, min(remainder, cent * line.quantity))
+        remainder -= deduct(line, min(remainder, cent * line.quantity))

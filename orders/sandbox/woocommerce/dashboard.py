@@ -1,4 +1,4 @@
-"""A page at `wp-admin/` that lists the shop's orders and lets a person complete one."""
+"""A page at `wp-admin/` that lists the shop's orders and lets a user complete one."""
 
 from __future__ import annotations
 

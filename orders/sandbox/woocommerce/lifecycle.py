@@ -63,19 +63,19 @@ def set_status(shop: Shop, order: Record, status: str) -> None:
     order["coupons_counted"] = is_counted
     for line in order["coupon_lines"]:
         coupons.count_use(shop, line["code"], order, is_counted - was_counted)
-    if status == "refunded" and (rest := refundable(shop, order)):
-        refund(shop, order, rest, "Order fully refunded.")
+    if status == "refunded" and (remaining := refundable(shop, order)):
+        refund(shop, order, remaining, "Order fully refunded.")
 
 
 def _move_stock(shop: Shop, order: Record, *, take: bool) -> None:
     for item in order["line_items"]:
-        taken = next((entry for entry in item["meta_data"] if entry["key"] == REDUCED), None)
+        reduction = next((entry for entry in item["meta_data"] if entry["key"] == REDUCED), None)
         product = product_of(shop, item)
-        if take and not taken and products.change_stock(shop, product, -item["quantity"]):
+        if take and not reduction and products.change_stock(shop, product, -item["quantity"]):
             set_meta(shop, item, REDUCED, str(item["quantity"]), "item_meta")
-        elif taken and not take:
-            products.change_stock(shop, product, int(taken["value"]))
-            item["meta_data"].remove(taken)
+        elif reduction and not take:
+            products.change_stock(shop, product, int(reduction["value"]))
+            item["meta_data"].remove(reduction)
 
 
 def _send_email(shop: Shop, order: Record, subject: str) -> None:
@@ -105,8 +105,8 @@ def refund(
     restocks: bool = False,
 ) -> Record:
     """Record a refund, whether or not the order was paid."""
-    rest = refundable(shop, order) - amount
-    if rest < 0:
+    remaining = refundable(shop, order) - amount
+    if remaining < 0:
         raise _cannot_refund("Invalid refund amount.")
     if through_gateway and order["payment_method"] not in shop.options["gateways"]:
         shop.next_id("post")  # the refund is saved first, and then deleted
@@ -130,7 +130,7 @@ def refund(
     order["modified"] = shop.now
     # An order with a free item keeps its status until every unit is refunded.
     has_free_item = not all(Decimal(item["total"]) for item in order["line_items"])
-    is_full = not rest and not (has_free_item and _units_left(shop, order) > 0)
+    is_full = not remaining and not (has_free_item and _units_left(shop, order) > 0)
     set_meta(shop, record, "_refund_type", "full" if is_full else "partial")
     _send_email(shop, order, "refunded" if is_full else "partially_refunded")
     if is_full:

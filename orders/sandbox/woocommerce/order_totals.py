@@ -36,10 +36,10 @@ def _address(shop: Shop, order: Record) -> Record:
     """A pickup is taxed at the shop's own address, unless its line has the location's."""
     for line in order["shipping_lines"]:
         meta = {entry["key"]: entry["value"] for entry in line["meta_data"]}
-        place = meta.get("_pickup_location_address")
+        location = meta.get("_pickup_location_address")
         is_pickup = line["method_id"] in taxes.PICKUP_METHODS
-        if is_pickup and isinstance(place, dict) and place.get("country"):
-            return place
+        if is_pickup and isinstance(location, dict) and location.get("country"):
+            return location
     return taxes.taxed_address(shop, order, [line["method_id"] for line in order["shipping_lines"]])
 
 

@@ -96,8 +96,10 @@ def _matching(shop: Shop, params: Params) -> list[Record]:
         for product in found
         if product["status"] == status or (status == "any" and product["status"] != "trash")
     ]
-    if wanted := params.choice("stock_status", STOCK_STATUSES):
-        found = [product for product in found if products.stock_status(shop, product) == wanted]
+    if stock_status := params.choice("stock_status", STOCK_STATUSES):
+        found = [
+            product for product in found if products.stock_status(shop, product) == stock_status
+        ]
     if parents := params.strings("parent"):
         found = [product for product in found if str(product["parent_id"]) in parents]
     for taxonomy, parameter in TAXONOMIES.items():

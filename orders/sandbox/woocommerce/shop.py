@@ -39,7 +39,7 @@ OPTIONS: Record = {
     "rejects_unknown_products": False,  # as the development version after 11.0 does
     "order_number_prefix": "",  # as a plugin for order numbers adds
     "pretty_permalinks": True,  # without them, only `?rest_route=` reaches the API
-    "https": False,  # behave as behind a proxy that ends TLS
+    "https": False,  # behave as behind a proxy that terminates TLS
 }
 # Products, coupons, orders and refunds share the sequence `post`.
 FIRST_IDS = {"post": 10}
@@ -132,7 +132,7 @@ class Shop:
         return rounded(tax, self.decimals, mode)
 
     def line_amount(self, amount: Decimal | str) -> Decimal:
-        """Return what one line adds to a total."""
+        """Round a line's amount, unless the shop rounds only the sum."""
         return Decimal(amount) if self.options["round_at_subtotal"] else self.round(Decimal(amount))
 
     def line_tax(self, taxes: Iterable[Decimal | str]) -> Decimal:

@@ -67,7 +67,7 @@ class WooCommerceSimulator(StaffActions, Simulator):
         elif path.startswith("/wp-json") and shop.options["pretty_permalinks"]:
             response = self._serve(shop, request, path.removeprefix("/wp-json"), query)
         elif path.startswith("/wp-json") and not request.path.endswith("/"):
-            # WordPress takes the route for a page, whose address ends with a slash.
+            # WordPress treats the route as a page, whose URL ends with a slash.
             location = f"{shop.url}{path}/?{urlencode(request.query)}"
             response = Response(301, b"", {"Location": location}, HTML)
         elif path == "/wp-admin":

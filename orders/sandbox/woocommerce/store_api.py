@@ -90,11 +90,11 @@ def add_item(shop: Shop, cart: Cart, params: Params) -> None:
         raise ApiError(400, "woocommerce_rest_cart_invalid_product", message)
     _check_addable(shop, cart, product, quantity)
     key = product["id"], tuple(_choices(shop, product, params).items())
-    limit, present = max_quantity(shop, product), cart.quantities.get(key, 0)
-    if present and present + quantity > limit:
+    limit, in_cart = max_quantity(shop, product), cart.quantities.get(key, 0)
+    if in_cart and in_cart + quantity > limit:
         message = f"The maximum quantity that can be added to the cart is {limit}"
         raise ApiError(400, "invalid_quantity", message)
-    cart.quantities[key] = min(present + quantity, limit)
+    cart.quantities[key] = min(in_cart + quantity, limit)
 
 
 def _choices(shop: Shop, product: Record, params: Params) -> dict[str, str]:

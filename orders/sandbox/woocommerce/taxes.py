@@ -1,4 +1,4 @@
-"""Tax rates: which apply to an address, and what they add to or take out of an amount."""
+"""Find an address's tax rates, and calculate exclusive and inclusive tax."""
 
 from __future__ import annotations
 
@@ -31,19 +31,19 @@ def find_rates(shop: Shop, address: Record, tax_class: str) -> list[Record]:
         rate
         for rate in shop.all("tax_rates")
         if rate["class"] == tax_class
-        and all(_covers(rate.get(place, ""), address.get(place, "")) for place in PLACES)
+        and all(_covers(rate.get(field, ""), address.get(field, "")) for field in PLACES)
     ]
-    matching.sort(key=lambda rate: (rate["priority"], *(not rate.get(place) for place in PLACES)))
+    matching.sort(key=lambda rate: (rate["priority"], *(not rate.get(field) for field in PLACES)))
     by_priority: dict[int, Record] = {}
     for rate in matching:
         by_priority.setdefault(rate["priority"], rate)
     return list(by_priority.values())
 
 
-def _covers(patterns: str, place: str) -> bool:
+def _covers(patterns: str, value: str) -> bool:
     """A rate may list several places with semicolons, and a postcode may end in `*`."""
     return not patterns or any(
-        fnmatchcase(place.upper(), pattern.strip().upper()) for pattern in patterns.split(";")
+        fnmatchcase(value.upper(), pattern.strip().upper()) for pattern in patterns.split(";")
     )
 
 

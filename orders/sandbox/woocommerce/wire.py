@@ -123,14 +123,14 @@ def _check_choice(name: str, value: str, choices: Collection[str]) -> None:
 def _time_bound(shop: Shop, params: Params, name: str) -> float:
     text = params.text(name)
     try:
-        moment = datetime.fromisoformat(text if DATE.fullmatch(text) else "")
+        parsed = datetime.fromisoformat(text if DATE.fullmatch(text) else "")
     except ValueError:
         raise invalid_param(name, "Invalid date.", "rest_invalid_date") from None
     # A time with a zone first becomes the shop's local time, even if it is then read as UTC.
-    if moment.tzinfo is not None:
-        moment = moment.astimezone(shop.zone)
+    if parsed.tzinfo is not None:
+        parsed = parsed.astimezone(shop.zone)
     zone = UTC if params.boolean("dates_are_gmt") else shop.zone
-    return moment.replace(tzinfo=zone, microsecond=0).timestamp()
+    return parsed.replace(tzinfo=zone, microsecond=0).timestamp()
 
 
 def _filtered(shop: Shop, params: Params, records: list[Record]) -> list[Record]:

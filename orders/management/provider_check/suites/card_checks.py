@@ -23,7 +23,7 @@ from orders.management.provider_check.run import Run, describe
 
 
 def save(run: Run, name: str, token: str | Callable[[], str]) -> SavedMethod:
-    """Save a card without asking for a challenge, which would need a person."""
+    """Save a card without asking for a challenge, which would need a browser."""
     charge = run.charge(name, token, saves=True, browser=sample_browser(run.suite.risk))
     if charge.outcome.code == "saving_not_enabled":
         raise NotEnabled("The account cannot save cards.")

@@ -23,13 +23,13 @@ from orders.management.provider_check.probes import (
 from orders.management.provider_check.run import NeedsToken, Run, describe
 from orders.platforms.payment_settings import payment_forms_of
 
-ANSWERS = (200, 400, 409, 422)
+DEFINITE_STATUSES = (200, 400, 409, 422)
 
 suite = Suite()
 
 
 def payment(run: Run, name: str, *, capture: bool = True) -> Attempt:
-    """Charge any good token, or else let the person pay on the page."""
+    """Charge any good token, or else let the user pay on the page."""
     try:
         attempt = run.charge(name, capture=capture)
     except NeedsToken:
@@ -85,10 +85,10 @@ def replay(run: Run) -> str:
     run.require_test_money()
     second = first.submit()
     # Some providers reject a used key instead of replaying the response.
-    is_answered = any(
-        exchange.status in ANSWERS and exchange.json for exchange in run.exchanges[-1:]
+    has_response = any(
+        exchange.status in DEFINITE_STATUSES and exchange.json for exchange in run.exchanges[-1:]
     )
-    if second.result is Result.UNKNOWN and is_answered and not second.action_url:
+    if second.result is Result.UNKNOWN and has_response and not second.action_url:
         second = wait_for_outcome(
             first, second.reference, timeout=run.timeout, progress=run.progress
         )

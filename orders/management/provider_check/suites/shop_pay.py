@@ -1,4 +1,4 @@
-"""Shop Pay's probes. Each payment needs a session that a person has confirmed, in `--token`."""
+"""Shop Pay's probes. Each payment needs a session that a user has confirmed, in `--token`."""
 
 from __future__ import annotations
 

@@ -64,7 +64,7 @@ def list_all(call: Call) -> Document:
 
 
 def reverse(call: Call) -> Document:
-    """Take back an `amount`, by default all that has not been reversed."""
+    """Reverse `amount`, by default the remainder of the transfer."""
     only(call.form, names("amount description metadata refund_application_fee"))
     transfer = call.account.transfers.require("transfer", call.id)
     remaining = transfer.amount - transfer.amount_reversed

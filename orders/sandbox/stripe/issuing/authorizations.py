@@ -150,7 +150,7 @@ def capture(call: Call) -> Document:
 
 
 def reverse(call: Call) -> Document:
-    """Release `reverse_amount`, by default all that is held. It is deducted from `amount`."""
+    """Release `reverse_amount`, by default the whole hold. It is deducted from `amount`."""
     only(call.form, ("reverse_amount",))
     authorization = _find(call, "pending")
     amount = positive(call.form, "reverse_amount", default=authorization.held)

@@ -58,9 +58,11 @@ async def decide(world: World, account: Account, authorization: Authorization) -
         # A session of its own, so that no request waits for a pooled connection.
         async with (
             aiohttp.ClientSession(timeout=timeout) as session,
-            session.post(settings.url, data=body, headers=headers, allow_redirects=False) as reply,
+            session.post(
+                settings.url, data=body, headers=headers, allow_redirects=False
+            ) as response,
         ):
-            decision = _parse(reply, await reply.read())
+            decision = _parse(response, await response.read())
     except TimeoutError:
         return timed_out(settings)
     except SEND_ERRORS as error:
@@ -101,11 +103,11 @@ def _decline_reason(account: Account, authorization: Authorization, amount: int)
     return None
 
 
-def _parse(reply: aiohttp.ClientResponse, body: bytes) -> Decision:
+def _parse(response: aiohttp.ClientResponse, body: bytes) -> Decision:
     """Raises: ValueError for a response that Stripe does not accept."""
-    if reply.status != 200:
-        raise ValueError(f"The endpoint responded with HTTP {reply.status}.")
-    if not reply.headers.get("Stripe-Version"):
+    if response.status != 200:
+        raise ValueError(f"The endpoint responded with HTTP {response.status}.")
+    if not response.headers.get("Stripe-Version"):
         raise ValueError("The response has no Stripe-Version header.")
     document = orjson.loads(body)
     approved = document.get("approved") if isinstance(document, dict) else None

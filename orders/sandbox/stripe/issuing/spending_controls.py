@@ -21,17 +21,17 @@ MAX_USD = 1_000_000
 
 def parse(form: Form, currency: str, current: Document | None = None) -> Document:
     """Return a card's controls, updated with the request's fields."""
-    given = qualified(form, "spending_controls", (*LISTS, "spending_limits"))
+    params = qualified(form, "spending_controls", (*LISTS, "spending_limits"))
     controls = dict(current or {**dict.fromkeys(LISTS), "spending_limits": [DEFAULT_LIMIT]})
     for subject in SUBJECTS:
         exclusive(
-            given, f"spending_controls[allowed_{subject}]", f"spending_controls[blocked_{subject}]"
+            params, f"spending_controls[allowed_{subject}]", f"spending_controls[blocked_{subject}]"
         )
     for name in LISTS:
-        if (param := f"spending_controls[{name}]") in given:
-            controls[name] = many(given, param) or None
-    if (param := "spending_controls[spending_limits]") in given:
-        limits = given[param] or {}
+        if (param := f"spending_controls[{name}]") in params:
+            controls[name] = many(params, param) or None
+    if (param := "spending_controls[spending_limits]") in params:
+        limits = params[param] or {}
         if not isinstance(limits, dict):
             raise invalid(f"Invalid array: {param}", param=param)
         controls["spending_limits"] = [

@@ -29,9 +29,9 @@ MERCHANT = {
 
 def merchant_data(form: Form) -> Document:
     """Return the seller that a test helper names. `category_code` is always the same."""
-    given = qualified(form, "merchant_data", MERCHANT)
+    params = qualified(form, "merchant_data", MERCHANT)
     merchant = {
-        name: string(given, f"merchant_data[{name}]") or default
+        name: string(params, f"merchant_data[{name}]") or default
         for name, default in MERCHANT.items()
     }
     return {**merchant, "category_code": "5734", "tax_id": None}

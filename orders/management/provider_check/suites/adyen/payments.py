@@ -123,7 +123,7 @@ def cancelled_challenge(run: Run) -> str:
 )
 def passed_challenge(run: Run) -> str:
     if "challenged" not in run.attempts:
-        browser.require_person(run)
+        browser.require_browser(run)
     charge = _challenge(run, "challenged")
     browser.authenticate(run, "challenged")
     return f"Charged as {run.succeeded(charge).outcome.reference}."
@@ -136,7 +136,7 @@ def passed_challenge(run: Run) -> str:
 )
 def withheld_details(run: Run) -> str:
     if "withheld" not in run.attempts:
-        browser.require_person(run)
+        browser.require_browser(run)
     charge = _challenge(run, "withheld")
     if not charge.cancel_requested:
         browser.visit_bank(run, "withheld")

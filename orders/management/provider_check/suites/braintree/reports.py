@@ -35,7 +35,7 @@ def dispute(run: Run) -> str:
     charge = _disputed(run)
     found = run.wait_for(
         "the dispute",
-        lambda: [each for each in run.read(charge).reversals if each.kind != "refund"],
+        lambda: [item for item in run.read(charge).reversals if item.kind != "refund"],
     )[0]
     expect((found.amount, found.currency) == (run.amount, run.currency), "The amount differs.")
     return f"Read the dispute {found.reference}."

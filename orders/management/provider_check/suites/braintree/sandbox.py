@@ -61,7 +61,7 @@ BUYER = {
 
 @contextmanager
 def graphql_verdicts(if_rejected: type[Unconfirmed] = Differs) -> Iterator[None]:
-    """Judge an error by its class, since Braintree sends errors with HTTP 200."""
+    """Map an error to a verdict by its class, since Braintree sends errors with HTTP 200."""
     try:
         yield
     except (Failure, FormUnavailable, ProviderUnreadable, VaultUnavailable) as error:
@@ -143,5 +143,5 @@ def settle(run: Run, charge: Attempt) -> Attempt:
 
 @graphql_verdicts(NotCheckable)
 def _prepare(run: Run, document: str, fields: Node) -> Node:
-    """Purchases never send these requests, so a rejection says nothing about them."""
+    """Purchases never send these requests, so a rejection disproves no assumption."""
     return client(run).mutate(document, fields)

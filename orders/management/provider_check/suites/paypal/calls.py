@@ -1,4 +1,4 @@
-"""The requests that PayPal's probes make beside the handler's."""
+"""Direct API requests for PayPal's probes."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ REFUSED_CARD = {"number": "4012000033330026", "name": "CCREJECT-REFUSED"}
 
 @contextmanager
 def calling(run: Run) -> Iterator[Client]:
-    """Yield the handler's client. The runner judges a failed request by its status."""
+    """Yield the handler's client. The runner classifies a failed request by its status."""
     try:
         yield cast("PayPalHandler", run.handler).client
     except PayPalError as error:
@@ -60,7 +60,7 @@ def confirm_card(run: Run, order_id: str, card: dict[str, str] = TEST_CARD) -> b
 
 
 def approved_order(run: Run, *, capture: bool = True, is_bare: bool = False) -> str:
-    """Return an order that a test card, or else the person, has approved."""
+    """Return an order that a test card, or else the user, has approved."""
     if confirm_card(run, order_id := new_order(run, capture=capture, is_bare=is_bare)):
         return order_id
     visit = run.visit(capture=capture)

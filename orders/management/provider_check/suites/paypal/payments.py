@@ -159,7 +159,7 @@ def _bare_charge(run: Run) -> Attempt:
 
 
 def _forced_decline(run: Run) -> Outcome:
-    """Ask the sandbox for the error. Nobody has approved the order, so it cannot be paid."""
+    """Ask the sandbox for the error. The order is not approved, so it cannot be paid."""
     forced = '{"mock_application_codes": "INSTRUMENT_DECLINED"}'
     with calling(run) as client:
         try:

@@ -118,18 +118,18 @@ def _request(run: Run) -> PayoutRequest:
 
 
 def _batch(run: Run) -> str:
-    sent = _send(run, "payout", _provider(run).send_payout, _request(run))
-    if not sent["reference"]:
-        raise NotCheckable(sent["message"])
-    return str(sent["reference"])
+    result = _send(run, "payout", _provider(run).send_payout, _request(run))
+    if not result["reference"]:
+        raise NotCheckable(result["message"])
+    return str(result["reference"])
 
 
 def _send(
     run: Run, name: str, send: Callable[[PayoutRequest], Outcome], request: PayoutRequest
 ) -> dict[str, Any]:
-    """Send a request once, and return the facts of a definite response."""
+    """Send a request once, and return a summary of its definite response."""
 
-    def facts() -> dict[str, Any]:
+    def send_and_summarise() -> dict[str, Any]:
         outcome, last = send(request), run.exchanges[-1]
         return {
             "reference": outcome.reference,
@@ -140,9 +140,9 @@ def _send(
             "is_definite": bool(outcome.reference) or last.status in (200, 201, 400, 409, 422),
         }
 
-    sent: dict[str, Any] = run.once(name, facts)
-    if sent["misconfigured"]:
-        raise NotEnabled(sent["message"])
-    if not sent["is_definite"]:
-        raise NotCheckable(sent["message"])
-    return sent
+    result: dict[str, Any] = run.once(name, send_and_summarise)
+    if result["misconfigured"]:
+        raise NotEnabled(result["message"])
+    if not result["is_definite"]:
+        raise NotCheckable(result["message"])
+    return result

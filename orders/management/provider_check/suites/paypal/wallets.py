@@ -111,7 +111,7 @@ def _without_response(run: Run) -> SavingCharge:
 
 
 def _reuse(run: Run, name: str, *, capture: bool) -> Attempt:
-    """A missing permission is the owner's to fix, but a refused field is Sarvex's."""
+    """Charge the saved wallet. A rejected field is a Sarvex bug; a missing permission is not."""
     charge = run.charge_saved(name, _wallet(run), capture=capture)
     error = charge.outcome.response
     is_refused = error.get("issue") in saved_orders.REFUSED_ISSUES - {NOT_ENABLED}

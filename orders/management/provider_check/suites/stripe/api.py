@@ -1,4 +1,4 @@
-"""Stripe's requests for the parts that a browser, a seller or the merchant plays."""
+"""Direct Stripe requests that simulate a browser, a seller or the merchant."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def new_write(run: Run, operation_type: str) -> Attempt:
 
 
 def reference_of(outcome: Outcome) -> str:
-    """Require a success."""
+    """Return a successful outcome's reference, or end the probe."""
     if outcome.misconfigured:
         raise NotEnabled(describe(outcome))
     expect(outcome.result is not Result.DECLINED, describe(outcome))

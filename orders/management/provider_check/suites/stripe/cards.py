@@ -1,4 +1,4 @@
-"""Stripe Issuing. Each probe has a card of its own, and Stripe's test helpers play the seller."""
+"""Stripe Issuing. Each probe has its own card, and Stripe's test helpers simulate the seller."""
 
 from __future__ import annotations
 

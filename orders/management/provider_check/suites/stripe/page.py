@@ -113,7 +113,7 @@ def cancelled_challenge(run: Run) -> str:
 )
 def passed_challenge(run: Run) -> str:
     if "challenged" not in run.attempts:
-        browser.require_person(run)
+        browser.require_browser(run)
     charge = run.charge("challenged", CHALLENGED, challenge=True, overrides=NEEDS_CHALLENGE)
     card_checks.handed_off(run, charge)
     browser.authenticate(run, "challenged")
