@@ -128,7 +128,7 @@ class Link(models.Model):
         indexes = [models.Index(fields=["last_id"], name="links_by_last_line")]
 
     def __str__(self) -> str:
-        return f"link {self.number} (lines {self.first_id} to {self.last_id})"
+        return f"link {self.number} (entries {self.first_id} to {self.last_id})"
 
 
 class LegacySeal(models.Model):
@@ -148,7 +148,7 @@ class LegacySeal(models.Model):
         managed = False
 
     def __str__(self) -> str:
-        return f"seal {self.number} (lines {self.first_id} to {self.last_id})"
+        return f"seal {self.number} (entries {self.first_id} to {self.last_id})"
 
 
 class CarryOver(models.Model):

@@ -154,7 +154,7 @@ def _check_old_chain(pruned_id: int) -> _OldChain:
                 fails = reason == legacy.KEY_MISSING and through > _last_linked_id()
                 newest = LegacySeal.objects.filter(last_id=through).first()
                 old.findings.append(
-                    Finding(f"lines {after + 1} to {through}", reason, fails, newest)
+                    Finding(f"entries {after + 1} to {through}", reason, fails, newest)
                 )
     if legacy.covers(verified, (last.last_id - 1, last.last_id)):
         old.tail = legacy.unsealed_tail(last)
@@ -207,5 +207,5 @@ def _summary(
 ) -> Iterator[Finding]:
     totals = entries.aggregate(count=Count("id"), first=Min("id"), last=Max("id"))
     if totals["count"]:
-        subject = f"{totals['count']} lines ({totals['first']} to {totals['last']})"
+        subject = f"{totals['count']} entries ({totals['first']} to {totals['last']})"
         yield Finding(subject, reason, is_broken)

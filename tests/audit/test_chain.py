@@ -222,7 +222,7 @@ class TestEntriesNotSealedInTime:
             a_saved_entry(id=number)
             seal_trail()
 
-            assert f"BROKEN 1 lines ({number} to {number}): their ids are below" in verified()
+            assert f"BROKEN 1 entries ({number} to {number}): their ids are below" in verified()
 
     def test_are_reported_and_never_sealed_when_their_ids_were_not_issued(self) -> None:
         with rolled_back():

@@ -197,7 +197,9 @@ class TestALogThatBeganWithLinks:
         a_saved_entry(recorded_at=timezone.now() - timedelta(days=1000))
         seal_trail()
 
-        assert verified(late_through=1) == "1 links, 1 lines, 0 of them not sealed yet; 0 broken\n"
+        assert (
+            verified(late_through=1) == "1 links, 1 entries, 0 of them not sealed yet; 0 broken\n"
+        )
 
 
 class TestATamperedLog:
@@ -319,6 +321,6 @@ class TestEntriesThatCannotBeChecked:
 
         assert "BROKEN" in outcome()
         assert outcome(late_through=ALL_LINKS) == {"UNVERIFIED"}
-        assert "UNVERIFIED 2 lines (6 to 7)" in verified(late_through=ALL_LINKS)
+        assert "UNVERIFIED 2 entries (6 to 7)" in verified(late_through=ALL_LINKS)
         assert prune_all() == 5
         assert outcome() == set()

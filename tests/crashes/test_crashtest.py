@@ -44,7 +44,7 @@ class TestCrashtest:
     def test_reports_that_every_cell_passed(
         self, stack: CrashStack, stripe: SandboxControl
     ) -> None:
-        assert "all 3 cells hold" in crashtest(stack, only="lost after")
+        assert "all 3 test cases passed" in crashtest(stack, only="lost after")
 
     @pytest.mark.full_proof
     def test_kills_processes_by_the_operators_command(
@@ -58,7 +58,7 @@ class TestCrashtest:
                 f" for child in psutil.Process({stack.web.pid}).children(recursive=True)"
                 f" if child.ppid() != {stack.web.pid}]'"
             )
-            assert "all 9 cells hold" in crashtest(stack, kill_web=kill, only="after")
+            assert "all 9 test cases passed" in crashtest(stack, kill_web=kill, only="after")
 
     def test_reports_an_unreachable_stack(self, stripe_url: str) -> None:
         with pytest.raises(CommandError, match="is not responding"):

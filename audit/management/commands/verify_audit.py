@@ -81,7 +81,7 @@ class Command(BaseCommand):
         if count := seals.count():
             self.stdout.write(f"{count} seals from version 0.1.0")
         self.stdout.write(
-            f"{Link.objects.count()} links, {MutationAttempt.objects.count()} lines,"
+            f"{Link.objects.count()} links, {MutationAttempt.objects.count()} entries,"
             f" {unsealed_lines()} of them not sealed yet; {broken} broken"
         )
         return broken

@@ -82,7 +82,7 @@ class Command(BaseCommand):
             self.stdout.write(f"{count} assistants are signed out until buyers connect them again")
         self._write(read_skipped())
         if seconds := time_to_wait().total_seconds():
-            self.stdout.write(f"waiting {seconds:.0f} s for requests that are still on their way")
+            self.stdout.write(f"waiting {seconds:.0f} s for requests in flight")
             time.sleep(seconds)
         discrepancies: Counter[str] = Counter()
         still_closed = [

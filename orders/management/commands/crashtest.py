@@ -44,14 +44,14 @@ class Command(BaseCommand):
     def handle(self, *args: Any, **options: Any) -> None:
         stack = self._stack(options)
         total = 3 * len(steps(stack))
-        self.stdout.write(HEAD + f"({total} cells)")
+        self.stdout.write(HEAD + f"({total} test cases)")
         failures = 0
         for run in rehearse(stack):
             failures += not run.held
             self.stdout.write(_row(run))
         if failures:
             raise CommandError(f"{failures} of {total} test cases failed")
-        self.stdout.write(f"all {total} cells hold")
+        self.stdout.write(f"all {total} test cases passed")
 
     def _stack(self, options: dict[str, Any]) -> Stack:
         if not options["sandbox"]:
@@ -81,5 +81,5 @@ def _row(run: Run) -> str:
         answer=run.answer,
         charges=run.charges,
         orders=run.orders,
-        verdict="holds" if run.held else f"DOES NOT HOLD: {run.why}",
+        verdict="passed" if run.held else f"FAILED: {run.why}",
     )
