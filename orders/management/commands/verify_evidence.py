@@ -32,16 +32,16 @@ class Command(BaseCommand):
 
     def handle(self, *args: Any, **options: Any) -> None:
         try:
-            archive = open_sealed(options["file"].read_bytes())
+            signed = open_sealed(options["file"].read_bytes())
         except OSError as error:
             raise CommandError(f"{options['file']} cannot be read: {error.strerror}") from error
         except NotSealed as error:
             raise CommandError(
                 f"{options['file']} is not a valid evidence archive: {error}"
             ) from error
-        if options["key"] and options["key"] != archive.key:
-            raise CommandError(f"it is signed with a different key, {archive.key}")
-        evidence = orjson.loads(archive.members["evidence.json"])
+        if options["key"] and options["key"] != signed.key:
+            raise CommandError(f"it is signed with a different key, {signed.key}")
+        evidence = orjson.loads(signed.members["evidence.json"])
         if errors := list(problems(evidence["trail"])):
             raise CommandError("; ".join(errors))
         if options["digests"]:
@@ -52,9 +52,7 @@ class Command(BaseCommand):
             f"Unchanged: order {order['order_id']} of {order['merchant_id']}, made"
             f" {evidence['made_at']}. {verified} of {len(entries)} audit entries verified."
         )
-        self.stdout.write(
-            f"Signed with the key {archive.key}{self._key_note(archive.key, options)}"
-        )
+        self.stdout.write(f"Signed with the key {signed.key}{self._key_note(signed.key, options)}")
 
     def _compare(self, links: list[dict[str, Any]], file: Path) -> None:
         """Raise `CommandError` unless every link matches its exported digest."""

@@ -163,7 +163,7 @@ def poll(
     *,
     timeout: timedelta,
     progress: Callable[[str], None],
-    max_interval: float = 60,
+    max_delay: float = 60,
 ) -> T | None:
     """Return the first true value of `find`, or None after the timeout."""
     started, reported = monotonic(), -PROGRESS_INTERVAL
@@ -175,7 +175,7 @@ def poll(
         if elapsed - reported >= PROGRESS_INTERVAL:
             progress(f"Waiting up to {remaining:.0f} s for {subject}…")
             reported = elapsed
-        sleep(min(remaining, max_interval, max(POLL_INTERVAL, elapsed / 5)))
+        sleep(min(remaining, max_delay, max(POLL_INTERVAL, elapsed / 5)))
     return found
 
 

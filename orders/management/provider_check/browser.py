@@ -48,13 +48,11 @@ def enter(run: Run, visit: Visit, instruction: str) -> tuple[str, Browser]:
     if isinstance(form, CardForm):
         fields = asdict(form.fields(replace(visit, saves_method=False)))
         card = {"fields": fields, "saves": visit.saves_method, "email": purchase.BUYER["email"]}
-        reply = _prompt_user(run, instruction, return_url, shipping=purchase.ADDRESS, **card)
+        reply = _prompt(run, instruction, return_url, shipping=purchase.ADDRESS, **card)
     elif isinstance(form, RedirectForm):
         link = purchase.base_url() + run.row.path
         redirect = form.start(visit, return_url=return_url, cancel_url=link)
-        reply = _prompt_user(run, instruction, return_url, url=redirect.url) | {
-            "token": redirect.token
-        }
+        reply = _prompt(run, instruction, return_url, url=redirect.url) | {"token": redirect.token}
     else:
         raise NotCheckable("The handler's form is neither card fields nor a redirect.")
     return reply["token"], Browser(**reply["browser"], wants_challenge=visit.wants_challenge)
@@ -75,7 +73,7 @@ def visit_bank(run: Run, name: str) -> dict[str, str]:
     if not (url := charge.outcome.action_url):  # it is not stored
         raise Pending(NEEDS_BROWSER)
     instruction = "Pass the test bank's challenge. If it asks for a password, enter: password"
-    reply = _prompt_user(run, instruction, charge.return_url, url=url)
+    reply = _prompt(run, instruction, charge.return_url, url=url)
     run.attempts[name] = run.attempts.pop(charge.id)
     run.save()
     return dict(reply["query"])
@@ -98,7 +96,7 @@ def require_browser(run: Run) -> None:
         raise Pending(NEEDS_BROWSER)
 
 
-def _prompt_user(run: Run, instruction: str, return_url: str, **prompt: Any) -> dict[str, Any]:
+def _prompt(run: Run, instruction: str, return_url: str, **prompt: Any) -> dict[str, Any]:
     require_browser(run)
     if run.row.link_expires_at is None:
         run.progress(f"Open this link in a browser: {purchase.base_url()}{run.row.path}")
@@ -107,9 +105,7 @@ def _prompt_user(run: Run, instruction: str, return_url: str, **prompt: Any) -> 
     journal.save(run.row, prompt=prompt, reply=None, link_expires_at=timezone.now() + STEP_TIMEOUT)
     replies = ProbeRun.objects.filter(id=run.row.id).values_list("reply", flat=True)
     try:
-        reply = poll(
-            replies.first, "", timeout=STEP_TIMEOUT, progress=lambda _: None, max_interval=1
-        )
+        reply = poll(replies.first, "", timeout=STEP_TIMEOUT, progress=lambda _: None, max_delay=1)
     finally:
         journal.save(
             run.row, prompt=None, reply=None, link_expires_at=timezone.now() + STEP_TIMEOUT

@@ -223,26 +223,18 @@ def trail(purchase: Purchase) -> Iterator[Row]:
     response = _json({"id": purchase.payment, "object": "payment_intent", "amount": purchase.total})
     declined = purchase.fate == "declined"
     status, to_status = ("failed", "") if declined else ("succeeded", "created")
-    completed_at = purchase.at + MOMENT
+    ended = purchase.at + MOMENT
     attempt = (purchase.mutation_ids[1], purchase.operation_id, purchase.key, AGENT, purchase.at)
     yield _entry(purchase, "attempted", "create", attempt, None, "submitting", "", "", "{}")
-    yield _entry(
-        purchase, "completed", "create", attempt, completed_at, status, "", to_status, response
-    )
+    yield _entry(purchase, "completed", "create", attempt, ended, status, "", to_status, response)
     if purchase.captured:
-        confirmation = (
-            purchase.mutation_ids[2],
-            "",
-            purchase.key,
-            "system:auto-confirm",
-            completed_at,
-        )
+        confirm = (purchase.mutation_ids[2], "", purchase.key, "system:auto-confirm", ended)
         yield _entry(
             purchase,
             "completed",
             "transition",
-            confirmation,
-            completed_at,
+            confirm,
+            ended,
             "succeeded",
             "created",
             "confirmed",

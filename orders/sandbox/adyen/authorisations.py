@@ -31,10 +31,8 @@ def authorise(
     }
     if wrong_amount:
         payment["value"] -= 10 ** wire.decimals(payment["currency"])
-    result, refusal_reason, refusal_code = REFUSALS.get(
-        payment["behaviour"], ("Authorised", "", "")
-    )
-    Ledger(account, payment).authorise(refusal=refusal_reason, manual=payment["manual"])
+    result, reason, reason_code = REFUSALS.get(payment["behaviour"], ("Authorised", "", ""))
+    Ledger(account, payment).authorise(refusal=reason, manual=payment["manual"])
     if payment["behaviour"] == "chargeback" and payment["captured"]:
         Ledger(account, payment).dispute(inquiry=False)
     response = {
@@ -42,8 +40,8 @@ def authorise(
         "resultCode": result,
         "merchantReference": payment["reference"],
     }
-    if refusal_reason:
-        return response | {"refusalReason": refusal_reason, "refusalReasonCode": refusal_code}
+    if reason:
+        return response | {"refusalReason": reason, "refusalReasonCode": reason_code}
     return response | {
         "amount": {"currency": payment["currency"], "value": payment["value"]},
         "paymentMethod": {"brand": payment["method"], "type": payment["type"]},

@@ -29,22 +29,18 @@ class Ledger:
     payment: dict[str, Any]
 
     def authorise(self, *, refusal: str, manual: bool) -> None:
-        payment, authorisation = self.payment, Modification(self.payment["id"])
+        payment, ids = self.payment, Modification(self.payment["id"])
         value = payment["value"]
         extra = {f"metadata.{name}": text for name, text in payment["metadata"].items()}
-        self._book("Received", authorisation, value)
+        self._book("Received", ids, value)
         if refusal:
             payment["status"] = "declined"
-            self._book("Refused", authorisation, value)
+            self._book("Refused", ids, value)
         else:
             payment["status"] = "authorized"
-            self._book("Authorised", authorisation, value, authorised=value)
+            self._book("Authorised", ids, value, authorised=value)
         self.notify(
-            "AUTHORISATION",
-            authorisation,
-            value,
-            failure=refusal,
-            extra={**extra, "cardSummary": "1111"},
+            "AUTHORISATION", ids, value, failure=refusal, extra={**extra, "cardSummary": "1111"}
         )
         if not refusal and not manual:
             self._capture(Modification(), value)  # no webhook

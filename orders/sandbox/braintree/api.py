@@ -146,7 +146,7 @@ class Resolvers:
         return records.find(account, *entry["object"])
 
     def _sale(self, fields: Record, *, submit: bool) -> Record:
-        nonce, details = fields["paymentMethodId"], self._with_amount_fault(fields["transaction"])
+        nonce, details = fields["paymentMethodId"], self._with_fault(fields["transaction"])
         authentication = (fields.get("options") or {}).get("threeDSecureAuthentication") or {}
         is_required = bool(authentication.get("required"))
         sale = gateway.sale(self.account, nonce, details, submit=submit, requires_3ds=is_required)
@@ -155,10 +155,8 @@ class Resolvers:
         return sale
 
     def _capture(self, fields: Record) -> Record:
-        transaction, options = (
-            self._transaction(fields),
-            self._with_amount_fault(fields.get("transaction")),
-        )
+        transaction = self._transaction(fields)
+        options = self._with_fault(fields.get("transaction"))
         gateway.capture(self.account, transaction, options.get("amount"))
         return transaction
 
@@ -166,13 +164,13 @@ class Resolvers:
         return gateway.reverse(self.account, self._transaction(fields))
 
     def _refund(self, fields: Record) -> Record:
-        details = self._with_amount_fault(fields.get("refund"))
+        details = self._with_fault(fields.get("refund"))
         return gateway.refund(self.account, self._transaction(fields), details)
 
     def _transaction(self, fields: Record) -> Record:
         return nodes.by_global_id(self.account, fields["transactionId"], "transaction")
 
-    def _with_amount_fault(self, details: Record | None) -> Record:
+    def _with_fault(self, details: Record | None) -> Record:
         """Apply the fault `wrong_amount`: one unit less in the last digit."""
         if not (details and self.request.wrong_amount and "amount" in details):
             return details or {}

@@ -330,18 +330,16 @@ class PayPalSimulator(Simulator):
 
 def _payment(account: Account, attempt: Record) -> Payment:
     order = account["orders"][attempt["order"]]
-    fields = {"reference": order["id"], "amount": attempt["amount"], "currency": order["currency"]}
+    base = {"reference": order["id"], "amount": attempt["amount"], "currency": order["currency"]}
     record = attempt["record"] and account[attempt["record"][0]][attempt["record"][1]]
     if not record or record["status"] in ledger.FAILED:
-        return Payment(status="declined", **fields)
+        return Payment(status="declined", **base)
     if record["status"] == "PENDING":
-        return Payment(status="pending", **fields)
+        return Payment(status="pending", **base)
     captures = ledger.live(account, order, "captures")
     captured = sum(item["amount"] for item in captures if item["status"] != "PENDING")
     if not captured:
-        return Payment(
-            status="canceled" if record["status"] == "VOIDED" else "authorized", **fields
-        )
+        return Payment(status="canceled" if record["status"] == "VOIDED" else "authorized", **base)
     refunds = ledger.live(account, order, "refunds")
     return Payment(
         status="captured",
@@ -349,7 +347,7 @@ def _payment(account: Account, attempt: Record) -> Payment:
         refunded=sum(refund["amount"] for refund in refunds),
         refunds=len(refunds),
         disputes=sum(item["order"] == order["id"] for item in account["disputes"].values()),
-        **fields,
+        **base,
     )
 
 

@@ -274,19 +274,17 @@ class ShopPaySimulator(Simulator):
 
 def _payment(account: Account, receipt: Record) -> Payment:
     order = account["orders"].records.get(receipt["order"])
-    fields = {
+    base = {
         "reference": receipt["id"],
         "amount": receipt["charged"],
         "currency": receipt["currency"],
     }
     if order is None or ledger.financial_status(order) == "PENDING":
         status = order["transactions"][0]["status"] if order else receipt["state"]
-        return Payment(
-            status="declined" if status in ("FAILED", "FAILURE") else "pending", **fields
-        )
+        return Payment(status="declined" if status in ("FAILED", "FAILURE") else "pending", **base)
     if not ledger.captured(order):
         is_held = ledger.financial_status(order) == "AUTHORIZED"
-        return Payment(status="authorized" if is_held else "canceled", **fields)
+        return Payment(status="authorized" if is_held else "canceled", **base)
     refunds = ledger.live_refunds(order)
     return Payment(
         status="captured",
@@ -294,7 +292,7 @@ def _payment(account: Account, receipt: Record) -> Payment:
         refunded=sum(refund["amount"] for refund in refunds),
         refunds=len(refunds),
         disputes=len(order["disputes"]),
-        **fields,
+        **base,
     )
 
 

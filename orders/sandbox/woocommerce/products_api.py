@@ -96,10 +96,8 @@ def _matching(shop: Shop, params: Params) -> list[Record]:
         for product in found
         if product["status"] == status or (status == "any" and product["status"] != "trash")
     ]
-    if stock_status := params.choice("stock_status", STOCK_STATUSES):
-        found = [
-            product for product in found if products.stock_status(shop, product) == stock_status
-        ]
+    if stock := params.choice("stock_status", STOCK_STATUSES):
+        found = [product for product in found if products.stock_status(shop, product) == stock]
     if parents := params.strings("parent"):
         found = [product for product in found if str(product["parent_id"]) in parents]
     for taxonomy, parameter in TAXONOMIES.items():

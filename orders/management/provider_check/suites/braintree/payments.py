@@ -102,7 +102,7 @@ def replay_refund(run: Run) -> str:
     # The handler would find its first refund, and send no second request.
     fields = {
         "transactionId": client.transaction(charge.outcome.reference).node["id"],
-        "refund": {"amount": AMOUNTS.to_text(_partial_amount(run), run.currency)},
+        "refund": {"amount": AMOUNTS.to_text(_half(run), run.currency)},
     }
     first, second = (
         run.once(name, lambda: client.mutate(REFUND, fields, key=charge.key[1:])["legacyId"])
@@ -144,12 +144,10 @@ suite.not_checkable(
 
 
 def partial_refund(run: Run) -> Attempt:
-    return run.modify(
-        "refund", "refund", sandbox.settle(run, generic.sale(run)), _partial_amount(run)
-    )
+    return run.modify("refund", "refund", sandbox.settle(run, generic.sale(run)), _half(run))
 
 
-def _partial_amount(run: Run) -> int:
+def _half(run: Run) -> int:
     """Return at most half of the amount. Some currencies allow only multiples of 100."""
     return run.amount // 200 * 100 or run.amount // 2
 
