@@ -8,8 +8,8 @@ import requests
 
 from orders.models import Operation, Order
 from orders.sandbox.client import SandboxControl
-from tests.patience import PATIENCE
 from tests.shop import Shop
+from tests.timeouts import TEST_TIMEOUT
 
 
 def provider_payment(stripe: SandboxControl, shop: Shop, payment: str) -> dict[str, Any]:
@@ -18,7 +18,7 @@ def provider_payment(stripe: SandboxControl, shop: Shop, payment: str) -> dict[s
         f"{stripe.base_url}/v1/payment_intents/{payment}",
         params={"expand[0]": "latest_charge"},
         auth=(shop.account, ""),
-        timeout=PATIENCE,
+        timeout=TEST_TIMEOUT,
     )
     response.raise_for_status()
     intent: dict[str, Any] = response.json()

@@ -8,7 +8,7 @@ import re
 
 import requests
 
-from tests.patience import PATIENCE
+from tests.timeouts import TEST_TIMEOUT
 
 
 def pay_at_braintree(tab, behaviour, **fields):
@@ -22,7 +22,7 @@ def enter_card(config, behaviour):
 
     def post(path, **body):
         url = f"{client['clientApiUrl']}/{path}"
-        return requests.post(url, json=client | body, timeout=PATIENCE).json()["nonce"]
+        return requests.post(url, json=client | body, timeout=TEST_TIMEOUT).json()["nonce"]
 
     nonce = post("tokenize", behaviour=behaviour)
     if config["threeDSecure"]:

@@ -12,10 +12,10 @@ from tests.braintree_fields import pay_at_braintree
 from tests.buyer import ADDRESS, EMAIL, Tab, add_public_keys
 from tests.buyer_accounts import a_connection
 from tests.oauth import token_for
-from tests.patience import PATIENCE
 from tests.protocols.mcp import Mcp
 from tests.shop import Shop, new_key
 from tests.stores import add_product, items
+from tests.timeouts import TEST_TIMEOUT
 
 SAVED = {"handler": "saved"}
 
@@ -48,7 +48,7 @@ def pay_at_adyen(tab, behaviour, **fields):
 
 def _come_back(tab, url, **button):
     """Press a button on the provider's page, and follow it back to Sarvex."""
-    response = requests.post(url, button, allow_redirects=False, timeout=PATIENCE)
+    response = requests.post(url, button, allow_redirects=False, timeout=TEST_TIMEOUT)
     text = tab.go(response.headers["Location"])
     return {"url": "", "error": text} if tab.can_pay else {"url": tab.url, "error": ""}
 

@@ -13,9 +13,9 @@ from orders.api.buyer.account.sessions import cookie_name, cookie_value
 from orders.api.protocols import caches
 from orders.core.buyer_links import buyer_url
 from orders.models import AgentSettings
-from tests.patience import PATIENCE
 from tests.shop import Reply, new_key
 from tests.stripe_fields import enter_card
+from tests.timeouts import TEST_TIMEOUT
 
 EMAIL = "ada@example.com"
 ADDRESS = {
@@ -46,7 +46,9 @@ class Tab:
         path = urlsplit(url)._replace(scheme="", netloc="").geturl()
         if self.shop.url:
             options = {"headers": {"Content-Type": content_type}, "allow_redirects": False}
-            response = request(method, self.shop.url + path, data=body, timeout=PATIENCE, **options)
+            response = request(
+                method, self.shop.url + path, data=body, timeout=TEST_TIMEOUT, **options
+            )
         else:
             response = self.client.generic(method, path, body, content_type=content_type)
         return Reply(response.status_code, CaseInsensitiveDict(response.headers), response.content)

@@ -18,7 +18,7 @@ from sarvex.management.setup.files import read_settings
 from sarvex.management.setup.init import init
 from tests.database_roles import superuser_url
 from tests.databases import url_of
-from tests.patience import PATIENCE
+from tests.timeouts import TEST_TIMEOUT
 
 ADMIN_PASSWORD = "p@ss/w:rd#1"
 
@@ -59,7 +59,7 @@ class Operator:
             env={"PATH": os.environ["PATH"], **variables},
             capture_output=True,
             text=True,
-            timeout=2 * PATIENCE,
+            timeout=2 * TEST_TIMEOUT,
         )
 
     def settings(self, file=".env"):

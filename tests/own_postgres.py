@@ -20,7 +20,7 @@ from sarvex.dev import postgres
 from sarvex.dev.places import Places, places_of
 from sarvex.dev.programs import postgres_programs
 from tests.databases import connect_cheaply, database_url_of
-from tests.patience import eventually
+from tests.timeouts import eventually
 
 IDLE = {psutil.STATUS_STOPPED, psutil.STATUS_ZOMBIE}
 

@@ -13,8 +13,8 @@ from pathlib import Path
 import psycopg
 from psycopg.conninfo import conninfo_to_dict
 
-from tests.patience import PATIENCE
 from tests.processes import end, free_port
+from tests.timeouts import TEST_TIMEOUT
 
 # With only three server connections, a client's transactions rarely share one.
 CONFIGURATION = """
@@ -54,7 +54,7 @@ def pgbouncer(database_url: str, folder: Path) -> Iterator[str]:
 
 def wait_for(url: str) -> None:
     """Wait until the database accepts connections."""
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TEST_TIMEOUT
     while True:
         try:
             psycopg.connect(url).close()

@@ -28,7 +28,7 @@ from sarvex.dev.refusals import Refused
 from sarvex.home import metrics_folder
 from tests import databases, distribution, proof
 from tests.crashes import selection
-from tests.patience import PATIENCE
+from tests.timeouts import TEST_TIMEOUT
 
 pytest_plugins = ["tests.midnight", "tests.network.plugin", "tests.tiers"]
 
@@ -144,7 +144,7 @@ def _prepare_run() -> None:
             databases.connect_cheaply(endpoints.database_url)
         os.environ.setdefault("DATABASE_URL", endpoints.database_url)
         os.environ.setdefault("REDIS_URL", endpoints.redis_url)
-    os.environ.setdefault("PYTEST_TIMEOUT", str(PATIENCE))
+    os.environ.setdefault("PYTEST_TIMEOUT", str(TEST_TIMEOUT))
     os.environ["SARVEX_HOME"] = str(home)
     os.environ["SECRET_KEY"] = "only-for-tests-" + "0123456789abcdef" * 4
     os.environ["SARVEX_INSECURE_HTTP"] = "1"

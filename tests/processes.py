@@ -18,7 +18,7 @@ import requests
 from sarvex.dev.servers import CHECKOUT
 from sarvex.dev.tether import tethered
 from tests.databases import database_url_of
-from tests.patience import PATIENCE
+from tests.timeouts import TEST_TIMEOUT
 
 # For servers that take fifty requests at once: on a slow machine the queue outlasts five seconds.
 LONG_DATABASE_WAITS = {
@@ -48,7 +48,7 @@ def free_port() -> int:
 
 def wait_until_up(url: str, process: subprocess.Popen[bytes], log: Path) -> None:
     """Wait for a 200 from the URL; fail with the log if the process exits or times out."""
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TEST_TIMEOUT
     while time.monotonic() < deadline:
         if process.poll() is not None:
             break

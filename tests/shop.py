@@ -28,8 +28,8 @@ from orders.sandbox.client import SandboxControl
 from orders.sandbox.provider_client import ProviderControl, SignedEvent
 from orders.sandbox.stripe.signatures import signature
 from tests.described import check_response
-from tests.patience import PATIENCE
 from tests.threads import at_once
+from tests.timeouts import TEST_TIMEOUT
 from tests.variants import VARIANTS, Variant
 
 TEE = {"sku": "TEE-M", "name": "Black tee", "quantity": 2, "unit_amount": 1500}
@@ -173,7 +173,7 @@ class Shop:
         if self.url:
             sent["Content-Type"] = content_type
             response = requests.request(
-                method, self.url + path, data=content, headers=sent, timeout=PATIENCE
+                method, self.url + path, data=content, headers=sent, timeout=TEST_TIMEOUT
             )
             reply = Reply(response.status_code, response.headers, response.content)
         else:

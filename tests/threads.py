@@ -16,7 +16,7 @@ from django.db import connection
 from django.db.backends.postgresql.base import DatabaseWrapper
 from psycopg_pool import ConnectionPool
 
-from tests.patience import PATIENCE
+from tests.timeouts import TEST_TIMEOUT
 
 Parameters = ParamSpec("Parameters")
 Result = TypeVar("Result")
@@ -50,14 +50,14 @@ def at_once(*calls: Callable[[], Result]) -> list[Result]:
     barrier = Barrier(len(calls))
 
     def call_together(call: Callable[[], Result]) -> Result:
-        barrier.wait(PATIENCE)
+        barrier.wait(TEST_TIMEOUT)
         return call()
 
     with Threads(len(calls)) as threads:
         return list(threads.map(call_together, calls))
 
 
-def connections_kept(timeout: float = PATIENCE) -> int:
+def connections_kept(timeout: float = TEST_TIMEOUT) -> int:
     """Wait for connections to return to the pool, and return how many have not."""
     pool = cast("DatabaseWrapper", connection).pool
     assert isinstance(pool, ConnectionPool)

@@ -34,8 +34,8 @@ from orders.reconciliation.receive_event import take_up_due_events
 from orders.sandbox.client import SandboxControl, SandboxRefused
 from tests import proof
 from tests.books import assert_matches_provider
-from tests.patience import PATIENCE
 from tests.shop import Reply, Shop, new_key, open_shop
+from tests.timeouts import TEST_TIMEOUT
 
 TOKENS = [
     "pm_card_visa", "pm_card_visa_chargeDeclined", "pm_sandbox_drop_before",
@@ -277,7 +277,7 @@ class AnyOrder(RuleBasedStateMachine):
         document = requests.get(
             f"{self.sandbox.base_url}/v1/refunds/{reference}",
             auth=(self.shop.account, ""),
-            timeout=PATIENCE,
+            timeout=TEST_TIMEOUT,
         ).json()
         if document["status"] == "pending" or (document["status"], status) == (
             "succeeded",

@@ -10,9 +10,9 @@ import requests
 
 from orders.sandbox.client import SandboxControl
 from tests import proof
-from tests.patience import PATIENCE
 from tests.processes import web_process
 from tests.shop import Shop, new_key
+from tests.timeouts import TEST_TIMEOUT
 
 
 class TestFiftyConcurrentDuplicates:
@@ -118,7 +118,7 @@ class TestFiftyWaiters:
         with ThreadPoolExecutor(50) as pool:
             waiting = [pool.submit(shop.complete, checkout, key) for _ in range(50)]
             assert stripe.waiting_at("slow", at_least=1) == 1
-            health = requests.get(f"{web}/healthz", timeout=PATIENCE)
+            health = requests.get(f"{web}/healthz", timeout=TEST_TIMEOUT)
             other = rival.at(web).complete(rival.checkout(), new_key())
             assert not any(future.done() for future in waiting)
             stripe.open_gate("slow")

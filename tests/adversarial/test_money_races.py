@@ -15,9 +15,9 @@ from orders.models import ExternalMovement
 from orders.sandbox.client import SandboxControl
 from tests import proof
 from tests.books import assert_matches_provider, provider_payment
-from tests.patience import PATIENCE
 from tests.shop import Reply, Shop, new_key
 from tests.threads import at_once
+from tests.timeouts import TEST_TIMEOUT
 
 RUNS = proof.times(quick=15, full=200)
 RETRYABLE = {"operation_in_progress", "idempotency_request_in_progress"}
@@ -25,7 +25,7 @@ RETRYABLE = {"operation_in_progress", "idempotency_request_in_progress"}
 
 def retry_until_final(send: Callable[[], Reply]) -> Reply:
     """Repeat a request while its response is retryable."""
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TEST_TIMEOUT
     while True:
         response = send()
         if response.status not in {202, 503} and response.json().get("code") not in RETRYABLE:

@@ -11,12 +11,12 @@ import pytest
 
 from orders.models import ApiKey, Order
 from tests.mandates import new_mandate, spent_and_held
-from tests.patience import PATIENCE
 from tests.processes import web_process
 from tests.protocols.entry_points import ENTRY_POINTS
 from tests.shop import new_key
 from tests.stores import add_product, stock_of
 from tests.threads import at_once
+from tests.timeouts import TEST_TIMEOUT
 
 CARTS, ALLOWED, PRICE = 80, 60, 1500
 # The only settings of the test run that the server inherits. None is a limit.
@@ -35,7 +35,7 @@ def server(database, stripe_url, tmp_path, monkeypatch):
 
 def until_final(send):
     """Retry as documented: the same request, after Retry-After, with backoff and jitter."""
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TEST_TIMEOUT
     for attempt in count():
         result = send()
         retry_after = int(result.response.headers.get("Retry-After", 0))

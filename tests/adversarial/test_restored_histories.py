@@ -26,9 +26,9 @@ from orders.reconciliation.after_restore import close_merchants
 from orders.sandbox.client import SandboxControl
 from tests.databases import drop_database, switch_timeline
 from tests.orders.api.late_money import let_days_pass, post_cancel
-from tests.patience import PATIENCE
 from tests.restores import after_restore
 from tests.shop import Reply, Shop, new_key, open_shop
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.usefixtures("alone")
 
@@ -127,7 +127,9 @@ def copy(source: str, target: str) -> None:
 def successful(stripe: SandboxControl, shop: Shop, kind: str) -> list[dict[str, Any]]:
     """Return the provider's newest hundred payments or refunds that have moved or hold money."""
     url, parameters = f"{stripe.base_url}/v1/{kind}", {"limit": 100}
-    listed = requests.get(url, params=parameters, auth=(shop.account, ""), timeout=PATIENCE).json()
+    listed = requests.get(
+        url, params=parameters, auth=(shop.account, ""), timeout=TEST_TIMEOUT
+    ).json()
     return [item for item in listed["data"] if item["status"] in ("succeeded", "requires_capture")]
 
 

@@ -32,7 +32,7 @@ from tests.audit.forgeries import (
     verified,
 )
 from tests.audit.rules import rolled_back, sql
-from tests.patience import PATIENCE
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
@@ -164,17 +164,17 @@ class TestTheChain:
             with transaction.atomic():
                 a_saved_entry()
                 written.set()
-                may_commit.wait(PATIENCE)
+                may_commit.wait(TEST_TIMEOUT)
             connection.close()
 
         writer = Thread(target=slow_writer)
         writer.start()
-        assert written.wait(PATIENCE)
+        assert written.wait(TEST_TIMEOUT)
         later_entry = a_saved_entry()
 
         early_links = seal_trail()
         may_commit.set()
-        writer.join(PATIENCE)
+        writer.join(TEST_TIMEOUT)
         seal_trail()
 
         assert early_links == []

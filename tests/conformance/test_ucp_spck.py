@@ -22,9 +22,9 @@ from django.core.handlers.wsgi import WSGIHandler
 from orders.api.ucp.capabilities import LATEST, ORDER, PREVIOUS
 from orders.api.ucp.fulfillment import DEFAULT_OPTION
 from tests.orders.webhooks.sending import sending
-from tests.patience import PATIENCE
 from tests.protocols.ucp import Ucp, payment, profile, stock_shop
 from tests.signing import Signer, p256
+from tests.timeouts import TEST_TIMEOUT
 
 SPCK = "https://spck.dev/agent"
 # Runs the suite, and stops it before it looks up or contacts another host.
@@ -153,7 +153,7 @@ def run_suite(acme, version, settings, tmp_path):
                 capture_output=True,
                 env={},
                 check=False,
-                timeout=10 * PATIENCE,
+                timeout=10 * TEST_TIMEOUT,
             )
         assert result.stdout, result.stderr
         report = json.loads(result.stdout)
@@ -179,7 +179,12 @@ def test_a_store_that_needs_no_address(acme, config, run_suite, expected):
         "complete_payment": payment(),
         "fail_payment": payment("pm_card_chargeDeclined"),
         "payment": {"escalation_payment": payment("pm_card_authenticationRequired")},
-        "webhooks": {"simulate": True, "signed": True, "retries": True, "wait_seconds": PATIENCE},
+        "webhooks": {
+            "simulate": True,
+            "signed": True,
+            "retries": True,
+            "wait_seconds": TEST_TIMEOUT,
+        },
     }
     assert run_suite(config | payments) == expected
 

@@ -13,8 +13,8 @@ from tests.crashes.checks import check
 from tests.crashes.point_names import NEVER_SENT
 from tests.crashes.steps import crash, let_time_pass, retry_until_final, wait_for, wait_until_idle
 from tests.orders.handlers.adyen.support import DETAILS, answer_challenge, challenge_payment
-from tests.patience import PATIENCE
 from tests.shop import new_key
+from tests.timeouts import TEST_TIMEOUT
 
 
 def run_second_request(stack, purchase, cell):
@@ -56,7 +56,7 @@ def _follow(stack, link):
     url = urlsplit(link)
     with suppress(requests.RequestException):
         response = requests.get(
-            f"{stack.url}{url.path}?{url.query}", allow_redirects=False, timeout=PATIENCE
+            f"{stack.url}{url.path}?{url.query}", allow_redirects=False, timeout=TEST_TIMEOUT
         )
         return response.headers.get("Location")
     return None

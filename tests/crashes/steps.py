@@ -18,9 +18,9 @@ from tests.crashes.cells import Cell
 from tests.crashes.intentions import ClientRequest
 from tests.crashes.point_names import WAITING
 from tests.crashes.stack import CrashStack
-from tests.patience import PATIENCE
 from tests.shop import Reply, Shop
 from tests.threads import Threads
+from tests.timeouts import TEST_TIMEOUT
 
 # Seconds to advance time by: longer than any lease or backoff in `stack.DURATIONS`. A cell advances
 # up to three times. The total must stay below the ten minutes after which a look-up no longer
@@ -68,7 +68,7 @@ def _send_and_kill(
         _crash_during_webhook(stack, request, sent, cell.point)
     elif cell.point == "look-up: settle not committed":
         # Only a look-up that finds the outcome gets this far.
-        sent.result(PATIENCE)
+        sent.result(TEST_TIMEOUT)
         wait_until_dead(stack, cell.point, on_poll=request.report_outcomes)
     wait_until_dead(stack, cell.point)
     return sent
@@ -78,7 +78,7 @@ def crash_during_lock_wait(
     stack: CrashStack, row: type[Model], row_id: str, send: Callable[[], Future[Reply | None]]
 ) -> Future[Reply | None]:
     """Kill the web server while its statement waits for a lock. The statement still gets it."""
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TEST_TIMEOUT
     with transaction.atomic(), connection.cursor() as cursor:
         cursor.execute(
             f"SELECT FROM {row._meta.db_table} WHERE {row._meta.pk.column} = %s FOR UPDATE",
@@ -101,7 +101,7 @@ def _crash_during_webhook(
     """Kill the request's process after the provider has acted, then the event's process."""
     shop = request.shop
     wait_until_dead(stack, "web: outcome received, not settled")
-    sent.result(PATIENCE)
+    sent.result(TEST_TIMEOUT)
     stack.wait_until_up()
     stack.arm(point, shop.id)
     provider, event_type = shop.provider(), request.variant.events[request.spec.operation]
@@ -114,7 +114,7 @@ def _crash_during_webhook(
 
 
 def _resend_until(shop: Shop, event: SignedEvent, done: Callable[[int | None], bool]) -> None:
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TEST_TIMEOUT
     while True:
         try:
             status = shop.deliver(event).status
@@ -136,7 +136,7 @@ def _is_settled(shop: Shop, point: str) -> bool:
 
 def wait_for(read):
     """Return the first true value of `read()`."""
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TEST_TIMEOUT
     while not (value := read()):
         assert time.monotonic() < deadline, "the operation does not progress"
         time.sleep(0.05)
@@ -146,7 +146,7 @@ def wait_for(read):
 def wait_until_dead(
     stack: CrashStack, point: str, on_poll: Callable[[], None] = lambda: None
 ) -> None:
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TEST_TIMEOUT
     while stack.is_armed:
         assert time.monotonic() < deadline, f"no process crashed at {point}"
         on_poll()
@@ -155,7 +155,7 @@ def wait_until_dead(
 
 def retry_until_final(request: ClientRequest, key: str) -> Reply:
     """Repeat the request while its response is lost, pending or retryable."""
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TEST_TIMEOUT
     while time.monotonic() < deadline:
         response = request.send(key)
         if response is not None and response.status != 202 and not response.json().get("retryable"):
@@ -171,7 +171,7 @@ def let_time_pass(stack: CrashStack, shop: Shop, seconds: float = TIME_STEP) -> 
     Wait for the provider to be idle first: time must not advance for a request that is still in
     progress.
     """
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TEST_TIMEOUT
     while shop.provider().requests(state="in_progress"):
         assert time.monotonic() < deadline, "the provider is still busy"
         time.sleep(0.02)
@@ -180,7 +180,7 @@ def let_time_pass(stack: CrashStack, shop: Shop, seconds: float = TIME_STEP) -> 
 
 def wait_until_idle(shop: Shop, on_poll: Callable[[], None] = lambda: None) -> None:
     """Wait until the shop has no unresolved operations or undelivered outbox events."""
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TEST_TIMEOUT
     unresolved = Operation.objects.filter(merchant_id=shop.id).exclude(status__in=Operation.FINAL)
     undelivered = OutboxEvent.objects.filter(merchant=shop.id, delivered_at=None)
     while time.monotonic() < deadline:

@@ -16,10 +16,10 @@ from orders.models import StoreOrder
 from tests import proof
 from tests.crashes.steps import let_time_pass, wait_for, wait_until_dead, wait_until_idle
 from tests.crashes.store_sender import STALE_AFTER, let_store_time_pass
-from tests.patience import PATIENCE
 from tests.shop import new_key
 from tests.stores import create_cart, items
 from tests.threads import Threads
+from tests.timeouts import TEST_TIMEOUT
 
 SEED, BUYERS = 28, 4
 PURCHASES = proof.times(quick=180, full=500)
@@ -187,7 +187,7 @@ class StoreStorm:
         fault = self.woo.gate(gate, when=when, **WRITES[write])
         with Threads(BUYERS) as buyers:
             results = buyers.map(lambda call: call(), calls)
-            held = sandbox.waiting_at(gate, at_least=1, timeout=PATIENCE / 2)
+            held = sandbox.waiting_at(gate, at_least=1, timeout=TEST_TIMEOUT / 2)
             self._restart_sender(clear_fault=fault)
             # The next sender runs for a whole round before the store applies these writes.
             self._late_gates.append(gate)

@@ -25,9 +25,9 @@ from sarvex.dev import endpoints, servers
 from sarvex.dev.servers import CHECKOUT
 from tests.crashes.carts import CartBuyer
 from tests.crashes.stack import CrashStack, crash_stack
-from tests.patience import PATIENCE
 from tests.protocols.mcp import result_of
 from tests.shop import Reply, Shop, new_key
+from tests.timeouts import TEST_TIMEOUT
 
 RETRY_CONCURRENCY = 20
 # Hundreds of concurrent requests on a few cores take seconds to reach submission. A request that
@@ -83,7 +83,7 @@ class Purchase:
         return None
 
     def send_until_final(self) -> Reply:
-        deadline = time.monotonic() + PATIENCE
+        deadline = time.monotonic() + TEST_TIMEOUT
         while not (response := self.send()):
             assert time.monotonic() < deadline, f"no final response for {self.key}"
             time.sleep(0.2)

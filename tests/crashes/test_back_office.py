@@ -16,9 +16,9 @@ from tests.crashes.intentions import SPECS, ClientRequest
 from tests.crashes.point_names import WEB
 from tests.crashes.stack import CrashStack
 from tests.crashes.steps import let_time_pass, wait_until_idle
-from tests.patience import PATIENCE
-from tests.people import Form, Person, staff_of
 from tests.shop import Shop, new_key, open_shop
+from tests.timeouts import TEST_TIMEOUT
+from tests.users import Form, SignedInUser, staff_of
 
 SETTLING = (
     "web: looked up, nothing written",
@@ -59,9 +59,9 @@ class Action:
 
 @dataclass(frozen=True)
 class Users:
-    user: Person
-    colleague: Person
-    support: Person
+    user: SignedInUser
+    colleague: SignedInUser
+    support: SignedInUser
 
 
 @pytest.fixture(scope="module")
@@ -96,7 +96,7 @@ def begin(stack: CrashStack, users: Users, action_name: str) -> Action:
     return Action(ClientRequest(shop, SPECS[name], order_id), *forms, decision)
 
 
-def _settle(stack: CrashStack, shop: Shop, user: Person, colleague: Person) -> Action:
+def _settle(stack: CrashStack, shop: Shop, user: SignedInUser, colleague: SignedInUser) -> Action:
     """Make a charge whose response is lost and whose look-ups fail."""
     checkout = shop.checkout()
     stack.stripe.fault("drop_after", account=shop.account, method="POST")
@@ -129,7 +129,7 @@ def crash(stack: CrashStack, form: Form, point: str, shop: Shop) -> None:
             stack.kill("web")
             stack.stripe.open_gate(gate)
         with pytest.raises(requests.RequestException):
-            sent.result(PATIENCE)
+            sent.result(TEST_TIMEOUT)
     assert not stack.is_armed, f"no process crashed at {point}"
     let_time_pass(stack, shop)
     stack.wait_until_up()
@@ -137,7 +137,7 @@ def crash(stack: CrashStack, form: Form, point: str, shop: Shop) -> None:
 
 def submit_until_final(form: Form) -> str:
     """Resubmit a form until the outcome is final, and return the last page's text."""
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TEST_TIMEOUT
     while time.monotonic() < deadline:
         page_text = form.send().text
         if not any(message in page_text for message in RETRY_MESSAGES):

@@ -11,8 +11,8 @@ from django.core.management import CommandError, call_command
 
 from orders.sandbox.client import SandboxControl
 from tests.crashes.stack import CrashStack, own_stack
-from tests.patience import PATIENCE
 from tests.shop import open_shop
+from tests.timeouts import TEST_TIMEOUT
 
 # The command runs against a real stack, so it waits until a crashed sender's lease expires.
 SHORT = {
@@ -33,7 +33,7 @@ def crashtest(stack: CrashStack, **options: str) -> str:
         merchant_key=shop.keys["merchant"],
         agent_key=shop.keys["agent"],
         sandbox=stack.stripe.base_url,
-        patience=PATIENCE,
+        patience=TEST_TIMEOUT,
         stdout=output,
         **options,
     )

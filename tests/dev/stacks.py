@@ -13,7 +13,7 @@ from pathlib import Path
 
 from sarvex.dev import liveness, ports, servers
 from sarvex.dev.supervisor import MARK
-from tests.patience import PATIENCE
+from tests.timeouts import TEST_TIMEOUT
 
 # A stub that is ready on PORT immediately. The real web process is tested elsewhere.
 WEB = """
@@ -94,7 +94,7 @@ class RunningStack:
 
     def await_line(self, part: str) -> str:
         """Wait until a line with `part` was printed, and return it."""
-        deadline = time.monotonic() + PATIENCE
+        deadline = time.monotonic() + TEST_TIMEOUT
         while time.monotonic() < deadline:
             for line in self.lines:
                 if part in line:
@@ -116,8 +116,8 @@ class RunningStack:
 
     def wait(self) -> int:
         """Wait for the stack to exit, and return its exit code."""
-        code = self.process.wait(PATIENCE)
-        self._reader.join(PATIENCE)
+        code = self.process.wait(TEST_TIMEOUT)
+        self._reader.join(TEST_TIMEOUT)
         assert self.process.stdout is not None
         self.process.stdout.close()
         return code

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from sarvex.dev.servers import CHECKOUT
 from tests.dev.test_make import program
-from tests.patience import PATIENCE
+from tests.timeouts import TEST_TIMEOUT
 
 SCRIPT = CHECKOUT / "sarvex/dev/chromium.sh"
 # The programs that the script itself calls.
@@ -39,7 +39,7 @@ def run_script(folder: Path, path: Path, **env: str) -> tuple[int, str]:
         stderr=subprocess.STDOUT,
         text=True,
         check=False,
-        timeout=PATIENCE,
+        timeout=TEST_TIMEOUT,
     )
     return result.returncode, result.stdout
 

@@ -14,7 +14,7 @@ from packaging.requirements import Requirement
 
 from sarvex.cli import APPS
 from sarvex.dev.servers import CHECKOUT
-from tests.patience import PATIENCE
+from tests.timeouts import TEST_TIMEOUT
 
 PROJECT = tomllib.loads((CHECKOUT / "pyproject.toml").read_text("utf-8"))["project"]
 
@@ -26,7 +26,7 @@ def sarvex(folder, *arguments, program=("-m", "sarvex"), **environment):
         env={"PATH": os.defpath, "PYTHONPATH": str(CHECKOUT), **environment},
         capture_output=True,
         text=True,
-        timeout=PATIENCE,
+        timeout=TEST_TIMEOUT,
     )
 
 

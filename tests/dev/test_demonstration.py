@@ -25,11 +25,11 @@ from sarvex.dev.samples.stories import STORIES
 from tests.dev.conftest import copy_home
 from tests.dev.stacks import RunningStack
 from tests.dev.test_manage import manage
-from tests.patience import PATIENCE, eventually
-from tests.people import filled_in
 from tests.processes import free_port
 from tests.protocols.mcp import buy_with_official_client
 from tests.stripe_fields import enter_card
+from tests.timeouts import TEST_TIMEOUT, eventually
+from tests.users import filled_in
 
 
 def table(stack: RunningStack) -> dict[str, list[int]]:
@@ -95,8 +95,8 @@ def sandbox_of(stack):
 def submit_form(url, **fields):
     """Open a page, submit its form and return the page that follows."""
     with requests.Session() as browser:
-        form = browser.get(url, timeout=PATIENCE)
-        return browser.post(form.url, filled_in(form.text) | fields, timeout=PATIENCE)
+        form = browser.get(url, timeout=TEST_TIMEOUT)
+        return browser.post(form.url, filled_in(form.text) | fields, timeout=TEST_TIMEOUT)
 
 
 @pytest.mark.timeout(900)
@@ -239,11 +239,14 @@ class TestDemonstration:
         assert "mnd_" in page.text
 
     def offers_a_cart_at_four_providers(self, stack):
-        page = requests.get(stack.await_line("Try first").split()[-1], timeout=PATIENCE).text
+        page = requests.get(stack.await_line("Try first").split()[-1], timeout=TEST_TIMEOUT).text
 
         assert set(re.findall(r"\?method=(\w+)", page)) == set(HANDLERS) - {"shop_pay"}
         pictures = re.findall(rf'<img src="({stack.url}/.*?)"', page)
-        assert [requests.get(url, timeout=PATIENCE).status_code for url in pictures] == [200, 200]
+        assert [requests.get(url, timeout=TEST_TIMEOUT).status_code for url in pictures] == [
+            200,
+            200,
+        ]
 
     def adds_samples_without_disturbing_a_client(self, stack):
         sandbox, merchant = sandbox_of(stack), Api(stack.url, api_keys(stack)["merchant"])
@@ -320,13 +323,13 @@ class TestDemonstration:
         order = buy(Api(stack.url, printed["agent"]), "MUG-1", shipping_address=ADDRESS)
 
         def page():
-            return requests.get(dashboard, timeout=PATIENCE).text
+            return requests.get(dashboard, timeout=TEST_TIMEOUT).text
 
         eventually(lambda: "Complete order" in page())
         assert order["amount_total"] == 3754
         assert "37.54 USD" in page()
         [number] = re.findall(r"Complete order (\d+)", page())
-        assert "completed" in requests.post(dashboard, {"order": number}, timeout=PATIENCE).text
+        assert "completed" in requests.post(dashboard, {"order": number}, timeout=TEST_TIMEOUT).text
         synced = manage(stack.home, "sync_stores", "demo-woo")
         assert (synced.returncode, synced.stderr) == (0, "")
         merchant = Api(stack.url, printed["merchant"])
@@ -353,5 +356,5 @@ class TestDemonstration:
         os.kill(workers[0], signal.SIGKILL)
 
         eventually(lambda: len(set(web()) - {main, *workers}) == 1)
-        assert requests.get(f"http://127.0.0.1:{stack.port}/readyz", timeout=PATIENCE).ok
+        assert requests.get(f"http://127.0.0.1:{stack.port}/readyz", timeout=TEST_TIMEOUT).ok
         assert "web ended" not in stack.printed

@@ -24,10 +24,10 @@ from sarvex.dev.samples.history import add_history
 from sarvex.dev.samples.past_purchase import PastPurchase
 from tests.budgets import Assistant
 from tests.oauth import token_for
-from tests.people import member_of
 from tests.processes import api_bases
 from tests.shop import open_shop
 from tests.stores import add_product
+from tests.users import member_of
 
 pytestmark = pytest.mark.usefixtures("stripe")
 

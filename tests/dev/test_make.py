@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from sarvex.dev.servers import CHECKOUT
-from tests.patience import PATIENCE
+from tests.timeouts import TEST_TIMEOUT
 
 
 @pytest.fixture
@@ -54,7 +54,7 @@ def venv(checkout: Path, *, python: str = sys.executable, kind: str = "run") -> 
         stderr=subprocess.STDOUT,
         text=True,
         check=False,
-        timeout=PATIENCE,
+        timeout=TEST_TIMEOUT,
     )
     return result.returncode, result.stdout
 

@@ -15,7 +15,7 @@ from sarvex.dev.places import places_of
 from sarvex.dev.procfile import DEVELOPMENT
 from tests.dev.conftest import clean_up_home, copy_home, short_folder
 from tests.dev.stacks import RunningStack, environment_for, stub_procfile
-from tests.patience import PATIENCE
+from tests.timeouts import TEST_TIMEOUT
 
 
 def manage(home: Path, *arguments: str, **environment: str) -> subprocess.CompletedProcess[str]:
@@ -26,7 +26,7 @@ def manage(home: Path, *arguments: str, **environment: str) -> subprocess.Comple
         env=environment_for(home) | environment,
         capture_output=True,
         text=True,
-        timeout=PATIENCE,
+        timeout=TEST_TIMEOUT,
         check=False,
     )
 

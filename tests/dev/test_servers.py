@@ -18,7 +18,7 @@ from sarvex.dev import endpoints, liveness, postgres, servers
 from sarvex.dev.endpoints import Endpoints
 from sarvex.dev.places import SOCKET_PATH_LIMIT, places_of
 from tests.dev.conftest import clean_up_home
-from tests.patience import PATIENCE
+from tests.timeouts import TEST_TIMEOUT
 
 
 def command(*arguments: str | Path) -> subprocess.Popen[str]:
@@ -35,7 +35,7 @@ def command(*arguments: str | Path) -> subprocess.Popen[str]:
 def run(*arguments: str | Path) -> tuple[int, str]:
     """Run the command, and return its exit code and output."""
     child = command(*arguments)
-    printed, _ = child.communicate(timeout=PATIENCE)
+    printed, _ = child.communicate(timeout=TEST_TIMEOUT)
     return child.returncode, printed
 
 
@@ -110,7 +110,7 @@ class TestServers:
 
     def test_concurrent_starts_share_the_same_servers(self, home: Path) -> None:
         starts = [command("start", "--home", home) for _ in range(2)]
-        printed = [start.communicate(timeout=PATIENCE)[0] for start in starts]
+        printed = [start.communicate(timeout=TEST_TIMEOUT)[0] for start in starts]
 
         assert [start.returncode for start in starts] == [0, 0], printed
         assert printed[0].splitlines()[-2:] == printed[1].splitlines()[-2:]
@@ -309,7 +309,7 @@ class TestServerAccount:
             capture_output=True,
             text=True,
             check=False,
-            timeout=PATIENCE,
+            timeout=TEST_TIMEOUT,
         )
 
         assert printed.stdout == "(42,)\n", printed.stderr

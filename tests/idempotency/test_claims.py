@@ -25,8 +25,8 @@ from tests.idempotency.rows import (
     store_response,
     with_subject,
 )
-from tests.patience import PATIENCE
 from tests.threads import Threads, at_once
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -198,7 +198,7 @@ class TestFiftyConcurrentClaims:
             if result.fresh:
                 store_response(result.record_id, a_response(), result_id="", window=DAY)
                 written.set()
-            written.wait(PATIENCE)
+            written.wait(TEST_TIMEOUT)
             return claimed(claim).answer
 
         responses = at_once(*[claim_and_replay] * CONCURRENCY)

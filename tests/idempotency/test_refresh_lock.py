@@ -12,8 +12,8 @@ from django.test import RequestFactory
 from idempotency import refresh_lock, timeline
 from orders.api import authentication
 from orders.core import rate_counters
-from tests.patience import PATIENCE
 from tests.threads import at_once
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -23,10 +23,10 @@ THREADS = 8
 @pytest.fixture
 def refreshes(monkeypatch):
     """Let all threads find the value stale before any refreshes it; list the refreshes."""
-    monkeypatch.setattr(refresh_lock, "MAX_WAIT", PATIENCE)
+    monkeypatch.setattr(refresh_lock, "MAX_WAIT", TEST_TIMEOUT)
 
     def record_refreshes(module, owner, name):
-        barrier, real, calls = Barrier(THREADS, timeout=PATIENCE), getattr(owner, name), []
+        barrier, real, calls = Barrier(THREADS, timeout=TEST_TIMEOUT), getattr(owner, name), []
 
         @contextmanager
         def refreshing(lock):
@@ -42,7 +42,7 @@ def refreshes(monkeypatch):
 
 
 def test_the_timeline(database, refreshes, monkeypatch):
-    monkeypatch.setattr(timeline, "KNOWN_FOR", PATIENCE)
+    monkeypatch.setattr(timeline, "KNOWN_FOR", TEST_TIMEOUT)
     monkeypatch.setattr(timeline, "_cached", ("", 0.0))
     calls = refreshes(timeline, timeline, "_read")
 
@@ -55,7 +55,7 @@ def test_an_api_key(acme, refreshes, monkeypatch, settings):
     request = RequestFactory().get("/", HTTP_AUTHORIZATION=f"Bearer {acme.keys['agent']}")
     monkeypatch.setattr(authentication, "REMEMBERED_FOR", 0)
     authentication.principal_of(request)
-    monkeypatch.setattr(authentication, "REMEMBERED_FOR", PATIENCE)
+    monkeypatch.setattr(authentication, "REMEMBERED_FOR", TEST_TIMEOUT)
     calls = refreshes(authentication, authentication, "_look_up")
 
     at_once(*[partial(authentication.principal_of, request)] * THREADS)

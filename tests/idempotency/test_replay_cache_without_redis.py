@@ -17,7 +17,7 @@ from idempotency import redis_commands, replay_cache
 from idempotency.redis_client import redis_client
 from tests.idempotency.cache_entries import RESPONSE, find, store
 from tests.idempotency.rows import a_claim
-from tests.patience import PATIENCE
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -136,7 +136,7 @@ class TestStoppedRedis:
         redis_client().connection_pool.connection_kwargs["socket_timeout"] = 0.01
         with pytest.raises(redis.TimeoutError):
             redis_commands.execute(b"BLPOP", a_claim().key.encode(), 0)
-        redis_client().connection_pool.connection_kwargs["socket_timeout"] = PATIENCE
+        redis_client().connection_pool.connection_kwargs["socket_timeout"] = TEST_TIMEOUT
 
         assert redis_commands.execute(b"ECHO", b"next") == b"next"
 
@@ -162,4 +162,4 @@ class TestInvalidReply:
             assert find(a_claim()) is None
             assert find(a_claim()) is None
             redis_client().close()
-            thread.join(PATIENCE)
+            thread.join(TEST_TIMEOUT)

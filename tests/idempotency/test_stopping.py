@@ -9,7 +9,7 @@ import sys
 import pytest
 
 from sarvex.dev.servers import CHECKOUT
-from tests.patience import PATIENCE
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -40,6 +40,6 @@ class TestSignals:
                     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
                         process.send_signal(number)
                 try:
-                    assert process.communicate(timeout=PATIENCE)[0] == b"ended\n"
+                    assert process.communicate(timeout=TEST_TIMEOUT)[0] == b"ended\n"
                 finally:
                     process.kill()

@@ -29,8 +29,8 @@ from tests.idempotency.rows import (
     release,
     store_response,
 )
-from tests.patience import PATIENCE
 from tests.threads import Threads
+from tests.timeouts import TEST_TIMEOUT
 
 TIMEOUT = timedelta(seconds=30)
 CONCURRENCY = 50
@@ -226,11 +226,11 @@ class TestFiftyWaiters:
         started = Barrier(CONCURRENCY + 1)
 
         def wait() -> ClaimedKey | Answer | None:
-            started.wait(PATIENCE)
+            started.wait(TEST_TIMEOUT)
             return wait_for_owner(claim, at_most=TIMEOUT)
 
         waiters = [threads.submit(wait) for _ in range(CONCURRENCY)]
-        started.wait(PATIENCE)
+        started.wait(TEST_TIMEOUT)
         return waiters
 
     def test_all_get_the_response(self) -> None:
@@ -239,7 +239,7 @@ class TestFiftyWaiters:
         with Threads(CONCURRENCY) as threads:
             waiters = self.start(threads, claim)
             finish(owned)
-            results = [waiter.result(PATIENCE) for waiter in waiters]
+            results = [waiter.result(TEST_TIMEOUT) for waiter in waiters]
 
         responses = [
             result.answer if isinstance(result, ClaimedKey) else result for result in results
@@ -260,7 +260,7 @@ class TestFiftyWaiters:
                 assert claimed(a_claim()).fresh
             assert not any(waiter.done() for waiter in waiters)
             finish(owned)
-            results = [waiter.result(PATIENCE) for waiter in waiters]
+            results = [waiter.result(TEST_TIMEOUT) for waiter in waiters]
 
         assert all(isinstance(result, ClaimedKey) and result.answer for result in results)
         connection.close()

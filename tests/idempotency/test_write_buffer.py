@@ -22,7 +22,7 @@ from sarvex.dev.servers import CHECKOUT
 from tests.audit.rules import sql
 from tests.databases import database_url_of
 from tests.idempotency.rows import a_claim
-from tests.patience import PATIENCE
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -77,19 +77,19 @@ class TestLaterWriter:
         sink = Sink()
         LaterWriter("paper", sink.write).add(LAST)
 
-        assert sink.complete.wait(PATIENCE)
+        assert sink.complete.wait(TEST_TIMEOUT)
         assert sink.writers != {get_ident()}
 
     def test_keeps_the_order_in_batches_of_bounded_size(self) -> None:
         may_write = Event()
-        sink = Sink(lambda _: may_write.wait(PATIENCE))
+        sink = Sink(lambda _: may_write.wait(TEST_TIMEOUT))
         writer = LaterWriter("paper", sink.write)
         expected = [*range(3 * BATCH), LAST]
         for row in expected:
             writer.add(row)
         may_write.set()
 
-        assert sink.complete.wait(PATIENCE)
+        assert sink.complete.wait(TEST_TIMEOUT)
         assert sink.rows == expected
         assert max(map(len, sink.batches)) == BATCH
 
@@ -112,7 +112,7 @@ class TestLaterWriter:
         sink = Sink(fail_once(OperationalError("away")))
         LaterWriter("paper", sink.write).add(LAST)
 
-        assert sink.complete.wait(PATIENCE)
+        assert sink.complete.wait(TEST_TIMEOUT)
 
     @pytest.mark.fast
     def test_drops_a_batch_after_a_permanent_error(self) -> None:
@@ -137,10 +137,10 @@ class TestLaterWriter:
         sink = Sink(before)
         writer = LaterWriter("paper", sink.write)
         writer.add(1)
-        assert failed.wait(PATIENCE)
+        assert failed.wait(TEST_TIMEOUT)
         writer.add(LAST)
 
-        assert sink.complete.wait(PATIENCE)
+        assert sink.complete.wait(TEST_TIMEOUT)
 
     @pytest.mark.fast
     def test_drops_the_oldest_rows_when_full(self, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -149,17 +149,17 @@ class TestLaterWriter:
 
         def before(_: int) -> None:
             started.set()
-            may_write.wait(PATIENCE)
+            may_write.wait(TEST_TIMEOUT)
 
         sink = Sink(before)
         writer = LaterWriter("paper", sink.write)
         writer.add(0)
-        assert started.wait(PATIENCE)
+        assert started.wait(TEST_TIMEOUT)
         for row in [1, 2, 3, 4, 5, LAST]:
             writer.add(row)
         may_write.set()
 
-        assert sink.complete.wait(PATIENCE)
+        assert sink.complete.wait(TEST_TIMEOUT)
         assert sink.rows == [0, 4, 5, LAST]
 
 
@@ -292,7 +292,7 @@ def run(script: str, argument: str, database: str) -> int:
             "DJANGO_SETTINGS_MODULE": "sarvex.settings",
         },
         capture_output=True,
-        timeout=PATIENCE,
+        timeout=TEST_TIMEOUT,
         check=False,
     )
     assert b"Traceback" not in process.stderr, process.stderr.decode()

@@ -17,7 +17,7 @@ import pytest
 from django.conf import settings
 from playwright.sync_api import Browser, FloatRect, Locator, Page, Playwright, Request, ViewportSize
 
-from tests import patience
+from tests import timeouts
 from tests.journeys.accessibility import violations
 
 DESKTOP = ViewportSize(width=1280, height=860)
@@ -42,7 +42,7 @@ FLAGS = [
 # Chromium also logs 4xx and 5xx responses to the console. Tests check those statuses themselves.
 HTTP_ERROR_PREFIX = "Failed to load resource: the server responded with a status of"
 MAX_SCREENSHOT_HEIGHT = 1_400  # pixels
-TIMEOUT_MS = patience.PATIENCE * 1000  # how long to wait for an element
+TIMEOUT_MS = timeouts.TEST_TIMEOUT * 1000  # how long to wait for an element
 
 
 class Inaccessible(AssertionError):
@@ -161,7 +161,7 @@ class Visitor:
         self.press("Sign in")
 
     def act_as(self, user) -> None:
-        """Use a user's session. Unlike `Person.enter`, this loads no page."""
+        """Use a user's session. Unlike `SignedInUser.enter`, this loads no page."""
         cookie = {"name": settings.SESSION_COOKIE_NAME, "value": user.session_id, "url": self.url}
         self.page.context.add_cookies([cookie])
         self.password = user.password

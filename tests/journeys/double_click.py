@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from functools import partial
 
-from tests.patience import PATIENCE
 from tests.shop import new_key
+from tests.timeouts import TEST_TIMEOUT
 
 
 def double_click_refund(visitor, button, stripe, shop):
@@ -16,7 +16,7 @@ def double_click_refund(visitor, button, stripe, shop):
     )
     stripe.gate(gate, account=shop.account, method="POST", path="/v1/refunds")
     try:
-        with visitor.page.expect_request(lambda _: len(urls) == 2, timeout=PATIENCE * 1000):
+        with visitor.page.expect_request(lambda _: len(urls) == 2, timeout=TEST_TIMEOUT * 1000):
             visitor.press_twice(button, between=partial(stripe.waiting_at, gate, at_least=1))
     finally:
         stripe.open_gate(gate)

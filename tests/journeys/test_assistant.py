@@ -16,11 +16,11 @@ from orders.models import AgentSettings, ShippingOption
 from tests.budgets import SAVED
 from tests.buyer import ADDRESS, EMAIL
 from tests.journeys.test_paying import GOOD, charges, enter_card, new_shop
-from tests.patience import PATIENCE
 from tests.proof import times
 from tests.shop import new_key
 from tests.sign_in import mailed_codes
 from tests.stores import items
+from tests.timeouts import TEST_TIMEOUT
 
 
 class Assistant:
@@ -52,18 +52,18 @@ class Assistant:
         return self.portal.start_task_soon(self._call, tool, all_arguments)
 
     def call(self, tool, **arguments):
-        return self.at_once(tool, [arguments]).result(PATIENCE)[0]
+        return self.at_once(tool, [arguments]).result(TEST_TIMEOUT)[0]
 
     def until_sign_in(self, tool, **arguments):
         """Return the URL that the client opens for its user, if it does, and the call."""
         self.sign_in_url = Future()
         call = self.at_once(tool, [arguments])
-        wait([call, self.sign_in_url], PATIENCE, FIRST_COMPLETED)
+        wait([call, self.sign_in_url], TEST_TIMEOUT, FIRST_COMPLETED)
         return self.sign_in_url.result() if self.sign_in_url.done() else "", call
 
 
 def http(**options):
-    return httpx2.AsyncClient(timeout=PATIENCE, trust_env=False, **options)
+    return httpx2.AsyncClient(timeout=TEST_TIMEOUT, trust_env=False, **options)
 
 
 @contextmanager
@@ -108,7 +108,7 @@ def test_connect_grant_buy_again_reach_the_limit_and_revoke(buyer, handler, has_
         buyer.fill("Code", mailed_codes(shop)[-1])
         buyer.press("Sign in")
         buyer.press("Connect")
-        assert first_call.result(PATIENCE)[0]["data"] == []
+        assert first_call.result(TEST_TIMEOUT)[0]["data"] == []
 
         cart = assistant.call("create_checkout", line_items=items(MUG=1), shipping_address=ADDRESS)
         buyer.page.goto(cart["buyer_url"])
@@ -128,7 +128,7 @@ def test_connect_grant_buy_again_reach_the_limit_and_revoke(buyer, handler, has_
         half = 25 if handler == "stripe" else times(quick=2, full=25)
         keys = ["again"] * half + [new_key() for _ in range(half)]
         retries = [purchase | {"idempotency_key": key} for key in keys]
-        results = assistant.at_once("complete_checkout", retries).result(PATIENCE)
+        results = assistant.at_once("complete_checkout", retries).result(TEST_TIMEOUT)
         order = assistant.call("complete_checkout", **purchase)
         assert {result["status"] for result in results} <= {"completed", "pending"}
         assert {result["order_id"] for result in results if "order_id" in result} == {

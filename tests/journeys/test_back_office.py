@@ -12,8 +12,8 @@ from tests.journeys.browser import Visitor
 from tests.journeys.conftest import Visit
 from tests.journeys.double_click import double_click_refund
 from tests.journeys.goods import SampleOrder
-from tests.people import Person, staff_of
 from tests.shop import Shop, new_key
+from tests.users import SignedInUser, staff_of
 
 ORDERS = "/admin/orders/order"
 PURCHASES = "/admin/purchases"
@@ -39,13 +39,13 @@ def post_directly(visitor: Visitor, path: str) -> int:
 
 
 @pytest.fixture
-def finance() -> Person:
+def finance() -> SignedInUser:
     return staff_of("finance")
 
 
 class TestFinance:
     def test_finds_an_order_by_each_of_its_ids(
-        self, order: SampleOrder, visitor: Visitor, finance: Person
+        self, order: SampleOrder, visitor: Visitor, finance: SignedInUser
     ) -> None:
         visitor.act_as(finance)
 
@@ -63,7 +63,7 @@ class TestFinance:
         order: SampleOrder,
         stripe: SandboxControl,
         visitor: Visitor,
-        finance: Person,
+        finance: SignedInUser,
     ) -> None:
         visitor.act_as(finance)
         visitor.go(f"{ORDERS}/{order.id}/")
@@ -84,7 +84,7 @@ class TestFinance:
         visitor.see("No. 35.00 USD was charged once, and 10.00 USD of it was refunded.")
 
     def test_resolves_an_unknown_outcome_manually(
-        self, acme: Shop, stripe: SandboxControl, visitor: Visitor, finance: Person
+        self, acme: Shop, stripe: SandboxControl, visitor: Visitor, finance: SignedInUser
     ) -> None:
         key = new_key()
         acme.complete(acme.checkout(), key, "pm_sandbox_drop_before")
@@ -105,7 +105,12 @@ class TestFinance:
         assert entry["handler_response"]["settled_by"] == f"staff:{finance.username}"
 
     def test_approves_a_refund_request_and_signs_out(
-        self, acme: Shop, order: SampleOrder, stripe: SandboxControl, visit: Visit, finance: Person
+        self,
+        acme: Shop,
+        order: SampleOrder,
+        stripe: SandboxControl,
+        visit: Visit,
+        finance: SignedInUser,
     ) -> None:
         Merchant.objects.filter(id=acme.id).update(support_refund_limits={"usd": 1000})
         requester, approver = visit(), visit()

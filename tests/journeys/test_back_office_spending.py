@@ -10,10 +10,10 @@ from tests.cards import new_card
 from tests.crashes.steps import wait_for
 from tests.mandates import read_mandate
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.patience import PATIENCE
 from tests.payouts import new_payee
-from tests.people import staff_of
 from tests.shop import new_key, open_shop
+from tests.timeouts import TEST_TIMEOUT
+from tests.users import staff_of
 
 
 def test_support_follows_an_overspent_mandate_and_suspends_it(acme, visitor):
@@ -60,7 +60,7 @@ def test_finance_finds_a_lost_paypal_payout_and_repeats_it(visitor, phone):
     visitor.press_twice("Send it again")
     # The second press can get its response while the first is still being sent.
     # It also aborts the first navigation, which `wait_for_url` would take for an error.
-    expect(visitor.page).to_have_url(re.compile(f"/{operation}/$"), timeout=PATIENCE * 1000)
+    expect(visitor.page).to_have_url(re.compile(f"/{operation}/$"), timeout=TEST_TIMEOUT * 1000)
     batch = wait_for(lambda: Operation.objects.get(id=operation).reference)
     visitor.page.reload()
     visitor.see(batch)

@@ -10,8 +10,8 @@ import requests
 from tests.buyer import ADDRESS, EMAIL, Tab
 from tests.journeys.test_paying import CHALLENGED, GOOD, charges, new_shop, pay
 from tests.journeys.test_paying import buyer as buyer
-from tests.patience import PATIENCE, eventually
 from tests.stores import create_cart
+from tests.timeouts import TEST_TIMEOUT, eventually
 
 DUBAI = {"name": "Amal Said", "line1": "Marina Gate", "state": "Dubai", "country": "AE"}
 NOT_SENT = "this payment was not sent"
@@ -164,7 +164,7 @@ class TestWaiting:
 def test_a_pinned_script_runs_only_if_it_is_unchanged(buyer, stripe, settings):
     shop = new_shop("", "braintree")
     url = f"{stripe.api_base('braintree')}/web/3.144.0/js/client.min.js"
-    script = requests.get(url, timeout=PATIENCE)
+    script = requests.get(url, timeout=TEST_TIMEOUT)
     digest = base64.b64encode(hashlib.sha384(script.content).digest()).decode()
     settings.SARVEX_SCRIPT_INTEGRITY = {url: f"sha384-{digest}"}
     tab = Tab(shop, shop.checkout())  # rendered in this process, which has the setting

@@ -15,8 +15,8 @@ from tests import proof
 from tests.journeys.browser import WIDTHS
 from tests.journeys.conftest import Visit
 from tests.journeys.goods import SampleOrder, buy, fill, webhook_of
-from tests.people import staff_of
 from tests.shop import open_shop
+from tests.users import staff_of
 
 # The lists share one template, so only a full run checks all of them.
 LISTS = (

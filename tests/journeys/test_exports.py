@@ -17,9 +17,9 @@ from orders.sandbox.client import SandboxControl
 from tests.journeys.browser import WIDTHS, Visitor
 from tests.journeys.conftest import Visit
 from tests.journeys.goods import fill
-from tests.patience import PATIENCE
-from tests.people import Person, member_of, staff_of
 from tests.shop import Shop, open_shop
+from tests.timeouts import TEST_TIMEOUT
+from tests.users import SignedInUser, member_of, staff_of
 
 
 @pytest.fixture
@@ -27,12 +27,12 @@ def shop(stripe: SandboxControl) -> Shop:
     """Create a merchant with orders in every state."""
     shop = open_shop("nordljus", time_zone="Europe/Stockholm")
     fill(shop, stripe)
-    read_balance(Merchant.objects.get(id=shop.id), at_most=timedelta(seconds=PATIENCE))
+    read_balance(Merchant.objects.get(id=shop.id), at_most=timedelta(seconds=TEST_TIMEOUT))
     shop.bought()
     return shop
 
 
-def user_with_role(role: str, shop: Shop) -> Person:
+def user_with_role(role: str, shop: Shop) -> SignedInUser:
     return staff_of(role) if role == "finance" else member_of(shop, role)
 
 

@@ -12,8 +12,8 @@ from django.db import connection
 from sarvex.dev.servers import CHECKOUT
 from tests.databases import database_url_of
 from tests.http_store import http_store  # noqa: F401
-from tests.patience import PATIENCE
 from tests.processes import api_bases, web_process
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -41,7 +41,7 @@ def python(extensions, stripe, tmp_path):
             env=os.environ | api_bases(stripe.base_url) | database | extensions,
             input=stdin,
             text=True,
-            timeout=PATIENCE,
+            timeout=TEST_TIMEOUT,
         )
 
     return run

@@ -4,7 +4,7 @@ from orders.core.address_confirmations import confirmation_path
 from tests.journeys.browser import PHONE
 from tests.order_requests import requested
 from tests.orders.order_requests.test_pages import link_of, requests_of
-from tests.people import member_of
+from tests.users import member_of
 from tests.vat_shop import buy_items
 
 

@@ -9,8 +9,8 @@ import pytest
 
 from tests.journeys.conftest import Visit
 from tests.journeys.goods import ADDRESS, BUYERS, buy
-from tests.people import member_of
 from tests.shop import Shop
+from tests.users import member_of
 from tests.vat_shop import buy_items
 
 

@@ -4,7 +4,7 @@ import pytest
 
 from tests.order_requests import requested
 from tests.orders.fulfilment.test_shipping_holds import BEANS_AND_MUGS
-from tests.people import member_of
+from tests.users import member_of
 
 
 @pytest.mark.parametrize("width", [1280, 360])

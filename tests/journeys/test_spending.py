@@ -10,8 +10,8 @@ from tests.journeys.browser import WIDTHS
 from tests.mandates import new_mandate, purchase, read_mandate
 from tests.orders.ui.spending.pages import ASYNC, priced
 from tests.payouts import connect, execute
-from tests.people import member_of, staff_of
 from tests.shop import new_key, open_shop
+from tests.users import member_of, staff_of
 
 pytestmark = pytest.mark.parametrize("size", WIDTHS)
 

@@ -10,9 +10,9 @@ from orders.merchants.credentials import save_credentials
 from sarvex.dev.servers import CHECKOUT
 from tests.databases import database_url_of
 from tests.journeys.test_tutorial import BLOCKS, MARK, Block, as_pattern, substitute_exports
-from tests.patience import PATIENCE
-from tests.people import member_of
 from tests.processes import api_bases
+from tests.timeouts import TEST_TIMEOUT
+from tests.users import member_of
 
 PAGE = CHECKOUT / "docs/merchants/spending-tutorial.md"
 SECRET = "whsec_authorizations"
@@ -24,7 +24,7 @@ def connect_issuing(shop, stripe, web):
     save_credentials(merchant_id=shop.id, handler="stripe", values=values)
     url = f"{web}/handlers/stripe/{shop.id}/authorizations"
     issuing = stripe.issuing(shop.account)
-    issuing.configure_authorizations(url=url, secret=SECRET, timeout_ms=int(PATIENCE * 1000))
+    issuing.configure_authorizations(url=url, secret=SECRET, timeout_ms=int(TEST_TIMEOUT * 1000))
 
 
 def type_in(shell, lines):

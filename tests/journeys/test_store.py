@@ -10,9 +10,9 @@ from orders.stores.sender import sync_due
 from tests.http_store import http_store  # noqa: F401
 from tests.journeys.browser import WIDTHS
 from tests.orders.ui.spending.pages import ASYNC
-from tests.people import member_of, staff_of
 from tests.shop import new_key, open_shop
 from tests.stores import items, open_cart
+from tests.users import member_of, staff_of
 
 pytestmark = pytest.mark.parametrize("size", WIDTHS)
 PRODUCTS = """SKU;Name;Price;Stock

@@ -7,7 +7,7 @@ from tests.german_shop import buy, open_roastery
 from tests.journeys.browser import WIDTHS
 from tests.orders.printing.reading import buyer_path
 from tests.orders.reports.test_offline_tax import MUGS, pay_another_way
-from tests.people import member_of
+from tests.users import member_of
 from tests.vat_shop import units
 
 

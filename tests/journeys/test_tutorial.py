@@ -18,8 +18,8 @@ import pytest
 from orders.merchants.credentials import save_credentials
 from orders.sandbox.client import SandboxControl
 from sarvex.dev.servers import CHECKOUT
-from tests.patience import PATIENCE
 from tests.shop import Shop
+from tests.timeouts import TEST_TIMEOUT
 
 TUTORIAL = CHECKOUT / "docs/start/tutorial.md"
 BLOCKS = re.compile(
@@ -86,7 +86,7 @@ def outputs(acme: Shop, stripe: SandboxControl, web: str, tmp_path: Path) -> lis
         env={"PATH": "/usr/bin:/bin", "NO_PROXY": "*"},
         capture_output=True,
         text=True,
-        timeout=PATIENCE,
+        timeout=TEST_TIMEOUT,
         check=False,
     )
     assert process.returncode == 0, process.stderr

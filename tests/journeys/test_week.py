@@ -8,9 +8,9 @@ from django.utils import timezone
 
 from tests.journeys.browser import DESKTOP, PHONE
 from tests.orders.printing.reading import pdf_text
-from tests.people import member_of
 from tests.protocols.models import Model
 from tests.stores import stock_of
+from tests.users import member_of
 from tests.vat_shop import buy_items, units
 
 

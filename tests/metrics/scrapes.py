@@ -7,7 +7,7 @@ from dataclasses import dataclass
 import requests
 from prometheus_client.parser import text_string_to_metric_families
 
-from tests.patience import PATIENCE
+from tests.timeouts import TEST_TIMEOUT
 
 TOKEN = "a-token-for-scrapers"
 
@@ -33,7 +33,7 @@ class Scrape:
 def scrape(url: str, token: str = TOKEN) -> Scrape:
     """Fetch a web server's metrics, as Prometheus does."""
     response = requests.get(
-        f"{url}/metrics", headers={"Authorization": f"Bearer {token}"}, timeout=PATIENCE
+        f"{url}/metrics", headers={"Authorization": f"Bearer {token}"}, timeout=TEST_TIMEOUT
     )
     assert response.status_code == 200, response.text
     return Scrape(response.text)

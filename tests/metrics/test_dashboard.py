@@ -17,9 +17,9 @@ from tests.cards import new_card
 from tests.mandates import purchase
 from tests.metrics.conftest import Installation
 from tests.metrics.scrapes import TOKEN
-from tests.patience import PATIENCE
 from tests.processes import free_port, running
 from tests.shop import new_key, open_shop
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.system
 
@@ -41,7 +41,7 @@ class Prometheus:
         """Run an instant query and return its series."""
         expression = expression.replace("$__rate_interval", "5m")
         response = requests.get(
-            f"{self.url}/api/v1/query", params={"query": expression}, timeout=PATIENCE
+            f"{self.url}/api/v1/query", params={"query": expression}, timeout=TEST_TIMEOUT
         ).json()
         assert response["status"] == "success", response
         series: list[Any] = response["data"]["result"]
@@ -91,7 +91,7 @@ def buy_until_seen(
     """Make purchases until the replay series has a rate, by which time all others do too."""
     shop = open_shop("acme", sandbox=sandbox).at(installation.url)
     card = new_card(shop, max_total=100)
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TEST_TIMEOUT
     replayed = 'sarvex_http_request_duration_seconds_count{idempotency="replayed"}'
     while not prometheus.query(f"sum(rate({replayed}[5m])) > 0"):
         assert time.monotonic() < deadline
@@ -115,7 +115,7 @@ class TestTheDashboard:
 
 class TestTheAlerts:
     def test_evaluate_without_firing(self, prometheus: Prometheus) -> None:
-        rules = requests.get(f"{prometheus.url}/api/v1/rules", timeout=PATIENCE).json()
+        rules = requests.get(f"{prometheus.url}/api/v1/rules", timeout=TEST_TIMEOUT).json()
         alerts = [rule for group in rules["data"]["groups"] for rule in group["rules"]]
 
         assert {rule["health"] for rule in alerts} == {"ok"}

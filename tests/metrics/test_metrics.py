@@ -14,9 +14,9 @@ from django.conf import settings
 from orders.sandbox.client import SandboxControl
 from tests.mandates import new_mandate, purchase
 from tests.metrics.conftest import Installation
-from tests.patience import PATIENCE, eventually
 from tests.shop import Shop, new_key, open_shop
 from tests.threads import at_once
+from tests.timeouts import TEST_TIMEOUT, eventually
 
 REQUESTS = "sarvex_http_request_duration_seconds_count"
 CALLS = "sarvex_provider_call_duration_seconds_count"
@@ -65,7 +65,7 @@ class TestProcesses:
 
         for process in web_workers(installation):
             os.kill(process.pid, signal.SIGKILL)
-            process.wait(PATIENCE)
+            process.wait(TEST_TIMEOUT)
         eventually(lambda: is_up(installation))
         shop.bought()
         after = installation.scrape()
@@ -98,7 +98,9 @@ class TestProcesses:
 class TestLabels:
     def test_are_bounded_whatever_is_sent(self, installation: Installation) -> None:
         for number in range(5):
-            requests.request(f"BREW{number}", f"{installation.url}/pot/{number}", timeout=PATIENCE)
+            requests.request(
+                f"BREW{number}", f"{installation.url}/pot/{number}", timeout=TEST_TIMEOUT
+            )
 
         metrics = installation.scrape()
 
@@ -141,7 +143,7 @@ class TestTheInstallation:
 class TestAScraper:
     def test_needs_the_token(self, installation: Installation) -> None:
         responses = [
-            requests.get(f"{installation.url}/metrics", headers=headers, timeout=PATIENCE)
+            requests.get(f"{installation.url}/metrics", headers=headers, timeout=TEST_TIMEOUT)
             for headers in ({}, {"Authorization": "Bearer another"})
         ]
         assert [(response.status_code, response.json()["code"]) for response in responses] == [

@@ -16,8 +16,8 @@ from opentelemetry.proto.trace.v1.trace_pb2 import Span
 from orders.sandbox.client import SandboxControl
 from tests.metrics.conftest import Installation, installed
 from tests.orders.webhooks.receivers import receiver
-from tests.patience import PATIENCE
 from tests.shop import Shop, new_key, open_shop
+from tests.timeouts import TEST_TIMEOUT
 
 REQUEST = "POST checkout/<checkout:checkout_id>/complete"
 DELIVERY = "deliver serving.checkout.order_intent"
@@ -33,7 +33,7 @@ class Collector:
 
     def trace(self, trace_id: str, *, names: set[str]) -> dict[str, Span]:
         """Wait for the named spans, and return the trace's spans by name."""
-        deadline = time.monotonic() + PATIENCE
+        deadline = time.monotonic() + TEST_TIMEOUT
         while True:
             spans = {span.name: span for span in self.spans if span.trace_id.hex() == trace_id}
             if names <= spans.keys():

@@ -7,9 +7,9 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from typing import Any
 
-from tests.patience import PATIENCE
 from tests.shop import Reply, Shop
 from tests.stores import items
+from tests.timeouts import TEST_TIMEOUT
 
 VERSION = "2026-07-28"
 
@@ -79,7 +79,7 @@ async def official_client(url: str, headers: dict[str, str], *, mode: str):
     from mcp.client.streamable_http import streamable_http_client
 
     async with (
-        httpx2.AsyncClient(headers=headers, timeout=PATIENCE, trust_env=False) as http,
+        httpx2.AsyncClient(headers=headers, timeout=TEST_TIMEOUT, trust_env=False) as http,
         Client(streamable_http_client(url, http_client=http), mode=mode) as client,
     ):
         yield client

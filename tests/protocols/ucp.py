@@ -17,10 +17,10 @@ from orders.api.ucp.capabilities import CAPABILITIES, LATEST, ORDER
 from orders.models import AgentSettings, DiscountCode, Platform, ShippingOption, TaxRate
 from orders.platforms.profiles import enter_profile
 from tests.orders.platforms.commands import run
-from tests.patience import PATIENCE
 from tests.shop import Reply, Shop, new_key
 from tests.signing import Signer
 from tests.stores import add_product
+from tests.timeouts import TEST_TIMEOUT
 
 ADDRESS = {
     "first_name": "Ada",
@@ -158,7 +158,7 @@ class Ucp:
         sent |= self.headers | (headers or {})
         if self.shop.url:
             url = self.shop.url + path
-            response = requests.request(method, url, data=raw, headers=sent, timeout=PATIENCE)
+            response = requests.request(method, url, data=raw, headers=sent, timeout=TEST_TIMEOUT)
         else:
             response = Client().generic(method, path, raw, headers=sent)
         return Reply(response.status_code, CaseInsensitiveDict(response.headers), response.content)

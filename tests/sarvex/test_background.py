@@ -17,9 +17,9 @@ from orders.models import Operation
 from sarvex.dev import servers
 from tests.databases import database_url_of
 from tests.orders.webhooks.receivers import receiver
-from tests.patience import PATIENCE, eventually
 from tests.processes import api_bases, started
 from tests.shop import new_key
+from tests.timeouts import TEST_TIMEOUT, eventually
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
@@ -105,7 +105,7 @@ def test_pays_while_long_tasks_hang_and_finishes_its_payment_on_sigterm(
     with python(*BACKGROUND, "--concurrency=1", log=log, **environment) as service:
         pids = part_pids(log)
         os.kill(pids["urgent"], signal.SIGKILL)
-        assert stripe.waiting_at(rival.id, at_least=1, timeout=PATIENCE) == 1
+        assert stripe.waiting_at(rival.id, at_least=1, timeout=TEST_TIMEOUT) == 1
 
         queue_purchase(acme)
         eventually(acme.orders)
@@ -113,13 +113,13 @@ def test_pays_while_long_tasks_hang_and_finishes_its_payment_on_sigterm(
 
         stripe.gate(acme.id, account=acme.account, method="POST")
         queue_purchase(acme)
-        assert stripe.waiting_at(acme.id, at_least=1, timeout=PATIENCE) == 1
+        assert stripe.waiting_at(acme.id, at_least=1, timeout=TEST_TIMEOUT) == 1
         service.terminate()
         eventually(lambda: not is_running(pids["webhooks"]))
         stripe.open_gate(acme.id)
         stripe.open_gate(rival.id)
 
-        assert service.wait(PATIENCE) == 0
+        assert service.wait(TEST_TIMEOUT) == 0
         assert (len(acme.orders()), len(rival.orders())) == (2, 1)
         assert [line["part"] for line in logged(log, "part_exited")] == ["urgent"]
         assert not any(map(is_running, part_pids(log).values()))
@@ -165,7 +165,7 @@ def test_restarts_the_scheduler_if_it_crashes(environment, tmp_path):
 def test_fails_if_a_part_keeps_exiting(tmp_path):
     log = tmp_path / "log"
     with python("-c", SUPERVISOR, "steady", "broken", log=log) as service:
-        assert service.wait(PATIENCE) == 1
+        assert service.wait(TEST_TIMEOUT) == 1
 
     assert log.read_text().count("gives up") == 5
 
@@ -176,7 +176,7 @@ def test_kills_a_part_that_does_not_stop_and_fails(tmp_path):
         eventually(lambda: "ignores SIGTERM" in log.read_text())
         service.terminate()
 
-        assert service.wait(PATIENCE) == 1
+        assert service.wait(TEST_TIMEOUT) == 1
 
     assert "part_killed" in log.read_text()
 
@@ -185,13 +185,13 @@ def test_a_forked_process_sends_its_last_spans_when_it_exits(tmp_path):
     with receiver(status=200) as collector:
         env = {"OTEL_EXPORTER_OTLP_ENDPOINT": collector.url, "OTEL_BSP_SCHEDULE_DELAY": "3600000"}
         with python("-c", TRACED_PART, log=tmp_path / "log", **env) as process:
-            assert process.wait(PATIENCE) == 0
+            assert process.wait(TEST_TIMEOUT) == 0
 
     assert [b"last words" in request.body for request in collector.received] == [True]
 
 
 def test_refuses_to_run_without_workers(tmp_path):
     with python(*BACKGROUND, "--concurrency=0", log=tmp_path / "log") as service:
-        assert service.wait(PATIENCE) == 2
+        assert service.wait(TEST_TIMEOUT) == 2
 
     assert "--concurrency must be at least 1" in (tmp_path / "log").read_text()

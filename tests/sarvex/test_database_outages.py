@@ -27,14 +27,14 @@ from sarvex.database.deadlines import Deadline
 from sarvex.metrics import installation
 from tests.orders.api.problems import problem
 from tests.own_postgres import connected_to, own_postgres
-from tests.patience import PATIENCE, eventually
-from tests.people import member_of
 from tests.pgbouncer import pgbouncer
 from tests.protocols.acp import Acp
 from tests.protocols.buyers import PENDING, McpBuyer
 from tests.protocols.ucp import Ucp
 from tests.shop import BASKET, new_key
 from tests.threads import Threads, at_once
+from tests.timeouts import TEST_TIMEOUT, eventually
+from tests.users import member_of
 
 pytestmark = pytest.mark.slow
 
@@ -69,9 +69,9 @@ direct_only = pytest.mark.parametrize("server", ["direct"], indirect=True)
 def only_the_deadline_ends_waits():
     """Make every other limit outlast the test, so that no test needs to measure time."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(connections, "GRACE", 2 * PATIENCE)
-        patch.setattr(connections, "PING_TIMEOUT", 2 * PATIENCE)
-        patch.setattr(connection.pool, "timeout", 2 * PATIENCE)
+        patch.setattr(connections, "GRACE", 2 * TEST_TIMEOUT)
+        patch.setattr(connections, "PING_TIMEOUT", 2 * TEST_TIMEOUT)
+        patch.setattr(connection.pool, "timeout", 2 * TEST_TIMEOUT)
         yield
 
 
@@ -85,7 +85,7 @@ def call_with_timeout(*calls):
     """Make the calls at once, and fail instead of hanging with them."""
     threads = Threads(len(calls))
     try:
-        return [future.result(PATIENCE) for future in [threads.submit(call) for call in calls]]
+        return [future.result(TEST_TIMEOUT) for future in [threads.submit(call) for call in calls]]
     finally:
         threads.shutdown(wait=False)
 
@@ -259,7 +259,7 @@ class TestFrozenDatabase:
         open_sessions()
         monkeypatch.setattr(pools, "PING_AFTER", 0)
         monkeypatch.setattr(connections, "PING_TIMEOUT", 0.5)
-        monkeypatch.setattr(connections, "GRACE", 2 * PATIENCE)
+        monkeypatch.setattr(connections, "GRACE", 2 * TEST_TIMEOUT)
         server.freeze_sessions([session.info.backend_pid for session in connection.pool._pool])
 
         assert call_with_timeout(write_nothing) == [0]

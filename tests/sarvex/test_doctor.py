@@ -29,8 +29,8 @@ from tests.database_roles import as_app_role
 from tests.databases import database_url_of
 from tests.dev.test_cli import sarvex
 from tests.orders.webhooks.receivers import certificate_for
-from tests.patience import PATIENCE
 from tests.processes import free_port, running, web_process
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -61,7 +61,7 @@ class Proxy(BaseHTTPRequestHandler):
             forwarded["host"] = "127.0.0.1:8000"
         underscored = {name: headers.pop(name) for name in list(headers) if "_" in name}
         headers |= forwarded | (underscored if fault == "underscores" else {})
-        with closing(HTTPConnection("127.0.0.1", self.server.upstream, PATIENCE)) as upstream:
+        with closing(HTTPConnection("127.0.0.1", self.server.upstream, TEST_TIMEOUT)) as upstream:
             upstream.request("GET", self.path, headers=headers)
             response = upstream.getresponse()
             status, body = response.status, response.read()
@@ -152,7 +152,7 @@ def test_passes_a_production_installation_only_while_its_background_work_runs(
     } | {name: os.environ[name] for name in ("SECRET_KEY", "REDIS_URL", "SSL_CERT_FILE")}
     command = [sys.executable, "-m", "sarvex", "background", "--concurrency=1"]
     with running(command, url=f"{installation.web}/healthz", log=tmp_path / "log", env=environment):
-        result = sarvex(tmp_path, "doctor", f"--wait={PATIENCE:.0f}", **environment)
+        result = sarvex(tmp_path, "doctor", f"--wait={TEST_TIMEOUT:.0f}", **environment)
 
     assert result.returncode == 0, result.stdout + result.stderr
     for area in ("settings", "database", "migrations", "privileges", "keys", "background", "url"):
@@ -250,7 +250,7 @@ class TestThePublicUrl:
         headers = {"Sarvex-Doctor": token, "Request-Id": "same"}
 
         probe, missing = (
-            requests.get(installation.web + path, headers=headers, timeout=PATIENCE)
+            requests.get(installation.web + path, headers=headers, timeout=TEST_TIMEOUT)
             for path in (PROBE, "/nothing")
         )
 

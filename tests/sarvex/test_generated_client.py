@@ -16,8 +16,8 @@ import requests
 
 from orders.sandbox.client import SandboxControl
 from sarvex.dev.servers import CHECKOUT
-from tests.patience import PATIENCE
 from tests.shop import Shop
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -53,7 +53,7 @@ def run(client, program, shop, web):
         env={**os.environ, "SARVEX": web, "SARVEX_KEY": shop.keys["merchant"]},
         capture_output=True,
         text=True,
-        timeout=PATIENCE,
+        timeout=TEST_TIMEOUT,
         check=False,
     )
 
@@ -68,7 +68,7 @@ def failing_proxy(web):
         def do_POST(self):
             body = self.rfile.read(int(self.headers["Content-Length"]))
             response = requests.post(
-                web + self.path, data=body, headers=dict(self.headers), timeout=PATIENCE
+                web + self.path, data=body, headers=dict(self.headers), timeout=TEST_TIMEOUT
             )
             status, content = response.status_code, response.content
             content_type = response.headers["Content-Type"]

@@ -18,9 +18,9 @@ from orders.models import CheckoutSession
 from orders.sandbox.client import SandboxControl
 from sarvex import health
 from tests.orders.api.problems import PAY, problem
-from tests.patience import PATIENCE
 from tests.processes import LONG_DATABASE_WAITS, free_port, running, web_process
 from tests.shop import BASKET, Reply, Shop, new_key
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -63,8 +63,8 @@ class TestWithoutADatabase:
                 pool.submit(shop.call, "POST", f"{checkout}/complete", PAY, key=new_key()),
                 pool.submit(shop.call, "POST", f"/handlers/stripe/{shared_shop.id}/events", {}),
             ]
-            alive = requests.get(f"{without_database}/healthz", timeout=PATIENCE)
-            anonymous = requests.post(f"{without_database}/checkout", timeout=PATIENCE)
+            alive = requests.get(f"{without_database}/healthz", timeout=TEST_TIMEOUT)
+            anonymous = requests.post(f"{without_database}/checkout", timeout=TEST_TIMEOUT)
 
         assert (alive.status_code, alive.json()) == (200, {"status": "ok"})
         assert ready.result().status == 503
@@ -76,7 +76,7 @@ class TestWithoutADatabase:
         assert anonymous.status_code == 401
 
     def test_metrics_report_the_outage(self, without_database: str) -> None:
-        scraped = requests.get(f"{without_database}/metrics", timeout=PATIENCE)
+        scraped = requests.get(f"{without_database}/metrics", timeout=TEST_TIMEOUT)
 
         assert scraped.status_code == 200
         assert "\nsarvex_database_up 0.0\n" in scraped.text

@@ -22,10 +22,10 @@ from orders.core.buyer_links import BuyerLink
 from orders.models import ProviderEvent
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.rest.test_roles import M
-from tests.patience import PATIENCE
-from tests.people import CONFIRMED, Person, member_of, staff_of
 from tests.proof import times
 from tests.shop import Shop
+from tests.timeouts import TEST_TIMEOUT
+from tests.users import CONFIRMED, SignedInUser, member_of, staff_of
 
 pytestmark = pytest.mark.slow
 
@@ -74,7 +74,7 @@ def post_with_odd_values(
             yield f"{path} {name}: {label}", client.post(path, form, content_type=FORM)
 
 
-def client_of(user: Person) -> Client:
+def client_of(user: SignedInUser) -> Client:
     """Return the user's client, set to return a 500 instead of raising."""
     user.client.raise_request_exception = False
     return user.client
@@ -245,4 +245,4 @@ def test_a_form_that_cannot_be_parsed_is_the_senders_error(acme, content_type):
 def test_the_web_server_takes_adyens_longest_return_url(server):
     url = f"{server}/pay/unknown/return?redirectResult={'%2B' * 20_000}"
 
-    assert requests.get(url, timeout=PATIENCE).status_code == 404
+    assert requests.get(url, timeout=TEST_TIMEOUT).status_code == 404

@@ -24,9 +24,9 @@ from tests import proof
 from tests.described import validate
 from tests.mandates import new_mandate
 from tests.orders.api.rest.test_roles import OPEN_TO_ALL, all_routes
-from tests.patience import PATIENCE
 from tests.shop import Shop
 from tests.threads import at_once
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -195,17 +195,17 @@ class TestTheDocument:
 
 class TestTheDocs:
     def test_load_no_external_resources(self, web: str) -> None:
-        page = requests.get(f"{web}/docs", timeout=PATIENCE)
+        page = requests.get(f"{web}/docs", timeout=TEST_TIMEOUT)
         assert page.status_code == 200
         assert page.headers["Content-Type"].startswith("text/html")
         needed = re.findall(r"""(?:src|href)=["']([^"']+)""", page.text)
         assert needed
-        script = requests.get(f"{web}/docs?script=", timeout=PATIENCE).text
+        script = requests.get(f"{web}/docs?script=", timeout=TEST_TIMEOUT).text
         assert "openapi.json" in script
         for url in needed:
             assert url.startswith(("/", "#", "data:")), url
             assert not url.startswith("//"), url
-            loaded = requests.get(web + url.replace("&amp;", "&"), timeout=PATIENCE)
+            loaded = requests.get(web + url.replace("&amp;", "&"), timeout=TEST_TIMEOUT)
             assert loaded.status_code == 200, url
         for text in (page.text, script):
             assert not re.search(r"https?://(?!127\.0\.0\.1)", text)
@@ -260,7 +260,7 @@ def fuzz(operation: Any, shop: Shop, known: dict[str, str]) -> int:
         response = case.call(
             base_url=shop.url,
             headers={"Authorization": f"Bearer {shop.keys['merchant']}"},
-            timeout=PATIENCE,
+            timeout=TEST_TIMEOUT,
         )
         assert response.status_code < 500, (operation.label, response.content)
         assert str(response.status_code) in operation.definition.raw["responses"], operation.label

@@ -16,11 +16,11 @@ from orders.sandbox.client import SandboxControl
 from sarvex.checks import statements_end_in_time
 from sarvex.dev.servers import CHECKOUT
 from tests.databases import database_url_of
-from tests.people import member_of
 from tests.pgbouncer import pgbouncer
 from tests.processes import web_process
 from tests.shop import Shop, new_key
 from tests.threads import at_once
+from tests.users import member_of
 
 pytestmark = pytest.mark.system
 

@@ -23,8 +23,8 @@ from sarvex.dev.tether import tethered
 from sarvex.heartbeats import _NOTES
 from tests.databases import database_url_of
 from tests.orders.webhooks.receivers import certificate_for
-from tests.patience import eventually
 from tests.processes import end, free_port
+from tests.timeouts import eventually
 
 pytestmark = pytest.mark.system
 

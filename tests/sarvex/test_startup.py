@@ -14,8 +14,8 @@ from sarvex.dev.ports import reserve
 from tests.databases import database_url_of
 from tests.dev.test_cli import sarvex
 from tests.dev.test_run import eventually
-from tests.patience import PATIENCE
 from tests.processes import end, free_port, running
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -80,7 +80,7 @@ class TestAUsedPort:
                 end(first)
                 eventually(lambda: "Started worker" in log.read_text(), "it takes over")
                 eventually(lambda: ports._accepts_connections("127.0.0.1", port), "it listens")
-                assert requests.get(url, timeout=PATIENCE).ok
+                assert requests.get(url, timeout=TEST_TIMEOUT).ok
             finally:
                 end(second)
 

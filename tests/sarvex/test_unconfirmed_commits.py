@@ -16,9 +16,9 @@ from django.db import OperationalError, connection, transaction
 from idempotency import replay_cache
 from sarvex.dev import postgres
 from tests.own_postgres import connected_to, own_postgres
-from tests.patience import eventually
 from tests.shop import BASKET, new_key, open_shop
 from tests.threads import Threads
+from tests.timeouts import eventually
 
 pytestmark = pytest.mark.slow
 

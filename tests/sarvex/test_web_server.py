@@ -12,9 +12,9 @@ import pytest
 import requests
 
 from orders.sandbox.client import SandboxControl
-from tests.patience import PATIENCE
 from tests.sarvex.wire import BODY, JSON, bearer, request, wire
 from tests.shop import Shop, new_key
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -139,7 +139,7 @@ class TestSlowAndIdleConnections:
                 slow.sendall(head)
             with ThreadPoolExecutor(8) as pool:
                 statuses = list(pool.map(lambda _: buy(shop), range(8)))
-            health = requests.get(f"{shop.url}/healthz", timeout=PATIENCE)
+            health = requests.get(f"{shop.url}/healthz", timeout=TEST_TIMEOUT)
             # Connections with complete headers stay open. Partial headers time out in ten seconds.
             for slow, head in zip(connections, cycle(heads), strict=False):
                 slow.setblocking(False)

@@ -7,9 +7,9 @@ from django.conf import settings
 
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.problems import problem
-from tests.people import member_of, staff_of
 from tests.sarvex.wire import BODY, JSON, Closed, bearer, in_chunks, request, wire
 from tests.shop import BASKET, Reply, Shop, new_key, open_shop
+from tests.users import member_of, staff_of
 
 pytestmark = pytest.mark.slow
 

@@ -12,8 +12,8 @@ from urllib.parse import urlsplit
 
 from requests.structures import CaseInsensitiveDict
 
-from tests.patience import PATIENCE
 from tests.shop import BASKET, Reply, Shop
+from tests.timeouts import TEST_TIMEOUT
 
 BODY = json.dumps(BASKET).encode()
 JSON = "application/json"
@@ -28,7 +28,9 @@ class Wire:
 
     def __init__(self, url: str) -> None:
         parts = urlsplit(url)
-        self._socket = socket.create_connection((parts.hostname or "", parts.port or 80), PATIENCE)
+        self._socket = socket.create_connection(
+            (parts.hostname or "", parts.port or 80), TEST_TIMEOUT
+        )
         self._buffer = b""
 
     def send(self, *pieces: bytes) -> Wire:
@@ -41,7 +43,7 @@ class Wire:
         sent, left = 0, piece
         with suppress(ConnectionError):
             while sent < at_most:
-                readable, writable, _ = select([self._socket], [self._socket], [], PATIENCE)
+                readable, writable, _ = select([self._socket], [self._socket], [], TEST_TIMEOUT)
                 if readable or not writable:
                     break
                 count = self._socket.send(left)

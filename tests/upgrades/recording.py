@@ -10,12 +10,12 @@ from zoneinfo import ZoneInfo
 import redis
 from django.conf import settings
 
-from tests.people import filled_in
 from tests.upgrades.agent_scenario import AgentScenario
 from tests.upgrades.buyer_scenario import BuyerScenario
 from tests.upgrades.goods_scenario import GoodsScenario
 from tests.upgrades.scenario import PASSWORD, TIME_ZONE, Scenario
 from tests.upgrades.stored_data import alter_first_audit_entry, new_database
+from tests.users import filled_in
 
 # Each user is named after its role or group.
 MEMBER, STAFF = "manager", "finance"

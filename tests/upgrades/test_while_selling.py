@@ -16,9 +16,9 @@ import requests
 from django.conf import settings
 
 from tests.databases import database_url_of
-from tests.patience import PATIENCE
 from tests.processes import free_port, started, wait_until_up
 from tests.shop import BASKET
+from tests.timeouts import TEST_TIMEOUT
 from tests.upgrades.agent_scenario import PAYMENT
 from tests.upgrades.releases import RELEASES, ROOT, only_releases
 from tests.upgrades.scenario import Scenario
@@ -68,13 +68,16 @@ class Client:
 
     def _post(self, path, body, status):
         headers = self.scenario.headers(secrets.token_hex(8), self.role) | self.prefer
-        response = requests.post(self.url + path, json=body, headers=headers, timeout=PATIENCE)
+        response = requests.post(self.url + path, json=body, headers=headers, timeout=TEST_TIMEOUT)
         assert response.status_code == status, response.text
         return response.json()
 
 
 def wait_for_orders(connection, clients):
-    expected, deadline = sum(client.purchases for client in clients), time.monotonic() + PATIENCE
+    expected, deadline = (
+        sum(client.purchases for client in clients),
+        time.monotonic() + TEST_TIMEOUT,
+    )
     while (found := connection.execute("SELECT FROM orders_order").rowcount) != expected:
         assert time.monotonic() < deadline, f"{found} orders for {expected} purchases"
         time.sleep(0.2)

@@ -14,7 +14,7 @@ from pathlib import Path
 from sarvex.dev.account import server_account
 from sarvex.dev.servers import CHECKOUT
 from tests.network.plugin import installer_environment
-from tests.patience import PATIENCE
+from tests.timeouts import TEST_TIMEOUT
 from tests.wheel.dependencies import copy_dependencies
 
 # None of the tests' settings, and no virtual environment on PATH.
@@ -45,7 +45,7 @@ class Installation:
         }
 
 
-def run(*command, timeout=PATIENCE, **options):
+def run(*command, timeout=TEST_TIMEOUT, **options):
     result = subprocess.run(command, capture_output=True, text=True, timeout=timeout, **options)
     assert result.returncode == 0, result.stdout + result.stderr
     return result.stdout
@@ -53,7 +53,7 @@ def run(*command, timeout=PATIENCE, **options):
 
 def pip(*arguments, **options):
     command = (sys.executable, "-m", "pip", *arguments)
-    run(*command, env=installer_environment(), timeout=3 * PATIENCE, **options)
+    run(*command, env=installer_environment(), timeout=3 * TEST_TIMEOUT, **options)
 
 
 def commit_working_tree(repository):

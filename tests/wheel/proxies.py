@@ -19,8 +19,8 @@ from pathlib import Path
 import requests
 
 from sarvex.dev.account import server_account
-from tests.patience import PATIENCE, eventually
 from tests.processes import free_port, started
+from tests.timeouts import TEST_TIMEOUT, eventually
 from tests.wheel.installations import run
 
 HOST = "localhost"  # no public CA certifies this name, so Caddy would not ask one
@@ -66,7 +66,7 @@ class Proxy:
     def begin_post(self, path, *, length, headers=()):
         """Send the headers and the first byte of a body."""
         context = ssl.create_default_context(cafile=self.certificate)
-        connection = HTTPSConnection(HOST, self.port, context=context, timeout=PATIENCE)
+        connection = HTTPSConnection(HOST, self.port, context=context, timeout=TEST_TIMEOUT)
         connection.request("POST", path, b"{", {"Content-Length": str(length), **dict(headers)})
         return closing(connection)
 

@@ -20,8 +20,8 @@ import psycopg
 from sarvex.dev.account import server_account
 from sarvex.dev.servers import CHECKOUT
 from tests.orders.webhooks.receivers import certificate_for
-from tests.patience import PATIENCE, eventually
 from tests.processes import free_port, started, wait_until_up
+from tests.timeouts import TEST_TIMEOUT, eventually
 from tests.wheel.installations import BARE_ENVIRONMENT, make_user_folder, run
 from tests.wheel.proxies import HOST, running_proxy
 
@@ -76,7 +76,7 @@ class Server:
                     "init", *arguments, "--redis", os.environ["REDIS_URL"], PGPASSWORD=PASSWORD
                 )
             case ["sarvex", "doctor"]:
-                self.sarvex("doctor", f"--wait={PATIENCE:.0f}", STRIPE_API_BASE="")
+                self.sarvex("doctor", f"--wait={TEST_TIMEOUT:.0f}", STRIPE_API_BASE="")
             case ["sarvex", *arguments]:
                 self.sarvex(*arguments, **variables)
             case ["cp", *sources, target]:
@@ -184,7 +184,7 @@ class Server:
                 yield
             finally:
                 process.send_signal(signal.SIGINT)
-                process.wait(PATIENCE)
+                process.wait(TEST_TIMEOUT)
 
 
 def _postgres_programs():

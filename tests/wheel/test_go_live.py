@@ -22,10 +22,10 @@ from tests.deployment_files import health_check
 from tests.dev.conftest import short_folder
 from tests.orders.api.oauth.flows import CALLBACK, METADATA, query_of
 from tests.orders.mails.servers import mail_server, text_of
-from tests.patience import PATIENCE, eventually
 from tests.protocols.mcp import tool_request
 from tests.shop import Reply, new_key
 from tests.stripe_fields import enter_card
+from tests.timeouts import TEST_TIMEOUT, eventually
 from tests.wheel.installations import run
 from tests.wheel.proxies import FILES, program
 from tests.wheel.server import Server, commands_under
@@ -74,7 +74,9 @@ class Client:
         self.registered = self.access_token = None
 
     def request(self, method, path, **options):
-        return self.session.request(method, urljoin(self.url, path), timeout=PATIENCE, **options)
+        return self.session.request(
+            method, urljoin(self.url, path), timeout=TEST_TIMEOUT, **options
+        )
 
     def api(self, path, body=None, token=None, **headers):
         headers["Authorization"] = f"Bearer {token or self.api_key}"

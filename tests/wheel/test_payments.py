@@ -10,9 +10,9 @@ import pytest
 
 from orders.sandbox.client import SandboxControl
 from sarvex.home import read_env
-from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
 from tests.threads import at_once
+from tests.timeouts import TEST_TIMEOUT
 
 
 class Purchase:
@@ -79,7 +79,7 @@ def test_a_3d_secure_card(purchase, stack, browser):
 
     def retry_while_pending():
         # The webhook's look-up may still be running when the buyer returns.
-        deadline = time.monotonic() + PATIENCE
+        deadline = time.monotonic() + TEST_TIMEOUT
         while (response := purchase.retry()).status == 202 and time.monotonic() < deadline:
             time.sleep(0.1)
         return response

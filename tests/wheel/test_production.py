@@ -13,7 +13,7 @@ from sarvex.dev.account import server_account
 from tests.database_roles import documented_roles
 from tests.deployment_files import environment_of
 from tests.dev.conftest import short_folder
-from tests.patience import PATIENCE
+from tests.timeouts import TEST_TIMEOUT
 from tests.wheel.installations import BARE_ENVIRONMENT, make_user_folder, run
 
 
@@ -36,7 +36,7 @@ class Host:
 
     def error_of(self, *arguments):
         command = [self.program, *arguments]
-        result = subprocess.run(command, capture_output=True, timeout=PATIENCE, **self.options)
+        result = subprocess.run(command, capture_output=True, timeout=TEST_TIMEOUT, **self.options)
         assert (result.returncode, result.stdout) == (1, b"")
         [line] = result.stderr.decode().splitlines()
         return line

@@ -1,4 +1,4 @@
-"""Both shipped configurations follow the table in docs/operators/proxies.md#reverse-proxy.
+"""Both shipped configurations follow the table in docs/operators/proxies.md#inbound-requests.
 
 A recording server takes the place of Sarvex here. test_go_live.py has the real one.
 """
@@ -17,8 +17,8 @@ from orders.ui.purchases.shipment_forms import MAX_REQUEST_SIZE
 from sarvex.middleware import SHIPMENT_PATHS
 from tests.dev.conftest import short_folder
 from tests.orders.webhooks.receivers import certificate_for
-from tests.patience import PATIENCE, eventually
 from tests.processes import free_port
+from tests.timeouts import TEST_TIMEOUT, eventually
 from tests.wheel.proxies import FILES, HOST, running_proxy
 
 HANG_UP = {"Hang-Up": "1"}
@@ -96,7 +96,7 @@ def proxy(request, proxies):
 
 def post(proxy, path, headers=None):
     with proxy.session() as session:
-        return session.post(proxy.url + path, b"{}", headers=headers, timeout=PATIENCE)
+        return session.post(proxy.url + path, b"{}", headers=headers, timeout=TEST_TIMEOUT)
 
 
 def test_passes_on_adyens_longest_return_url(proxy, received):
@@ -138,7 +138,7 @@ def test_holds_a_request_until_its_body_is_complete(proxy, received):
 @pytest.mark.parametrize(("path", "limit"), SIZE_LIMITS.items())
 def test_has_the_size_limits_of_sarvex(proxy, received, path, limit):
     with proxy.session() as session:
-        assert session.post(proxy.url + path, b"x" * limit, timeout=PATIENCE).status_code == 200
+        assert session.post(proxy.url + path, b"x" * limit, timeout=TEST_TIMEOUT).status_code == 200
 
     with proxy.begin_post(path, length=limit + 1) as connection:
         assert connection.getresponse().status == 413

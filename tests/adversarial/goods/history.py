@@ -21,9 +21,9 @@ from tests.adversarial.goods.model import (
 )
 from tests.adversarial.goods.sale import ADDRESS, Sale
 from tests.german_shop import add, add_rate
-from tests.people import member_of
 from tests.shop import new_key, open_shop
 from tests.stores import create_cart, items
+from tests.users import member_of
 
 ACTIONS = [
     function

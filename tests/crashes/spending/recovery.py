@@ -11,7 +11,7 @@ from idempotency.models import OutboxEvent
 from orders.models import Card, CardAuthorization, Operation, ProviderEvent
 from orders.webhooks.publish import publish_events
 from tests.crashes.steps import let_time_pass
-from tests.patience import PATIENCE
+from tests.timeouts import TEST_TIMEOUT
 
 SETTLED = (Card.Status.ACTIVE, Card.Status.FROZEN, Card.Status.CLOSED, Card.Status.FAILED)
 
@@ -31,7 +31,7 @@ def run_worker_until_idle(stack, shop):
     outbox = OutboxEvent.objects.filter(merchant=shop.id, delivered_at=None)
     reads = CardAuthorization.objects.filter(card__merchant=shop.id, next_sync_at__lte=Now())
     work = (operations, events, cards, outbox, reads)
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TEST_TIMEOUT
     while True:
         stack.pause_worker()
         publish_events()  # no process of this stack sends webhooks

@@ -7,24 +7,24 @@ from typing import Any
 import pytest
 
 from orders.models import Merchant, RefundRequest
-from tests.people import Person, staff_of
 from tests.shop import Shop, new_key
+from tests.users import SignedInUser, staff_of
 
 REFUNDS = "/v1/refunds"
 
 
 @pytest.fixture
-def support() -> Person:
+def support() -> SignedInUser:
     return staff_of("support")
 
 
 @pytest.fixture
-def finance() -> Person:
+def finance() -> SignedInUser:
     return staff_of("finance")
 
 
 @pytest.fixture
-def auditor() -> Person:
+def auditor() -> SignedInUser:
     return staff_of("auditor")
 
 
@@ -48,7 +48,7 @@ def set_support_limit(shop: Shop, amount: int) -> None:
     Merchant.objects.filter(id=shop.id).update(support_refund_limits={"usd": amount})
 
 
-def refund_request_by(user: Person, order_id: str, amount: str = "35.00") -> RefundRequest:
+def refund_request_by(user: SignedInUser, order_id: str, amount: str = "35.00") -> RefundRequest:
     """Submit a refund that needs approval, and return the request."""
     user.do(page(order_id, "refund"), amount=amount, reason="Never arrived")
     return RefundRequest.objects.get(order_id=order_id, status="waiting")

@@ -12,18 +12,18 @@ from orders.admin.documents import DOCS
 from orders.admin.moved_pages import MOVED
 from sarvex.dev.doclint.checks import anchors
 from tests.idempotency.rows import a_saved_event
-from tests.people import Person
 from tests.shop import Shop
+from tests.users import SignedInUser
 
 RUNBOOK = "/admin/docs/runbook.md"
 LINK = re.compile(r'href="([^"]+)"')
 
 
 class TestFrontPage:
-    def test_links_to_the_manual(self, support: Person) -> None:
+    def test_links_to_the_manual(self, support: SignedInUser) -> None:
         assert "/admin/docs/index.md" in LINK.findall(support.see("/admin/"))
 
-    def test_links_to_runbook_sections(self, acme: Shop, support: Person) -> None:
+    def test_links_to_runbook_sections(self, acme: Shop, support: SignedInUser) -> None:
         a_saved_event(merchant=acme.id, parked_at=timezone.now())
 
         links = [link for link in LINK.findall(support.see("/admin/")) if "#" in link]
@@ -41,12 +41,12 @@ def test_redirects_lead_from_removed_pages_to_existing_ones() -> None:
 
 
 class TestDocument:
-    def test_has_an_anchor_for_every_heading(self, support: Person) -> None:
+    def test_has_an_anchor_for_every_heading(self, support: SignedInUser) -> None:
         for page in DOCS.glob("*.md"):
             html = support.see(f"/admin/docs/{page.name}")
             assert set(re.findall(r'<h\d id="([^"]+)"', html)) == anchors(page)
 
-    def test_links_only_to_pages_that_are_served(self, support: Person) -> None:
+    def test_links_only_to_pages_that_are_served(self, support: SignedInUser) -> None:
         urls = set()
         for page in DOCS.rglob("*.md"):
             url = f"/admin/docs/{page.relative_to(DOCS)}"
@@ -72,12 +72,12 @@ class TestDocument:
             ("decisions/", "decisions/README.md"),
         ],
     )
-    def test_redirects_to_its_successor(self, support: Person, old: str, new: str) -> None:
+    def test_redirects_to_its_successor(self, support: SignedInUser, old: str, new: str) -> None:
         response = support.client.get(f"/admin/docs/{old}", follow=True)
 
         assert response.redirect_chain == [(f"/admin/docs/{new}", 302)]
         assert response.status_code == 200
 
     @pytest.mark.parametrize("name", ["none.md", "../README.md", "%2e%2e/manage.py", "/etc/passwd"])
-    def test_returns_404_outside_the_manual(self, support: Person, name: str) -> None:
+    def test_returns_404_outside_the_manual(self, support: SignedInUser, name: str) -> None:
         assert support.client.get(f"/admin/docs/{name}").status_code == 404

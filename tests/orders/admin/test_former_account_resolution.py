@@ -7,14 +7,14 @@ import pytest
 from idempotency.models import OutboxEvent
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.test_manual_resolution import EVIDENCE, resolve_path
-from tests.people import Person
 from tests.shop import Shop
+from tests.users import SignedInUser
 
 
 class TestPendingRefundInAFormerAccount:
     @pytest.mark.parametrize(("verdict", "refunded"), [("succeeded", 1000), ("failed", 0)])
     def test_can_be_resolved_manually(
-        self, acme: Shop, stripe: SandboxControl, finance: Person, verdict: str, refunded: int
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser, verdict: str, refunded: int
     ) -> None:
         order_id = acme.bought("pm_card_pendingRefund")
         operation = acme.order_action(order_id, "refund", {"amount": 1000}).json()

@@ -9,8 +9,8 @@ from django.utils import timezone
 
 from orders.models import ApiKey, Operation, ProviderComparison
 from orders.sandbox.client import SandboxControl
-from tests.people import Person
 from tests.shop import Shop, new_key
+from tests.users import SignedInUser
 
 COUNT = re.compile(r"A charge without an order: <strong[^>]*>([^<]*)</strong>")
 NEXT = re.compile(r'href="\?([^"]+)">Next page')
@@ -31,7 +31,7 @@ def create_late_charges(shop: Shop, stripe: SandboxControl, count: int) -> list[
 
 class TestHomePage:
     def test_counts_each_anomaly_kind_separately(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         before = COUNT.findall(finance.see("/admin/"))
         create_late_charges(acme, stripe, 2)
@@ -43,7 +43,7 @@ class TestHomePage:
         assert after.startswith("more than") or int(after) == int(before[0] if before else 0) + 2
 
     def test_can_be_filtered_by_merchant(
-        self, acme: Shop, rival: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, rival: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         acme.bought()
         create_late_charges(rival, stripe, 1)
@@ -57,7 +57,7 @@ class TestHomePage:
         assert COUNT.findall(rival_page) == ["1"]
         assert "no merchant with this id" in finance.see("/admin/?merchant=nobody")
 
-    def test_warns_of_overdue_reconciliation(self, acme: Shop, finance: Person) -> None:
+    def test_warns_of_overdue_reconciliation(self, acme: Shop, finance: SignedInUser) -> None:
         warning = "Merchants whose provider reconciliation is overdue"
         long_ago = timezone.now() - timedelta(days=3)
         reconciliation = ProviderComparison.objects.create(
@@ -70,14 +70,14 @@ class TestHomePage:
 
 
 class TestSearch:
-    def test_opens_a_merchant_or_api_key_directly(self, acme: Shop, finance: Person) -> None:
+    def test_opens_a_merchant_or_api_key_directly(self, acme: Shop, finance: SignedInUser) -> None:
         [prefix] = ApiKey.objects.filter(merchant_id=acme.id, role="agent").values_list("prefix")
         for text, heading in ((acme.id, "Merchant"), (prefix[0], "API key")):
             response = finance.client.get("/admin/purchases/search/", {"q": text}, follow=True)
             assert f'{heading} <span class="id">{text}</span>' in response.text
 
     def test_lists_a_merchant_and_a_buyer_with_the_same_name(
-        self, acme: Shop, finance: Person
+        self, acme: Shop, finance: SignedInUser
     ) -> None:
         document = acme.complete(acme.checkout(buyer={"name": acme.id}), new_key()).json()
 
@@ -86,7 +86,9 @@ class TestSearch:
         assert document["order_id"] in page
         assert f'<a href="/admin/orders/merchant/{acme.id}/">' in page
 
-    def test_finds_an_id_prefix_as_the_404_page_suggests(self, acme: Shop, finance: Person) -> None:
+    def test_finds_an_id_prefix_as_the_404_page_suggests(
+        self, acme: Shop, finance: SignedInUser
+    ) -> None:
         order_id = acme.complete(acme.checkout(), new_key()).json()["order_id"]
 
         missing = finance.see(f"/admin/orders/order/{order_id[:-1]}/", status=404)
@@ -101,7 +103,7 @@ class TestSearch:
 
 class TestAnomalyList:
     def test_pagination_returns_every_anomaly(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         operation_ids, seen = set(create_late_charges(acme, stripe, 55)), set()
         query, pages = "kind=charge_without_order", 0
@@ -115,6 +117,6 @@ class TestAnomalyList:
         assert pages >= 2
         assert seen == operation_ids
 
-    def test_invalid_cursor_returns_404(self, finance: Person) -> None:
+    def test_invalid_cursor_returns_404(self, finance: SignedInUser) -> None:
         for cursor in ("x", "WyJhIl0", "..", "%00"):
             finance.see(f"/admin/anomalies/?after={cursor}", status=404)

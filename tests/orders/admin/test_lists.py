@@ -10,8 +10,8 @@ import pytest
 from audit.models import MutationAttempt
 from orders.admin.lists import PER_PAGE
 from tests.orders.admin.conftest import order_of
-from tests.people import Person
 from tests.shop import Shop
+from tests.users import SignedInUser
 
 AUDIT_LOG = "/admin/audit/mutationattempt/"
 KEYS = "/admin/orders/apikey/"
@@ -23,7 +23,7 @@ INVALID_MERCHANT_IDS = ["a\nb", "../x", "  ", "<b>", "acme/", "\u200b", "né"]
 class TestAuditLog:
     @pytest.mark.parametrize("merchant", INVALID_MERCHANT_IDS)
     def test_renders_after_an_export_with_an_invalid_merchant(
-        self, finance: Person, merchant: str
+        self, finance: SignedInUser, merchant: str
     ) -> None:
         response = finance.client.post(f"/admin/export/operations/?merchant={quote(merchant)}")
         assert response.status_code in {200, 302}
@@ -34,7 +34,7 @@ class TestAuditLog:
         entries = MutationAttempt.objects.filter(mutation_type="export_list", actor=finance.actor)
         assert all(entry.merchant_id == "" for entry in entries)
 
-    def test_links_to_the_merchant(self, acme: Shop, finance: Person) -> None:
+    def test_links_to_the_merchant(self, acme: Shop, finance: SignedInUser) -> None:
         order_of(acme)
         page = finance.see(f"{AUDIT_LOG}?merchant={acme.id}")
         assert f'<a href="/admin/orders/merchant/{acme.id}/">' in page
@@ -49,7 +49,7 @@ class TestPurchases:
 
 
 class TestKeys:
-    def test_pages_do_not_overlap(self, acme: Shop, finance: Person) -> None:
+    def test_pages_do_not_overlap(self, acme: Shop, finance: SignedInUser) -> None:
         for _ in range(PER_PAGE + 5):
             acme.another_key("agent")
         first = finance.see(f"{KEYS}?merchant={acme.id}")

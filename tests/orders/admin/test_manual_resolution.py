@@ -11,8 +11,8 @@ from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import make_intent
 from tests.orders.api.late_money import deliver
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.people import Person
 from tests.shop import Shop, new_key
+from tests.users import SignedInUser
 
 EVIDENCE = "The dashboard shows it"
 
@@ -47,7 +47,7 @@ def fail_look_ups(shop: Shop, stripe: SandboxControl) -> None:
 
 class TestManualResolution:
     def test_rejects_failure_if_the_provider_reports_success(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         order_id, operation = unknown_operation(acme, stripe, "refund", "drop_after")
         path = resolve_path(operation)
@@ -68,7 +68,7 @@ class TestManualResolution:
         assert len(rejections) == 1
 
     def test_rejects_an_unknown_provider_id(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         order_id, operation = unknown_operation(acme, stripe, "refund")
         path = resolve_path(operation)
@@ -82,7 +82,7 @@ class TestManualResolution:
         assert acme.order(order_id)["amount_refunded"] == 0
 
     def test_rejects_success_if_the_provider_reports_failure(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         order_id, operation = unknown_operation(acme, stripe, "void", capture="manual")
         acme.let_time_pass(120)
@@ -98,7 +98,7 @@ class TestManualResolution:
 
     @pytest.mark.parametrize("verdict", ["succeeded", "failed"])
     def test_is_rejected_while_pending_at_the_provider(
-        self, acme: Shop, stripe: SandboxControl, finance: Person, verdict: str
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser, verdict: str
     ) -> None:
         order_id = acme.bought("pm_card_pendingRefund")
         operation = acme.order_action(order_id, "refund", {"amount": 1000}).json()
@@ -115,7 +115,7 @@ class TestManualResolution:
         assert acme.order(order_id)["amount_refund_pending"] == 1000
 
     def test_rejects_success_for_an_unconfirmed_payment(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         checkout, key = acme.checkout(), new_key()
         stripe.fault("error_before", account=acme.account, method="POST")
@@ -130,7 +130,7 @@ class TestManualResolution:
         assert acme.orders(checkout_session_id=checkout) == []
 
     def test_wrong_amount_can_be_failed_only_after_a_full_refund(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         checkout, key = acme.checkout(), new_key()
         operation = acme.complete(checkout, key, "pm_sandbox_wrong_amount").json()
@@ -158,7 +158,7 @@ class TestManualResolution:
         assert len(acme.orders(checkout_session_id=checkout)) == 1
 
     def test_rejects_failure_while_the_request_may_still_arrive(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         order_id, operation = unknown_operation(acme, stripe, "refund", amount=1000)
         path = resolve_path(operation)
@@ -172,7 +172,7 @@ class TestManualResolution:
         assert acme.order(order_id)["amount_refund_pending"] == 1000
 
     def test_failure_waits_until_the_provider_can_no_longer_be_processing(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         checkout, key = acme.checkout(), new_key()
         stripe.fault("drop_before", account=acme.account, method="POST")
@@ -209,7 +209,7 @@ class TestManualResolution:
             assert acme.operations(order_id=order_id)[0]["status"] == "indeterminate"
 
     def test_rejects_another_operations_id(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         earlier = acme.bought()
         acme.order_action(earlier, "refund")
@@ -226,7 +226,7 @@ class TestManualResolution:
         assert "Another operation was settled with this id" in response.text
 
     def test_rejects_the_payment_of_another_charge(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         used = acme.order(acme.bought())["payment"]["reference"]
         stripe.fault("drop_before", account=acme.account, method="POST")
@@ -242,7 +242,7 @@ class TestManualResolution:
         assert "Another operation was settled with this id" in response.text
 
     def test_rejects_a_refund_of_another_payment(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         other = acme.bought()
         refund = stripe.dashboard_refund(
@@ -259,7 +259,7 @@ class TestManualResolution:
         assert "belongs to another payment" in response.text
 
     def test_resubmitted_form_creates_one_order(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         checkout, key = acme.checkout(), new_key()
         stripe.fault("drop_after", account=acme.account, method="POST")
@@ -282,7 +282,7 @@ class TestManualResolution:
         assert stripe.summary(acme.account).charges == 1
 
     def test_evidence_is_hidden_from_the_agent(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         checkout, key = acme.checkout(), new_key()
         stripe.fault("drop_before", account=acme.account, method="POST")

@@ -7,8 +7,8 @@ from typing import Any
 from audit.models import MutationAttempt
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.conftest import REFUNDS, order_of
-from tests.people import Person
 from tests.shop import Shop
+from tests.users import SignedInUser
 
 
 class TestAnOperation:
@@ -24,7 +24,7 @@ class TestAnOperation:
         return operation
 
     def test_is_resolved_by_a_status_check(
-        self, acme: Shop, stripe: SandboxControl, support: Person
+        self, acme: Shop, stripe: SandboxControl, support: SignedInUser
     ) -> None:
         operation = self.unknown_refund(acme, stripe, "drop_after")
 
@@ -34,7 +34,7 @@ class TestAnOperation:
         assert acme.orders()[0]["amount_refunded"] == 1000
 
     def test_manual_resolution_shows_the_provider_status_and_applies_once(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         operation = self.unknown_refund(acme, stripe)
         acme.let_time_pass(63)
@@ -72,7 +72,7 @@ class TestAnOperation:
             assert finance.send(path, finance.form(path, **fields)).status_code == 422
             assert acme.operations()[0]["status"] == "indeterminate"
 
-    def test_can_be_cancelled_while_queued(self, acme: Shop, support: Person) -> None:
+    def test_can_be_cancelled_while_queued(self, acme: Shop, support: SignedInUser) -> None:
         order_id = order_of(acme)
         headers = {"Prefer": "respond-async"}
         response = acme.order_action(order_id, "refund", {"amount": 1000}, headers=headers)

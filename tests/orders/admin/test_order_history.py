@@ -8,8 +8,8 @@ from idempotency import request_log
 from orders.models import RefundRequest
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.conftest import decision_path, order_of, refund_request_by
-from tests.people import Person
 from tests.shop import Shop
+from tests.users import SignedInUser
 
 ENTRY = re.compile(
     r'<li>\s*<p class="strong">([^<]*)</p>.*?<p class="small muted"><time.*?</time>'
@@ -18,7 +18,7 @@ ENTRY = re.compile(
 )
 
 
-def history(user: Person, request: RefundRequest) -> list[str]:
+def history(user: SignedInUser, request: RefundRequest) -> list[str]:
     """Return the history entries after the payment, as "actor: title" strings."""
     request_log.flush_and_wait()
     entries = ENTRY.findall(user.see(f"/admin/purchases/{request.order_id}/"))
@@ -29,7 +29,7 @@ def history(user: Person, request: RefundRequest) -> list[str]:
 
 
 class TestTheHistory:
-    def test_shows_a_pending_request(self, acme: Shop, support: Person) -> None:
+    def test_shows_a_pending_request(self, acme: Shop, support: SignedInUser) -> None:
         request = refund_request_by(support, order_of(acme))
 
         assert history(support, request) == [
@@ -37,7 +37,7 @@ class TestTheHistory:
         ]
 
     def test_shows_the_approver_and_the_refund(
-        self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
+        self, acme: Shop, stripe: SandboxControl, support: SignedInUser, finance: SignedInUser
     ) -> None:
         request = refund_request_by(support, order_of(acme))
         finance.do(decision_path(request, "approve"))
@@ -47,7 +47,7 @@ class TestTheHistory:
         assert '<p class="small">Refund of 35.00 USD approved</p>' in page
 
     def test_shows_who_rejected_or_withdrew_a_request(
-        self, acme: Shop, support: Person, finance: Person
+        self, acme: Shop, support: SignedInUser, finance: SignedInUser
     ) -> None:
         request = refund_request_by(support, order_of(acme))
         finance.do(decision_path(request, "refuse"), note="It was delivered.")

@@ -7,8 +7,8 @@ from django.test import Client
 
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.conftest import order_of, page
-from tests.people import Person
 from tests.shop import Shop, open_shop
+from tests.users import SignedInUser
 
 
 class TestOrderAction:
@@ -24,7 +24,7 @@ class TestOrderAction:
     def test_runs_once_and_is_audited(
         self,
         stripe: SandboxControl,
-        finance: Person,
+        finance: SignedInUser,
         action: str,
         capture: str,
         confirm: str,
@@ -49,7 +49,9 @@ class TestOrderAction:
         assert entry["local_status"] == "succeeded"
 
     @pytest.mark.fast
-    def test_ship_stores_the_carrier_and_tracking_number(self, acme: Shop, finance: Person) -> None:
+    def test_ship_stores_the_carrier_and_tracking_number(
+        self, acme: Shop, finance: SignedInUser
+    ) -> None:
         order_id = order_of(acme)
 
         finance.do(page(order_id, "ship"), carrier="PostNord", tracking_number="37350")
@@ -57,7 +59,7 @@ class TestOrderAction:
         assert acme.orders()[0]["shipping"] == {"carrier": "PostNord", "tracking_number": "37350"}
 
     def test_is_hidden_and_rejected_in_the_wrong_status(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         order_id = order_of(acme)
 
@@ -80,7 +82,7 @@ class TestOrderAction:
         assert (acme.orders(), acme.mutations(), acme.operations()) == before
         assert stripe.summary(acme.account).refunds == 0
 
-    def test_requires_a_csrf_token(self, acme: Shop, finance: Person) -> None:
+    def test_requires_a_csrf_token(self, acme: Shop, finance: SignedInUser) -> None:
         order_id = order_of(acme)
         csrf_client = Client(enforce_csrf_checks=True)
         csrf_client.cookies = finance.client.cookies
@@ -102,7 +104,7 @@ class TestOrderAction:
 
 class TestADisputedOrder:
     def test_ships_only_with_an_override(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         order_id = order_of(acme)
         stripe.dispute(acme.order(order_id)["payment"]["reference"], account=acme.account)

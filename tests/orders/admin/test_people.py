@@ -7,8 +7,8 @@ from django_otp.oath import totp
 from django_otp.plugins.otp_totp.models import TOTPDevice
 
 from audit.models import MutationAttempt
-from tests.people import Person, member_of
 from tests.shop import Shop
+from tests.users import SignedInUser, member_of
 
 NEW_PASSWORD = "an-uncommonly-long-one-7"
 
@@ -20,7 +20,7 @@ def audited(actor: str, mutation_type: str) -> list[dict[str, object]]:
 
 
 class TestAuditLog:
-    def test_records_new_users(self, acme: Shop, finance: Person) -> None:
+    def test_records_new_users(self, acme: Shop, finance: SignedInUser) -> None:
         manager = member_of(acme, "manager")
         created = [
             *audited("system:command", "create_staff"),
@@ -29,7 +29,7 @@ class TestAuditLog:
         assert {"username": finance.username, "group": "finance"} in created
         assert {"username": manager.username, "role": "manager"} in created
 
-    def test_records_a_password_change_without_the_password(self, finance: Person) -> None:
+    def test_records_a_password_change_without_the_password(self, finance: SignedInUser) -> None:
         form = {
             "old_password": finance.password,
             "new_password1": NEW_PASSWORD,
@@ -41,7 +41,7 @@ class TestAuditLog:
         assert audited(finance.actor, "change_password") == [{}]
         assert User.objects.get(username=finance.username).check_password(NEW_PASSWORD)
 
-    def test_records_enabling_and_disabling_a_second_factor(self, finance: Person) -> None:
+    def test_records_enabling_and_disabling_a_second_factor(self, finance: SignedInUser) -> None:
         client, user = finance.client, User.objects.get(username=finance.username)
         client.post("/admin/second-factor/", {"step": "begin", "password": finance.password})
         device = TOTPDevice.objects.get(user=user)

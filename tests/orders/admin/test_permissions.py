@@ -26,8 +26,8 @@ from tests.orders.models.orphan_charges import an_orphan_charge
 from tests.orders.models.refund_requests import a_refund_request
 from tests.orders.models.webhooks import a_delivery
 from tests.orders.pages.store.rows import connect_store, forget_stores
-from tests.people import Person, member_of, staff_of
 from tests.shop import Shop, new_key
+from tests.users import SignedInUser, member_of, staff_of
 
 GROUPS = ("support", "finance", "auditor")
 # The groups that are allowed each action, by route name.
@@ -192,7 +192,9 @@ class TestStaffGroup:
             response = user.client.post(path)
             assert response.status_code == (403 if group == "support" else 200)
 
-    def test_account_page_lists_its_permissions(self, support: Person, auditor: Person) -> None:
+    def test_account_page_lists_its_permissions(
+        self, support: SignedInUser, auditor: SignedInUser
+    ) -> None:
         assert "Refund orders, up to each merchant" in support.see("/admin/account/")
         assert "cannot make changes" not in auditor.see("/admin/account/")
         assert "Capture orders" not in support.see("/admin/account/")
@@ -249,7 +251,7 @@ class TestNonStaffUser:
 
 class TestSecrets:
     def test_credentials_key_hashes_and_stored_responses_are_never_shown(
-        self, acme: Shop, stripe: SandboxControl, auditor: Person
+        self, acme: Shop, stripe: SandboxControl, auditor: SignedInUser
     ) -> None:
         key = new_key()
         response = acme.complete(acme.checkout(metadata={"note": "for the buyer alone"}), key)
@@ -280,7 +282,7 @@ class TestSecrets:
         assert api_key.prefix in html
         assert [value for value in secret_values if value and value in html] == []
 
-    def test_are_not_selected_by_list_queries(self, acme: Shop, auditor: Person) -> None:
+    def test_are_not_selected_by_list_queries(self, acme: Shop, auditor: SignedInUser) -> None:
         for path, columns in (
             ("/admin/orders/merchant/", ["sealed"]),
             ("/admin/orders/apikey/", ['"hash"']),
@@ -302,7 +304,9 @@ class TestSecrets:
 
 
 class TestSupportRefundLimit:
-    def test_defaults_to_zero(self, acme: Shop, stripe: SandboxControl, support: Person) -> None:
+    def test_defaults_to_zero(
+        self, acme: Shop, stripe: SandboxControl, support: SignedInUser
+    ) -> None:
         order_id = order_of(acme)
 
         support.do(f"/admin/purchases/{order_id}/refund/", amount="1.00", reason="Late")
@@ -310,7 +314,7 @@ class TestSupportRefundLimit:
         assert stripe.summary(acme.account).refunds == 0
         assert RefundRequest.objects.filter(order_id=order_id, status="waiting").count() == 1
 
-    def test_is_set_by_finance_and_audited(self, acme: Shop, finance: Person) -> None:
+    def test_is_set_by_finance_and_audited(self, acme: Shop, finance: SignedInUser) -> None:
         finance.do(f"/admin/orders/merchant/{acme.id}/refund-limit/", amount="12.50")
 
         assert Merchant.objects.get(id=acme.id).support_refund_limits == {"usd": 1250}
@@ -318,7 +322,9 @@ class TestSupportRefundLimit:
         assert entry["actor"] == finance.actor
         assert entry["handler_response"] == {"before": 0, "after": 1250, "currency": "usd"}
 
-    def test_cannot_exceed_the_maximum_checkout_total(self, acme: Shop, finance: Person) -> None:
+    def test_cannot_exceed_the_maximum_checkout_total(
+        self, acme: Shop, finance: SignedInUser
+    ) -> None:
         path = f"/admin/orders/merchant/{acme.id}/refund-limit/"
 
         page_text = finance.do(path, amount="1000000.00")

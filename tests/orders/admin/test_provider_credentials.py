@@ -11,8 +11,8 @@ from django.views.debug import ExceptionReporter
 
 from orders.handlers.registry import configured_handlers
 from tests.orders.merchants.test_set_provider import row, shop_without_provider
-from tests.people import PASSWORD, Person, member_of, staff_of
 from tests.shop import new_key
+from tests.users import PASSWORD, SignedInUser, member_of, staff_of
 
 pytestmark = pytest.mark.usefixtures("stripe")
 
@@ -27,7 +27,7 @@ def provider_admin():
         password=PASSWORD,
         stdout=StringIO(),
     )
-    return Person(name, PASSWORD, f"staff:{name}", "/admin/")
+    return SignedInUser(name, PASSWORD, f"staff:{name}", "/admin/")
 
 
 def form_path(shop, handler="stripe"):

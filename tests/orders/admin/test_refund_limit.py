@@ -11,14 +11,16 @@ from orders.refunds.refund_by_person import left_within_limit
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.conftest import order_of, page, refund_request_by, set_support_limit
 from tests.orders.api.late_money import fail_as_not_sent
-from tests.patience import PATIENCE
-from tests.people import Person, staff_of
 from tests.shop import Shop
 from tests.threads import Threads, at_once
+from tests.timeouts import TEST_TIMEOUT
+from tests.users import SignedInUser, staff_of
 
 
 class TestARefundWithinTheLimit:
-    def test_needs_no_approval(self, acme: Shop, stripe: SandboxControl, support: Person) -> None:
+    def test_needs_no_approval(
+        self, acme: Shop, stripe: SandboxControl, support: SignedInUser
+    ) -> None:
         set_support_limit(acme, 1000)
         order_id = order_of(acme)
 
@@ -32,7 +34,7 @@ class TestARefundWithinTheLimit:
         [("20.00", 2000, 0), ("25", 2500, 0), ("25,01", 0, 1), ("1.000", 0, 0)],
     )
     def test_needs_one_submit_without_javascript_unless_the_amount_is_ambiguous(
-        self, acme: Shop, support: Person, amount_text: str, refunded: int, requests: int
+        self, acme: Shop, support: SignedInUser, amount_text: str, refunded: int, requests: int
     ) -> None:
         set_support_limit(acme, 2500)
         order_id = order_of(acme)
@@ -59,7 +61,7 @@ class TestARefundWithinTheLimit:
         assert RefundRequest.objects.filter(order_id=order_id).count() == 1
 
     def test_is_made_once_when_the_form_is_resubmitted(
-        self, acme: Shop, stripe: SandboxControl, support: Person
+        self, acme: Shop, stripe: SandboxControl, support: SignedInUser
     ) -> None:
         set_support_limit(acme, 1000)
         order_id = order_of(acme)
@@ -71,7 +73,9 @@ class TestARefundWithinTheLimit:
         assert stripe.summary(acme.account).amount_refunded == 1000
         assert RefundRequest.objects.filter(order_id=order_id).count() == 0
 
-    def test_limit_is_cumulative(self, acme: Shop, stripe: SandboxControl, support: Person) -> None:
+    def test_limit_is_cumulative(
+        self, acme: Shop, stripe: SandboxControl, support: SignedInUser
+    ) -> None:
         set_support_limit(acme, 1000)
         order_id = order_of(acme)
 
@@ -83,7 +87,7 @@ class TestARefundWithinTheLimit:
 
     @pytest.mark.fast
     def test_late_refund_is_recovered_even_if_the_limit_is_used_up(
-        self, acme: Shop, stripe: SandboxControl, support: Person
+        self, acme: Shop, stripe: SandboxControl, support: SignedInUser
     ) -> None:
         set_support_limit(acme, 2000)
         order_id = order_of(acme)
@@ -95,7 +99,7 @@ class TestARefundWithinTheLimit:
             fail_as_not_sent(acme, acme.operations(order_id=order_id)[0]["idempotency_key"])
             staff_of("support").do(page(order_id, "refund"), amount="5.00", reason="Late")
             stripe.open_gate("late")
-            future.result(PATIENCE)
+            future.result(TEST_TIMEOUT)
         assert left_within_limit(Order.objects.get(id=order_id)) == 0
 
         support.send(page(order_id, "refund"), form)
@@ -104,7 +108,7 @@ class TestARefundWithinTheLimit:
         assert RefundRequest.objects.filter(order_id=order_id).count() == 0
 
     def test_does_not_count_refunds_by_finance(
-        self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
+        self, acme: Shop, stripe: SandboxControl, support: SignedInUser, finance: SignedInUser
     ) -> None:
         set_support_limit(acme, 1000)
         order_id = order_of(acme)
@@ -116,7 +120,7 @@ class TestARefundWithinTheLimit:
 
     @pytest.mark.parametrize("currency", ["eur", "jpy"])
     def test_needs_approval_in_another_currency(
-        self, acme: Shop, stripe: SandboxControl, support: Person, currency: str
+        self, acme: Shop, stripe: SandboxControl, support: SignedInUser, currency: str
     ) -> None:
         set_support_limit(acme, 1000)
         order_id = order_of(acme, currency=currency, shipping_amount=0)

@@ -16,9 +16,9 @@ from tests.orders.admin.conftest import (
     refund_request_by,
     set_support_limit,
 )
-from tests.people import Person, member_of, staff_of
 from tests.shop import Shop
 from tests.threads import at_once
+from tests.users import SignedInUser, member_of, staff_of
 
 
 def refund_audit_entries(shop: Shop) -> list[tuple[str, str, str]]:
@@ -32,7 +32,7 @@ def refund_audit_entries(shop: Shop) -> list[tuple[str, str, str]]:
 
 class TestARefundAboveTheLimit:
     def test_is_sent_once_when_a_second_user_approves_it(
-        self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
+        self, acme: Shop, stripe: SandboxControl, support: SignedInUser, finance: SignedInUser
     ) -> None:
         set_support_limit(acme, 1000)
         request = refund_request_by(support, order_of(acme))
@@ -53,7 +53,7 @@ class TestARefundAboveTheLimit:
             ("request_refund", support.actor, "succeeded"),
         ]
 
-    def test_resubmitted_form_creates_one_request(self, acme: Shop, support: Person) -> None:
+    def test_resubmitted_form_creates_one_request(self, acme: Shop, support: SignedInUser) -> None:
         order_id = order_of(acme)
         form = support.form(page(order_id, "refund"), amount="35.00", reason="Never arrived")
 
@@ -62,7 +62,7 @@ class TestARefundAboveTheLimit:
 
         assert RefundRequest.objects.filter(order_id=order_id).count() == 1
 
-    def test_allows_one_pending_request_per_order(self, acme: Shop, support: Person) -> None:
+    def test_allows_one_pending_request_per_order(self, acme: Shop, support: SignedInUser) -> None:
         order_id, other = order_of(acme), staff_of("support")
         refund_request_by(support, order_id)
 
@@ -72,7 +72,7 @@ class TestARefundAboveTheLimit:
         assert RefundRequest.objects.filter(order_id=order_id).count() == 1
 
     def test_warns_against_shipping_while_pending(
-        self, acme: Shop, support: Person, finance: Person
+        self, acme: Shop, support: SignedInUser, finance: SignedInUser
     ) -> None:
         order_id = order_of(acme)
         refund_request_by(support, order_id)
@@ -86,7 +86,7 @@ class TestARefundAboveTheLimit:
         assert message in staff_page
 
     def test_cannot_be_approved_by_the_requester(
-        self, acme: Shop, stripe: SandboxControl, support: Person
+        self, acme: Shop, stripe: SandboxControl, support: SignedInUser
     ) -> None:
         request = refund_request_by(support, order_of(acme))
         User.objects.get(username=support.username).groups.add(Group.objects.get(name="finance"))
@@ -101,7 +101,7 @@ class TestARefundAboveTheLimit:
         )
 
     def test_concurrent_approvals_refund_once(
-        self, acme: Shop, stripe: SandboxControl, support: Person
+        self, acme: Shop, stripe: SandboxControl, support: SignedInUser
     ) -> None:
         request = refund_request_by(support, order_of(acme))
         stripe.fault("delay", account=acme.account, path=REFUNDS, ms=300)
@@ -117,7 +117,7 @@ class TestARefundAboveTheLimit:
             assert sum(message in page for page in pages) == 1
 
     def test_concurrent_approval_and_rejection_have_one_winner(
-        self, acme: Shop, stripe: SandboxControl, support: Person
+        self, acme: Shop, stripe: SandboxControl, support: SignedInUser
     ) -> None:
         request = refund_request_by(support, order_of(acme))
         approval = staff_of("finance").opens(decision_path(request, "approve"))
@@ -128,10 +128,10 @@ class TestARefundAboveTheLimit:
         request.refresh_from_db()
         approved = request.status == "approved"
         assert stripe.summary(acme.account).refunds == (1 if approved else 0)
-        assert request.decided_by == (approval if approved else rejection).person.actor
+        assert request.decided_by == (approval if approved else rejection).sender.actor
 
     def test_rejection_closes_the_request_with_a_reason(
-        self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
+        self, acme: Shop, stripe: SandboxControl, support: SignedInUser, finance: SignedInUser
     ) -> None:
         order_id = order_of(acme)
         request = refund_request_by(support, order_id)
@@ -153,7 +153,7 @@ class TestARefundAboveTheLimit:
         refund_request_by(support, order_id, "20.00")
 
     def test_resubmission_after_rejection_refunds_nothing(
-        self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
+        self, acme: Shop, stripe: SandboxControl, support: SignedInUser, finance: SignedInUser
     ) -> None:
         order_id = order_of(acme)
         form = support.form(page(order_id, "refund"), amount="35.00", reason="Never arrived")
@@ -169,7 +169,7 @@ class TestARefundAboveTheLimit:
         assert stripe.summary(acme.account).refunds == 0
 
     def test_resubmission_after_approval_reports_the_approval(
-        self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
+        self, acme: Shop, stripe: SandboxControl, support: SignedInUser, finance: SignedInUser
     ) -> None:
         order_id = order_of(acme)
         form = support.form(page(order_id, "refund"), amount="35.00", reason="Never arrived")
@@ -182,7 +182,7 @@ class TestARefundAboveTheLimit:
         assert stripe.summary(acme.account).refunds == 1
 
     def test_resubmission_after_a_limit_increase_still_needs_approval(
-        self, acme: Shop, stripe: SandboxControl, support: Person
+        self, acme: Shop, stripe: SandboxControl, support: SignedInUser
     ) -> None:
         order_id = order_of(acme)
         form = support.form(page(order_id, "refund"), amount="35.00", reason="Never arrived")
@@ -195,7 +195,7 @@ class TestARefundAboveTheLimit:
         assert stripe.summary(acme.account).refunds == 0
 
     def test_stays_pending_while_a_newer_refund_is_in_progress(
-        self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
+        self, acme: Shop, stripe: SandboxControl, support: SignedInUser, finance: SignedInUser
     ) -> None:
         order_id = order_of(acme)
         request = refund_request_by(support, order_id, "20.00")
@@ -211,7 +211,7 @@ class TestARefundAboveTheLimit:
         assert request.status == "waiting"
         assert stripe.summary(acme.account).refunds == 0
 
-    def test_can_be_withdrawn_by_the_requester(self, acme: Shop, support: Person) -> None:
+    def test_can_be_withdrawn_by_the_requester(self, acme: Shop, support: SignedInUser) -> None:
         request = refund_request_by(support, order_of(acme))
 
         support.do(decision_path(request, "refuse"), note="Asked for the wrong order.")
@@ -220,7 +220,7 @@ class TestARefundAboveTheLimit:
         assert (request.status, request.decided_by) == ("refused", support.actor)
 
     def test_stays_pending_if_the_order_has_changed(
-        self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
+        self, acme: Shop, stripe: SandboxControl, support: SignedInUser, finance: SignedInUser
     ) -> None:
         order_id = order_of(acme)
         request = refund_request_by(support, order_id, "30.00")
@@ -234,7 +234,7 @@ class TestARefundAboveTheLimit:
         assert stripe.summary(acme.account).amount_refunded == 1000
 
     def test_stays_pending_after_a_refund_in_the_provider_dashboard(
-        self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
+        self, acme: Shop, stripe: SandboxControl, support: SignedInUser, finance: SignedInUser
     ) -> None:
         """The dashboard refund's webhook has not arrived yet."""
         set_support_limit(acme, 100)
@@ -251,7 +251,7 @@ class TestARefundAboveTheLimit:
         assert stripe.summary(acme.account).refunds == 1
 
     def test_approving_again_retries_an_unsent_refund(
-        self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
+        self, acme: Shop, stripe: SandboxControl, support: SignedInUser, finance: SignedInUser
     ) -> None:
         request = refund_request_by(support, order_of(acme))
         stripe.fault("rate_limited", account=acme.account, method="POST", path=REFUNDS)
@@ -272,7 +272,7 @@ class TestARefundAboveTheLimit:
 
 class TestAnApprovedRefundThatWasNotSent:
     def test_leaves_the_queue_after_a_replacement_refund(
-        self, acme: Shop, stripe: SandboxControl, support: Person, finance: Person
+        self, acme: Shop, stripe: SandboxControl, support: SignedInUser, finance: SignedInUser
     ) -> None:
         order_id = order_of(acme)
         request = refund_request_by(support, order_id, "10.00")

@@ -11,14 +11,14 @@ from orders.sandbox.client import SandboxControl
 from tests.idempotency.rows import backdate_responses
 from tests.orders.admin.conftest import REFUNDS, order_of, page
 from tests.orders.reconciliation.test_provider_facts import capture_more
-from tests.people import Person, staff_of
 from tests.shop import Shop, open_shop
 from tests.threads import at_once
+from tests.users import SignedInUser, staff_of
 
 
 class TestARefund:
     def test_defaults_to_the_remaining_amount_and_records_the_user(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         order_id = order_of(acme)
 
@@ -36,7 +36,9 @@ class TestARefund:
         assert (entry["actor"], entry["local_status"]) == (finance.actor, "succeeded")
         assert finance.username in finance.see(page(order_id))
 
-    def test_can_be_partial(self, acme: Shop, stripe: SandboxControl, finance: Person) -> None:
+    def test_can_be_partial(
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
+    ) -> None:
         order_id = order_of(acme)
 
         finance.do(page(order_id, "refund"), amount="10.50", reason="One of two")
@@ -45,7 +47,7 @@ class TestARefund:
         assert 'value="24.50"' in finance.see(page(order_id, "refund"))
 
     def test_finance_can_refund_an_overcapture(
-        self, stripe: SandboxControl, finance: Person
+        self, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         shop = open_shop("overcapture")
         order_id = shop.bought(capture="manual")
@@ -57,7 +59,7 @@ class TestARefund:
         assert "40.25 USD refunded." in page_text
 
     def test_is_made_once_when_the_form_is_resubmitted(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         order_id = order_of(acme)
         form = finance.form(page(order_id, "refund"), amount="10.00", reason="Late")
@@ -70,7 +72,7 @@ class TestARefund:
         assert acme.orders()[0]["amount_refunded"] == 1000
 
     def test_is_not_repeated_after_the_replay_window(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         order_id = order_of(acme)
         form = finance.form(page(order_id, "refund"), amount="10.00", reason="Late")
@@ -83,7 +85,7 @@ class TestARefund:
         assert stripe.summary(acme.account).refunds == 1
 
     def test_is_made_once_by_a_double_click(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         order_id = order_of(acme)
         form = finance.form(page(order_id, "refund"), amount="10.00", reason="Late")
@@ -113,7 +115,7 @@ class TestARefund:
         assert "Not done." in second.text
 
     def test_stale_form_shows_the_other_refund_and_keeps_the_input(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         order_id, other = order_of(acme), staff_of("finance")
         form = finance.form(page(order_id, "refund"), amount="35.00", reason="Late")
@@ -127,7 +129,7 @@ class TestARefund:
         assert stripe.summary(acme.account).amount_refunded == 1000
 
     def test_form_cannot_be_reused_for_another_amount(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         order_id = order_of(acme)
         form = finance.form(page(order_id, "refund"), amount="10.00", reason="Late")
@@ -155,7 +157,7 @@ class TestARefund:
         ],
     )
     def test_rejects_an_amount_that_is_invalid_for_the_currency(
-        self, stripe: SandboxControl, finance: Person, currency: str, amount: str, error: str
+        self, stripe: SandboxControl, finance: SignedInUser, currency: str, amount: str, error: str
     ) -> None:
         shop = open_shop("acme")
         order_id = order_of(shop, currency=currency, shipping_amount=0)
@@ -173,7 +175,12 @@ class TestARefund:
         ("currency", "amount", "minor_units"), [("jpy", "580", 580), ("bhd", "1.23", 1230)]
     )
     def test_converts_the_amount_to_minor_units(
-        self, stripe: SandboxControl, finance: Person, currency: str, amount: str, minor_units: int
+        self,
+        stripe: SandboxControl,
+        finance: SignedInUser,
+        currency: str,
+        amount: str,
+        minor_units: int,
     ) -> None:
         shop = open_shop("acme")
         order_id = order_of(shop, currency=currency, shipping_amount=0)
@@ -182,7 +189,9 @@ class TestARefund:
 
         assert stripe.summary(shop.account).amount_refunded == minor_units
 
-    def test_needs_a_reason(self, acme: Shop, stripe: SandboxControl, finance: Person) -> None:
+    def test_needs_a_reason(
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
+    ) -> None:
         order_id = order_of(acme)
 
         response = finance.send(page(order_id, "refund"), finance.form(page(order_id, "refund")))
@@ -191,7 +200,7 @@ class TestARefund:
         assert stripe.summary(acme.account).refunds == 0
 
     def test_cannot_exceed_the_refundable_amount(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         order_id = order_of(acme)
 
@@ -201,7 +210,7 @@ class TestARefund:
         assert stripe.summary(acme.account).refunds == 0
 
     def test_unknown_outcome_is_reported_and_holds_the_amount(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         order_id = order_of(acme)
         stripe.fault("drop_after", account=acme.account, method="POST", path=REFUNDS)
@@ -214,7 +223,7 @@ class TestARefund:
         assert acme.orders()[0]["amount_refund_pending"] == 1000
 
     def test_unsent_refund_can_be_retried_with_the_same_form(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         order_id = order_of(acme)
         form = finance.form(page(order_id, "refund"), amount="10.00", reason="Late")

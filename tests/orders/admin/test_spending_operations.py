@@ -11,10 +11,10 @@ from orders.purchases.request_status import what_happened
 from tests.cards import new_card
 from tests.mandates import change_mandate
 from tests.payouts import connect, new_payee
-from tests.people import filled_in
 from tests.shop import open_shop
 from tests.spending_operations import TYPES, fail_look_ups, unknown_operation
 from tests.staff_actions import mark_failed
+from tests.users import filled_in
 
 ASYNC = {"Prefer": "respond-async"}
 

@@ -13,13 +13,13 @@ from orders.reports.exports import csv_lines, order_rows
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.conftest import order_of, page
 from tests.orders.api.late_money import fail_as_not_sent, make_late_charge
-from tests.people import Person
 from tests.shop import Shop, new_key
+from tests.users import SignedInUser
 
 
 class TestLateTransaction:
     def test_is_never_shown_as_failed(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         checkout, key, _ = make_late_charge(acme, stripe)
         operation = Operation.objects.get(idempotency_key=key)
@@ -35,7 +35,7 @@ class TestLateTransaction:
         assert "No money was taken" not in page
 
     def test_counts_towards_the_support_refund_limit(
-        self, acme: Shop, stripe: SandboxControl, support: Person
+        self, acme: Shop, stripe: SandboxControl, support: SignedInUser
     ) -> None:
         Merchant.objects.filter(id=acme.id).update(support_refund_limits={"usd": 1000})
         order_id = order_of(acme)
@@ -63,7 +63,7 @@ class TestLateTransaction:
 
 class TestADisputedOrder:
     def test_is_flagged_in_search_results_and_exports(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         email = f"{new_key()}@example.com"
         disputed, _ = (order_of(acme, buyer={"email": email}) for _ in range(2))

@@ -14,9 +14,9 @@ from tests.orders.ui.states import (
     is_listed,
     purchase,
 )
-from tests.patience import PATIENCE
 from tests.shop import new_key
 from tests.threads import Threads
+from tests.timeouts import TEST_TIMEOUT
 
 
 @pytest.fixture
@@ -26,7 +26,7 @@ def submitting(acme, stripe):
         _, request, release = held(pool, acme, stripe, new_key(), "after")
         yield acme.operations()[0]
         release()
-        request.result(PATIENCE)
+        request.result(TEST_TIMEOUT)
 
 
 class TestASubmittingOperation:

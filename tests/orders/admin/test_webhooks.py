@@ -12,8 +12,8 @@ from orders.models import Merchant, WebhookDelivery, WebhookEndpoint
 from tests.orders.models.webhooks import an_endpoint
 from tests.orders.webhooks.receivers import receiver
 from tests.orders.webhooks.sending import send_due
-from tests.people import Person
 from tests.shop import Shop
+from tests.users import SignedInUser
 
 pytestmark = pytest.mark.usefixtures("alone")
 LIST = "/admin/orders/webhookdelivery/"
@@ -29,7 +29,9 @@ def endpoint_with_deliveries(shop: Shop, url: str) -> WebhookEndpoint:
 
 
 class TestStaff:
-    def test_see_a_delivery_without_secret_and_signature(self, acme: Shop, support: Person) -> None:
+    def test_see_a_delivery_without_secret_and_signature(
+        self, acme: Shop, support: SignedInUser
+    ) -> None:
         with receiver(status=503, body=b"down for a moment") as shop:
             endpoint = endpoint_with_deliveries(acme, shop.url)
         headers = shop.received[0].headers
@@ -45,7 +47,7 @@ class TestStaff:
         assert secret not in page
         assert endpoint.secret_sealed not in page
 
-    def test_disable_and_enable_an_endpoint(self, acme: Shop, support: Person) -> None:
+    def test_disable_and_enable_an_endpoint(self, acme: Shop, support: SignedInUser) -> None:
         with receiver() as shop:
             endpoint = endpoint_with_deliveries(acme, shop.url)
             path = f"/admin/orders/webhookendpoint/{endpoint.id}/"
@@ -64,7 +66,7 @@ class TestStaff:
         assert entries[0]["handler_response"]["reason"] == "staff"
 
     def test_see_automatically_disabled_endpoints_on_the_home_page(
-        self, acme: Shop, support: Person
+        self, acme: Shop, support: SignedInUser
     ) -> None:
         merchant, now = Merchant.objects.get(id=acme.id), timezone.now()
         an_endpoint(merchant=merchant, disabled_at=now, disabled_reason="merchant")
@@ -78,7 +80,9 @@ class TestStaff:
         assert f'{warning}: <strong class="concern-count">1' in after
         assert warning not in support.see("/admin/")
 
-    def test_resend_one_selected_or_all_recent_events(self, acme: Shop, support: Person) -> None:
+    def test_resend_one_selected_or_all_recent_events(
+        self, acme: Shop, support: SignedInUser
+    ) -> None:
         with receiver() as shop:
             endpoint = endpoint_with_deliveries(acme, shop.url)
             ids = list(WebhookDelivery.objects.filter(endpoint=endpoint).values_list("id"))
@@ -105,7 +109,7 @@ class TestStaff:
         assert len(shop.received) == 2
 
     def test_cannot_resend_without_permission(
-        self, acme: Shop, auditor: Person, support: Person
+        self, acme: Shop, auditor: SignedInUser, support: SignedInUser
     ) -> None:
         with receiver() as shop:
             endpoint = endpoint_with_deliveries(acme, shop.url)

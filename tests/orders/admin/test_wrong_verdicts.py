@@ -19,8 +19,8 @@ from tests.orders.admin.test_manual_resolution import (
 )
 from tests.orders.api.late_money import deliver
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.people import Person
 from tests.shop import Shop, new_key
+from tests.users import SignedInUser
 
 
 def anomaly_after_sync(shop: Shop, operation: dict[str, Any]) -> dict[str, Any]:
@@ -35,7 +35,7 @@ def anomaly_after_sync(shop: Shop, operation: dict[str, Any]) -> dict[str, Any]:
 
 class TestIncorrectResolution:
     def test_is_flagged_when_a_provider_event_contradicts_it(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         order_id, operation = unknown_operation(acme, stripe, "void", capture="manual")
         fail_look_ups(acme, stripe)
@@ -57,7 +57,7 @@ class TestIncorrectResolution:
 
     @pytest.mark.parametrize("action", ["capture", "void"])
     def test_is_flagged_if_the_payment_is_still_only_authorised(
-        self, acme: Shop, stripe: SandboxControl, finance: Person, action: str
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser, action: str
     ) -> None:
         order_id, operation = unknown_operation(acme, stripe, action, capture="manual")
         fail_look_ups(acme, stripe)
@@ -70,7 +70,7 @@ class TestIncorrectResolution:
         assert "authorized" in anomaly["detail"]
 
     def test_is_flagged_if_the_provider_has_no_such_refund(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         order_id, operation = unknown_operation(acme, stripe, "refund")
         fail_look_ups(acme, stripe)
@@ -83,7 +83,7 @@ class TestIncorrectResolution:
         assert "no refund re_1" in anomaly["detail"]
 
     def test_failed_charge_gets_its_order_under_an_internal_key(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         checkout, key = acme.checkout(), new_key()
         stripe.fault("drop_after", account=acme.account, method="POST")
@@ -109,7 +109,7 @@ class TestIncorrectResolution:
         assert acme.get("{m}/anomalies").json()["data"] == []
 
     def test_charge_failed_twice_still_gets_its_order(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         checkout, key = acme.checkout(), new_key()
         stripe.fault("drop_after", account=acme.account, method="POST")
@@ -131,7 +131,7 @@ class TestIncorrectResolution:
         assert stripe.summary(acme.account).charges == 1
 
     def test_using_another_charges_payment_leaves_that_charge_to_staff(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         checkouts = [acme.checkout(), acme.checkout()]
         stripe.fault("drop_after", account=acme.account, method="POST", times=2)
@@ -162,7 +162,7 @@ class TestIncorrectResolution:
         assert acme.complete(checkouts[1], new_key()).status == 200
 
     def test_later_dashboard_refund_is_recorded_and_flagged(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         order_id, operation = unknown_operation(acme, stripe, "refund", amount=1000)
         fail_look_ups(acme, stripe)
@@ -188,7 +188,7 @@ class TestIncorrectResolution:
 class TestRefundWhoseIdWasAssignedToAnother:
     @pytest.mark.parametrize(("action", "refunded"), [("drop_before", 1000), ("drop_after", 2000)])
     def test_can_be_failed_and_the_refunded_total_stays_correct(
-        self, acme: Shop, stripe: SandboxControl, finance: Person, action: str, refunded: int
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser, action: str, refunded: int
     ) -> None:
         order_id, refund = unknown_operation(acme, stripe, "refund", "drop_after", amount=1000)
         stripe.fault(action, account=acme.account, method="POST")
@@ -224,7 +224,7 @@ class TestRefundWhoseIdWasAssignedToAnother:
 
 class TestMarkingAsFailed:
     def test_ignores_a_provider_id_left_in_the_form(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         order_id = acme.bought()
         reference = acme.order_action(order_id, "refund", {"amount": 2000}).json()["reference"]
@@ -244,7 +244,7 @@ class TestMarkingAsFailed:
         assert (order["amount_refunded"], order["status"]) == (2000, "confirmed")
 
     def test_is_blocked_by_an_unprocessed_provider_event(
-        self, acme: Shop, stripe: SandboxControl, finance: Person
+        self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         checkout, key = acme.checkout(), new_key()
         stripe.fault("drop_after", account=acme.account, method="POST")

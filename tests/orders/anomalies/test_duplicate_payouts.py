@@ -8,7 +8,7 @@ from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.models import Finding
 from tests.orders.ui.spending.pages import BASE
 from tests.payouts import connect, new_payee
-from tests.people import member_of
+from tests.users import member_of
 
 pytestmark = pytest.mark.slow
 

@@ -21,10 +21,10 @@ from orders.reconciliation.compare_day import compare_day, run_of
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.rest.test_anomalies import BUYER, a_failed_charge, bought, list_anomalies
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.patience import PATIENCE
-from tests.people import Person, staff_of
 from tests.shop import Shop
 from tests.threads import Threads
+from tests.timeouts import TEST_TIMEOUT
+from tests.users import SignedInUser, staff_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
@@ -34,7 +34,7 @@ def findings(shop: Shop, **filters: Any) -> list[Finding]:
     return list(Finding.objects.filter(merchant=shop.id, **filters).order_by("id"))
 
 
-def close(user: Person, finding: Finding, reason: str = "He wanted two") -> str:
+def close(user: SignedInUser, finding: Finding, reason: str = "He wanted two") -> str:
     """Close a finding in the back office, and return the page that follows."""
     return user.do(f"/admin/orders/finding/{finding.id}/close/", reason=reason)
 
@@ -115,7 +115,7 @@ class TestAFinding:
         a_failed_charge(acme, contradicted_by="pi_stray")
         with transaction.atomic(), connection.cursor() as cursor, Threads(1) as pool:
             cursor.execute("SELECT pg_advisory_xact_lock(hashtext('sarvex watch anomalies'))")
-            pool.submit(watch_anomalies).result(PATIENCE)
+            pool.submit(watch_anomalies).result(TEST_TIMEOUT)
 
         assert findings(acme) == []
 

@@ -15,10 +15,10 @@ from tests.orders.api.late_money import deliver
 from tests.orders.mandates.test_reservations import late_charge
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.payouts import new_payee
-from tests.people import staff_of
 from tests.shop import open_shop
 from tests.spending_operations import fail_look_ups, unknown_operation
 from tests.staff_actions import mark_failed
+from tests.users import staff_of
 
 pytestmark = pytest.mark.slow
 

@@ -14,9 +14,9 @@ from orders.anomalies import watch_anomalies as watching
 from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE
 from orders.tasks import write_down_anomalies
 from tests.orders.payments.test_merchant_orders import anomalies, paid
-from tests.patience import PATIENCE
 from tests.shop import open_shop
 from tests.threads import Threads
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.usefixtures("alone")
 
@@ -47,7 +47,7 @@ class TestAnomalyScan:
         with transaction.atomic(), connection.cursor() as cursor, Threads(1) as pool:
             cursor.execute("LOCK TABLE orders_finding IN EXCLUSIVE MODE")
             with pytest.raises(Ignore):
-                pool.submit(scan).result(PATIENCE)
+                pool.submit(scan).result(TEST_TIMEOUT)
 
     def test_can_exceed_the_request_statement_timeout(
         self, monkeypatch: pytest.MonkeyPatch

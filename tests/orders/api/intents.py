@@ -7,8 +7,8 @@ from typing import Any
 import requests
 
 from orders.sandbox.client import SandboxControl
-from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
+from tests.timeouts import TEST_TIMEOUT
 
 
 def make_intent(
@@ -31,7 +31,7 @@ def make_intent(
             "metadata[sarvex_operation]": operation_id,
             **(card if confirm else {}),
         },
-        timeout=PATIENCE,
+        timeout=TEST_TIMEOUT,
     )
     response.raise_for_status()
     intent_id: str = response.json()["id"]
@@ -53,7 +53,7 @@ def charge_at(stripe: SandboxControl, shop: Shop, **metadata: str) -> str:
         f"{stripe.base_url}/v1/payment_intents",
         data=data,
         auth=(shop.account, ""),
-        timeout=PATIENCE,
+        timeout=TEST_TIMEOUT,
     )
     response.raise_for_status()
     intent_id: str = response.json()["id"]

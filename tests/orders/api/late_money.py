@@ -12,9 +12,9 @@ from orders.payments import look_up
 from orders.sandbox.client import SandboxControl
 from orders.subscribers.recovery import guard_intention
 from tests.orders.payments.outcomes.test_unresolved_payments import held
-from tests.patience import PATIENCE
 from tests.shop import Reply, Shop, new_key
 from tests.threads import Threads
+from tests.timeouts import TEST_TIMEOUT
 
 
 def fail_as_not_sent(shop: Shop, key: str) -> None:
@@ -64,5 +64,5 @@ def make_late_charge(shop: Shop, stripe: SandboxControl) -> tuple[str, str, str]
         checkout, sent, release = held(pool, shop, stripe, key, "before")
         fail_as_not_sent(shop, key)
         release()
-        assert sent.result(PATIENCE).status == 202
+        assert sent.result(TEST_TIMEOUT).status == 202
     return checkout, key, Operation.objects.get(idempotency_key=key).contradicted_by

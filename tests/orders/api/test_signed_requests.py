@@ -22,9 +22,9 @@ from orders.api.signatures.errors import ComponentNotCovered
 from orders.merchants.merchants import revoke_api_key
 from orders.merchants.public_keys import allow_unsigned_requests, revoke_public_key
 from sarvex.dev.servers import CHECKOUT
-from tests.patience import PATIENCE
 from tests.shop import new_key
 from tests.signing import Signer, p256, row_of
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -48,7 +48,7 @@ class TestOverHttp:
         signed = signer.sign("POST", url, unsigned, PAYMENT)
 
         def post(headers, body):
-            return requests.post(url, data=body, headers=headers, timeout=PATIENCE)
+            return requests.post(url, data=body, headers=headers, timeout=TEST_TIMEOUT)
 
         tampered = post(signed, PAYMENT.replace(b"visa", b"amex"))
         assert (tampered.status_code, tampered.json()["code"]) == (401, "signature_digest_mismatch")
@@ -63,7 +63,9 @@ class TestOverHttp:
         for escaped_key in (quote(key, safe=""), key):
             status_url = f"{web}/merchants/{acme.id}/idempotency-keys/{escaped_key}"
             headers = signer.sign("GET", status_url, bearer)
-            assert requests.get(status_url, headers=headers, timeout=PATIENCE).status_code == 200
+            assert (
+                requests.get(status_url, headers=headers, timeout=TEST_TIMEOUT).status_code == 200
+            )
 
     def test_the_manual_s_example_buys(self, acme, web, tmp_path):
         manual = (CHECKOUT / "docs/agents/protocols.md").read_text("utf-8")
@@ -80,7 +82,7 @@ class TestOverHttp:
             env=os.environ | variables,
             capture_output=True,
             text=True,
-            timeout=PATIENCE,
+            timeout=TEST_TIMEOUT,
             check=False,
         )
 

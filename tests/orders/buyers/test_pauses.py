@@ -29,8 +29,8 @@ from tests.orders.buyers.test_succession import (
     unique_cart,
 )
 from tests.orders.mails.test_notices import add_email
-from tests.people import member_of
 from tests.shop import open_shop
+from tests.users import member_of
 
 pytestmark = pytest.mark.slow
 

@@ -7,9 +7,9 @@ import pytest
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.late_money import deliver, fail_as_not_sent
 from tests.orders.payments.outcomes.test_unresolved_payments import held
-from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
 from tests.threads import Threads
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -24,7 +24,7 @@ class TestCancelledCheckoutWithLateCharge:
             path = f"/checkout/{checkout}/cancel"
             assert acme.call("POST", path, {}, role="agent", key=new_key()).status == 200
             release()
-            sent.result(PATIENCE)
+            sent.result(TEST_TIMEOUT)
 
         deliver(acme, key)  # recovery ends, and leaves the charge to staff
 

@@ -12,9 +12,9 @@ from orders.api import capacity
 from orders.api.capacity import Places
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.problems import create, problem
-from tests.patience import PATIENCE
 from tests.shop import BASKET, Reply, Shop, new_key
 from tests.threads import Threads, at_once
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -174,7 +174,7 @@ class TestCancelCheckout:
                 session = acme.get(f"/checkout/{checkout}").json()
             finally:
                 stripe.open_gate(gate)
-            paid = completing.result(PATIENCE)
+            paid = completing.result(TEST_TIMEOUT)
 
         error = problem(response, "checkout_in_progress")
         assert error["operation"]["status"] == "submitting"
@@ -238,7 +238,7 @@ class TestProviderConcurrencyLimit:
                 read = acme.get(f"/checkout/{checkout}")
             finally:
                 stripe.open_gate(gate)
-            assert completing.result(PATIENCE).status == 200
+            assert completing.result(TEST_TIMEOUT).status == 200
 
         problem(rejected, "service_unavailable")
         assert read.status == 200
@@ -260,7 +260,7 @@ class TestProviderConcurrencyLimit:
                 ended = acme.get(f"/checkout/{unknown}").json()
             finally:
                 stripe.open_gate(gate)
-            assert completing.result(PATIENCE).status == 200
+            assert completing.result(TEST_TIMEOUT).status == 200
 
         assert {response.status for response in responses} == {200}
         assert ended["status"] == "completed"
@@ -279,7 +279,7 @@ class TestProviderConcurrencyLimit:
                 rival_response = rival.complete(rival.checkout(), new_key())
             finally:
                 stripe.open_gate(gate)
-            assert [future.result(PATIENCE).status for future in waiting] == [200, 200]
+            assert [future.result(TEST_TIMEOUT).status for future in waiting] == [200, 200]
 
         problem(rejected, "service_unavailable")
         assert rival_response.status == 200
@@ -305,7 +305,7 @@ class TestProviderConcurrencyLimit:
                 bought = acme.complete(acme.checkout(), new_key())
             finally:
                 stripe.open_gate(gate)
-            working.result(PATIENCE)
+            working.result(TEST_TIMEOUT)
         acme.apply_due_events()
 
         assert (stored.status, bought.status) == (200, 200)

@@ -7,9 +7,9 @@ from orders.core.line_items import line_name
 from orders.models import CheckoutSession, Product
 from tests.buyer import Tab
 from tests.http_store import http_store  # noqa: F401
-from tests.people import member_of
 from tests.shop import new_key
 from tests.stores import add_product, create_cart, open_cart
+from tests.users import member_of
 from tests.vat_shop import ADDRESS, BUYER
 
 LARGE, TITLE = {"Size": "Large"}, "The mug (Size: Large)"

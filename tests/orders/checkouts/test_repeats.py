@@ -18,13 +18,13 @@ from tests.mandates import new_mandate
 from tests.orders.checkouts.test_store_checkouts import pay_late
 from tests.orders.mandates.test_reservations import late_charge
 from tests.orders.platforms.commands import run
-from tests.people import member_of
 from tests.protocols import ucp
 from tests.protocols.entry_points import ENTRY_POINTS
 from tests.protocols.guests import Chat, open_to_guests, tab_of
 from tests.shop import new_key, open_shop
 from tests.stores import add_product, items, open_cart
 from tests.threads import at_once
+from tests.users import member_of
 
 pytestmark = pytest.mark.slow
 

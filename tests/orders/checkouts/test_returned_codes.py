@@ -4,9 +4,9 @@ import pytest
 
 from tests.order_requests import decide, requested
 from tests.orders.checkouts.test_code_uses import add_code, cart, times_used
-from tests.people import member_of
 from tests.shop import new_key
 from tests.stores import add_download, add_product, items
+from tests.users import member_of
 from tests.vat_shop import ADDRESS, BUYER, units
 
 pytestmark = pytest.mark.slow

@@ -16,11 +16,11 @@ from orders.models import (
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.late_money import deliver, fail_as_not_sent
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.patience import PATIENCE
 from tests.restores import lose_purchase
 from tests.shop import BASKET, Shop, new_key, open_shop
 from tests.stores import add_product, change_cart, create_cart, items, open_cart, stock_of
 from tests.threads import Threads, at_once
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -60,7 +60,7 @@ def pay_late(shop: Shop, stripe: SandboxControl, checkout, key, meanwhile):
         fail_as_not_sent(shop, key)
         meanwhile()
         stripe.open_gate(key)
-        sent.result(PATIENCE)
+        sent.result(TEST_TIMEOUT)
     assert Operation.objects.get(idempotency_key=key).contradicted_by
     deliver(shop, key)
 

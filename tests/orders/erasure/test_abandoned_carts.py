@@ -14,11 +14,11 @@ from orders.search.index_orders import index_orders
 from tests.budgets import Assistant, pay_at_stripe, stocked
 from tests.buyer import ADDRESS
 from tests.orders.platforms.commands import run
-from tests.patience import PATIENCE
 from tests.protocols.guests import Chat, open_to_guests, tab_of
 from tests.protocols.models import code_of
 from tests.shop import new_key
 from tests.stores import items
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -49,7 +49,7 @@ def test_deletes_abandoned_carts_with_the_buyers_name(acme, guest, monkeypatch):
     guest.call("cancel_checkout", checkout_id=cancelled["id"])
     tab = tab_of(acme, cart)
     rows = expired(cart) | expired(cancelled)
-    index_orders(at_most=timedelta(seconds=PATIENCE))
+    index_orders(at_most=timedelta(seconds=TEST_TIMEOUT))
     name = NameWord.objects.filter(word="quillonbrek")
     assert name.exists()
     size = CheckoutSession.objects.count() - 1
@@ -151,7 +151,7 @@ def test_skips_a_cart_that_a_payment_has_locked(acme, guest):
 
     with ThreadPoolExecutor() as threads, transaction.atomic():
         locks.checkout_to_pay(merchant_id=acme.id, checkout_id=rows.get().id)
-        threads.submit(prune).result(PATIENCE)
+        threads.submit(prune).result(TEST_TIMEOUT)
 
     assert rows.exists()
     run("prune")

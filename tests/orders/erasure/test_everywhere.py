@@ -37,11 +37,11 @@ from tests.orders.merchants.test_set_merchant import run_set_merchant
 from tests.orders.webhooks.receivers import receiver
 from tests.orders.webhooks.sending import send_due
 from tests.orders.webhooks.test_platforms import register
-from tests.people import member_of, staff_of
 from tests.protocols import ucp
 from tests.protocols.acp import Acp
 from tests.protocols.mcp import Mcp
 from tests.shop import BASKET, new_key
+from tests.users import member_of, staff_of
 
 pytestmark = pytest.mark.slow
 

@@ -10,7 +10,7 @@ from tests.orders.fulfilment.test_shipping_holds import (
     overrides,
     preview,
 )
-from tests.people import member_of
+from tests.users import member_of
 from tests.vat_shop import units
 
 pytestmark = pytest.mark.slow

@@ -5,7 +5,7 @@ import pytest
 from tests.orders.fulfilment.test_failed_refunds import MUGS, fail_refund, parcels
 from tests.orders.fulfilment.test_shipping_holds import BEANS_AND_MUGS, codes
 from tests.orders.merchants.test_set_merchant import run_set_merchant
-from tests.people import member_of
+from tests.users import member_of
 from tests.vat_shop import units
 
 pytestmark = pytest.mark.slow

@@ -11,10 +11,10 @@ from django.utils import timezone
 from orders.base.json_documents import time_text
 from orders.base.tracking_links import carrier_link
 from orders.models import Order, ShippingOption
-from tests.people import member_of
 from tests.shop import new_key
 from tests.stores import add_download, items, open_cart
 from tests.threads import at_once
+from tests.users import member_of
 from tests.vat_shop import ADDRESS, BUYER, buy_items, stock_shelves, units
 
 UPS = {"carrier": "UPS", "tracking_number": "1Z1"}

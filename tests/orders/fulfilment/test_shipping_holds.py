@@ -9,9 +9,9 @@ from orders.reports.exports import order_rows
 from orders.tasks import announce_changed_holds
 from tests.order_requests import decide, requested
 from tests.orders.merchants.test_set_merchant import run_set_merchant
-from tests.people import member_of
 from tests.shop import new_key
 from tests.stores import add_download, add_product, items, open_cart
+from tests.users import member_of
 from tests.vat_shop import ADDRESS, BUYER, units
 
 pytestmark = pytest.mark.slow

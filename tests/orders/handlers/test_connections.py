@@ -21,8 +21,8 @@ from django.conf import settings
 from orders.handlers import connections
 from orders.handlers.connections import answer_within, punctual_pools
 from orders.sandbox.client import SandboxControl
-from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -77,7 +77,7 @@ class SlowServer:
 
     def end(self) -> None:
         """Wait until the client has disconnected or the whole response is sent."""
-        self._thread.join(PATIENCE)
+        self._thread.join(TEST_TIMEOUT)
         self._listener.close()
 
     def _respond(self) -> None:

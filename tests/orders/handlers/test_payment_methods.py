@@ -13,7 +13,7 @@ from orders.handlers.base import Result
 from orders.sandbox.client import SandboxControl
 from tests.orders.handlers.calls import HandlerCall, paid
 from tests.orders.handlers.providers import Provider
-from tests.patience import PATIENCE
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -68,7 +68,7 @@ class TestACharge:
 class TestAPayment:
     def test_has_a_dashboard_url(self, stripe_provider: Provider) -> None:
         payment = paid(stripe_provider)
-        page = requests.get(stripe_provider.handler.provider_url(payment), timeout=PATIENCE)
+        page = requests.get(stripe_provider.handler.provider_url(payment), timeout=TEST_TIMEOUT)
 
         assert page.status_code == 200
         assert payment in page.text

@@ -13,9 +13,9 @@ from orders.handlers import connections
 from orders.handlers.base import Result
 from orders.handlers.payment_forms import OrderDetails
 from tests.orders.handlers.calls import HandlerCall
-from tests.patience import PATIENCE
 from tests.shop import new_key
 from tests.threads import Threads
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -155,7 +155,7 @@ class TestTokenExchange:
             clock.monotonic = lambda: time.monotonic() + 10
             stripe.open_gate(gate)
 
-        assert (slow.result(PATIENCE).result, sent(stripe_provider)) == (Result.NOT_SENT, [])
+        assert (slow.result(TEST_TIMEOUT).result, sent(stripe_provider)) == (Result.NOT_SENT, [])
 
     @pytest.mark.parametrize(
         "token", ["{", '{"id": 1}', '{"id": "pm_card_visa"}', '{"a":' * 3000], ids=len
@@ -225,7 +225,7 @@ class TestHandOff:
             stripe.authenticate(hand_off.intent)
             stripe.open_gate(gate)
 
-        assert cancel.result(PATIENCE).captured_amount == 3500
+        assert cancel.result(TEST_TIMEOUT).captured_amount == 3500
 
     def test_is_cancelled_despite_a_stored_error_and_a_lost_response(self, stripe_provider, stripe):
         hand_off = HandOff(stripe_provider)

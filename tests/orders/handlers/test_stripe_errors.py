@@ -23,8 +23,8 @@ from tests.orders.handlers.error_classes import (
     class_of,
 )
 from tests.orders.handlers.providers import KINDS
-from tests.patience import PATIENCE
 from tests.threads import Threads
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -160,16 +160,16 @@ def test_a_connection_that_fails_before_the_request_is_not_sent(
         monkeypatch.setattr(settings, "STRIPE_API_BASE", f"https://{address}")
         monkeypatch.setenv("https_proxy", f"http://{address}")
         monkeypatch.setenv("no_proxy", "none.example" if stage == "proxy" else "127.0.0.1")
-        server.settimeout(PATIENCE)
+        server.settimeout(TEST_TIMEOUT)
         charge = threads.submit(HandlerCall(stripe_provider, "charge").send)
         with server.accept()[0] as peer:
             first_bytes = peer.recv(65536)
             if failure == "timeout":
-                charge.result(PATIENCE)
+                charge.result(TEST_TIMEOUT)
             elif failure == "reset":
                 peer.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             elif failure == "http_error":
                 peer.sendall(b"HTTP/1.1 502 Bad Gateway\r\n\r\n")
 
     assert first_bytes.startswith(b"CONNECT" if stage == "proxy" else b"\x16")
-    assert charge.result(PATIENCE).result is Result.NOT_SENT
+    assert charge.result(TEST_TIMEOUT).result is Result.NOT_SENT

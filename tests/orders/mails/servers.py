@@ -14,7 +14,7 @@ from threading import Event, Thread
 
 from aiosmtpd.smtp import SMTP, Envelope, Session
 
-from tests.patience import PATIENCE
+from tests.timeouts import TEST_TIMEOUT
 
 ACCEPTS, DISCONNECTS, HANGS = "250 OK", "dies", "hangs"
 
@@ -89,14 +89,14 @@ def mail_server() -> Iterator[MailServer]:
     thread = Thread(target=loop.run_forever, daemon=True)
     thread.start()
     starting = loop.create_server(protocol, "127.0.0.1", 0)
-    server = asyncio.run_coroutine_threadsafe(starting, loop).result(PATIENCE)
+    server = asyncio.run_coroutine_threadsafe(starting, loop).result(TEST_TIMEOUT)
     mails.port = server.sockets[0].getsockname()[1]
     try:
         yield mails
     finally:
-        asyncio.run_coroutine_threadsafe(_shut_down(server), loop).result(PATIENCE)
+        asyncio.run_coroutine_threadsafe(_shut_down(server), loop).result(TEST_TIMEOUT)
         loop.call_soon_threadsafe(loop.stop)
-        thread.join(PATIENCE)
+        thread.join(TEST_TIMEOUT)
         loop.close()
 
 

@@ -16,9 +16,9 @@ from tests.orders.mails.test_notices import add_email
 from tests.orders.merchants.test_set_merchant import run_set_merchant
 from tests.orders.stores.test_sync import connect
 from tests.orders.stores.woocommerce.samples import ADDRESS
-from tests.people import member_of
 from tests.shop import new_key
 from tests.stores import items, open_cart, stop_calling
+from tests.users import member_of
 from tests.vat_shop import BUYER, buy_items, stock_shelves, units
 
 pytestmark = pytest.mark.slow

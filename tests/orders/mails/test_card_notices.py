@@ -10,7 +10,7 @@ from tests.cards import new_card, run_outbox, run_periodic_sync
 from tests.mandates import change_mandate
 from tests.orders.mails.test_automatic import deliver_twice
 from tests.orders.mails.test_notices import add_email, received
-from tests.people import member_of
+from tests.users import member_of
 
 pytestmark = pytest.mark.slow
 

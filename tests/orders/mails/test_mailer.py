@@ -22,7 +22,7 @@ from orders.models import Mail, Merchant
 from sarvex.doctor.examine import examine
 from sarvex.metrics.installation import QUEUES
 from tests.orders.mails.servers import ACCEPTS, DISCONNECTS, text_of
-from tests.patience import PATIENCE
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -246,7 +246,7 @@ class TestABacklog:
 
         with ThreadPoolExecutor() as threads, transaction.atomic():
             locks.order(orders[1])
-            threads.submit(write_one_batch).result(PATIENCE)
+            threads.submit(write_one_batch).result(TEST_TIMEOUT)
         assert Mail.objects.filter(merchant=acme.id).count() == 2
         run_mailer()
 

@@ -15,13 +15,13 @@ from tests.orders.models.webhooks import an_endpoint
 from tests.orders.webhooks.receivers import receiver
 from tests.orders.webhooks.sending import send_due
 from tests.orders.webhooks.test_send import emit_events
-from tests.people import Person, member_of, staff_of
 from tests.shop import Shop
+from tests.users import SignedInUser, member_of, staff_of
 
 pytestmark = pytest.mark.slow
 
 
-def add_email(user: Person) -> str:
+def add_email(user: SignedInUser) -> str:
     """Give a user a unique email address, and return it."""
     email = f"{user.username}@example.com"
     User.objects.filter(username=user.username).update(email=email)

@@ -23,8 +23,8 @@ from orders.sandbox.client import SandboxControl
 from sarvex.dev.servers import CHECKOUT
 from tests.databases import database_url_of
 from tests.orders.mails.servers import ACCEPTS, DISCONNECTS, HANGS, MailServer, text_of
-from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -147,7 +147,7 @@ class TestAMail:
             send(smtp, data)
             timeouts.add(smtp.sock.gettimeout())
             if mails.reply == HANGS and data[-5:] == b"\r\n.\r\n":
-                mails.has_received.wait(PATIENCE)
+                mails.has_received.wait(TEST_TIMEOUT)
                 smtp.sock.settimeout(0.05)
 
         monkeypatch.setattr(smtplib.SMTP, "send", shorten_the_last_wait)
@@ -228,7 +228,7 @@ class TestAMail:
         mails.reply = HANGS
         mail = queued_receipt(acme)
         with sender_process(mails) as sender:
-            assert mails.has_received.wait(PATIENCE)
+            assert mails.has_received.wait(TEST_TIMEOUT)
             sender.kill()
         assert history(mail)[0] == "Receipt is being sent to b@example.com"
 

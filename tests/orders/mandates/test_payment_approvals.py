@@ -20,10 +20,10 @@ from tests.orders.mandates.test_reservations import late_charge
 from tests.orders.payouts.test_paypal import resolve, unknown
 from tests.orders.ui.spending.pages import BASE, text
 from tests.payouts import Payee, connect, new_beneficiary, new_payee
-from tests.people import member_of
 from tests.shop import open_shop
 from tests.stores import add_product, change_cart, open_cart
 from tests.threads import at_once
+from tests.users import member_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
 ADDRESS = {"line1": "12 Mill Lane", "city": "Leeds", "postal_code": "LS1 1AA", "country": "GB"}

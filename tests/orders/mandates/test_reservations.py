@@ -7,9 +7,9 @@ import pytest
 from orders.models import Operation
 from tests.mandates import change_mandate, new_mandate, purchase, read_mandate, spent_and_held
 from tests.orders.api.late_money import deliver, fail_as_not_sent, post_cancel
-from tests.patience import PATIENCE
 from tests.shop import new_key
 from tests.threads import Threads
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
 
@@ -118,7 +118,7 @@ def late_charge(shop, stripe, mandate, meanwhile, *, in_header=False, **fields):
             meanwhile()
         finally:
             stripe.open_gate(key)
-        assert sent.result(PATIENCE).status == 202
+        assert sent.result(TEST_TIMEOUT).status == 202
     return key, retry
 
 

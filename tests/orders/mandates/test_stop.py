@@ -15,9 +15,9 @@ from orders.payments import look_up, submit
 from orders.payments.retries import keyless
 from tests.mandates import change_mandate, new_mandate, purchase, read_mandate, spent_and_held
 from tests.orders.payments.outcomes.test_hand_offs import PAYMENT
-from tests.patience import PATIENCE
 from tests.shop import new_key
 from tests.threads import at_once
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
 ASYNC = {"Prefer": "respond-async"}
@@ -177,7 +177,7 @@ class TestRevocationRace:
 
         def lock_together(**ids):
             if vars(racer).pop("is_racing", False):
-                barrier.wait(PATIENCE)
+                barrier.wait(TEST_TIMEOUT)
             return lock(**ids)
 
         def race(call, *arguments):

@@ -8,10 +8,10 @@ from tests.cards import post_card
 from tests.mandates import new_mandate
 from tests.modes import go_live
 from tests.payouts import execute, new_beneficiary
-from tests.people import member_of
 from tests.protocols.entry_points import ENTRY_POINTS
 from tests.shop import new_key
 from tests.stores import add_product
+from tests.users import member_of
 
 pytestmark = pytest.mark.slow
 

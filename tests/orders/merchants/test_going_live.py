@@ -33,10 +33,10 @@ from tests.mandates import new_mandate, purchase, spent_and_held
 from tests.modes import go_live
 from tests.orders.stores.woocommerce.samples import ADDRESS
 from tests.payouts import execute, new_beneficiary
-from tests.people import member_of
 from tests.protocols.entry_points import ENTRY_POINTS
 from tests.shop import new_key, open_shop
 from tests.stores import add_product, items, open_cart, stock_of, stop_calling
+from tests.users import member_of
 
 pytestmark = pytest.mark.slow
 

@@ -15,10 +15,10 @@ from orders.models import Merchant
 from orders.sandbox.client import SandboxControl
 from sarvex.dev.servers import CHECKOUT
 from tests.databases import database_url_of
-from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
 from tests.stores import add_product
 from tests.threads import Threads
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -166,7 +166,7 @@ class TestAProviderKey:
             stripe.waiting_at(gate, at_least=1)
             acme.set_stripe_key(other)
             stripe.open_gate(gate)
-            error_output = slow.result(PATIENCE)
+            error_output = slow.result(TEST_TIMEOUT)
 
         assert error_output.startswith("refused: the key was changed by another user")
         assert stored(acme).stripe_secret_key == other

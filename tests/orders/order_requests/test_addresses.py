@@ -14,8 +14,8 @@ from tests.buyer_accounts import a_buyer, sign_in
 from tests.order_requests import OFFICE, ask_for_address, current, decide, requested
 from tests.orders.erasure.scans import erase, everything, places
 from tests.orders.order_requests.test_pages import decision_path, link_of, requests_of
-from tests.people import filled_in, member_of
 from tests.protocols.models import StrictModel
+from tests.users import filled_in, member_of
 from tests.vat_shop import ADDRESS, BUYER, buy_items
 
 pytestmark = pytest.mark.slow

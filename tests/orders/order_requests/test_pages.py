@@ -9,8 +9,8 @@ from tests.order_requests import current, requested, shipped_items
 from tests.orders.reconciliation.test_stores import connect
 from tests.orders.stores.test_following import buy
 from tests.orders.ui.purchases.test_ship_many import preview_batch
-from tests.people import filled_in, member_of, staff_of
 from tests.stores import items, stock_of
+from tests.users import filled_in, member_of, staff_of
 from tests.vat_shop import buy_items
 
 pytestmark = pytest.mark.slow

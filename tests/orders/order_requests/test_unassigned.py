@@ -8,7 +8,7 @@ from django.db.models import F
 
 from orders.models import ExternalMovement
 from tests.order_requests import current, decide, requested, shipped_items
-from tests.people import member_of
+from tests.users import member_of
 from tests.vat_shop import units
 
 pytestmark = pytest.mark.slow

@@ -12,9 +12,9 @@ from orders.buyers.connections import disconnect
 from orders.models import Merchant
 from tests.buyer_accounts import a_connection
 from tests.orders.platforms.commands import run
-from tests.people import PASSWORD_FIELD, member_of
 from tests.shop import open_shop
 from tests.stores import add_product
+from tests.users import PASSWORD_FIELD, member_of
 
 SETUP, AGENTS, ACCESS = "/orders/setup", "/orders/agents", "/orders/agents/assistants"
 READY = "Assistants can connect and buy."

@@ -21,8 +21,8 @@ from tests.orders.mails.conftest import mails as mails
 from tests.orders.mails.test_notices import add_email, received
 from tests.orders.pages.test_accounts import CHOSEN, intent, membership, row_form, sign_in
 from tests.payouts import new_beneficiary
-from tests.people import PASSWORD, PASSWORD_FIELD, member_of, staff_of
 from tests.signing import p256, pem_of, row_of
+from tests.users import PASSWORD, PASSWORD_FIELD, member_of, staff_of
 
 pytestmark = pytest.mark.usefixtures("stripe", "mails")
 

@@ -40,9 +40,9 @@ from orders.ui.sign_in.hashing import PRIORITY
 from orders.ui.spending.urls import SPENDING
 from tests.order_requests import requested
 from tests.orders.models.webhooks import a_delivery, a_merchant_event, a_stream
-from tests.people import member_of
 from tests.shop import Shop
 from tests.threads import at_once
+from tests.users import member_of
 
 # Authentication routes, which need no merchant membership.
 OPEN = {"sign-in", "second-step", "second-factor", "sign-out"}

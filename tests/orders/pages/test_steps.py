@@ -8,8 +8,8 @@ import pytest
 from django.test import Client
 
 from orders.sandbox.client import SandboxControl
-from tests.people import member_of
 from tests.shop import Shop
+from tests.users import member_of
 
 
 class TestARefund:

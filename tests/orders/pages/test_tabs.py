@@ -3,7 +3,7 @@
 import re
 
 from tests.confirmations import new_intent
-from tests.people import member_of
+from tests.users import member_of
 from tests.vat_shop import buy_items
 
 

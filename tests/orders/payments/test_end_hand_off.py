@@ -14,11 +14,11 @@ from tests.buyer import ADDRESS, Tab, add_public_keys
 from tests.mandates import new_mandate, spent_and_held
 from tests.orders.handlers.adyen.support import DETAILS, answer_challenge, challenge_payment
 from tests.orders.payments.outcomes.test_hand_offs import CANCEL, PAYMENT
-from tests.people import member_of, staff_of
 from tests.protocols.guests import Chat
 from tests.shop import new_key, open_shop
 from tests.stores import add_product, create_cart, stock_of
 from tests.threads import at_once
+from tests.users import member_of, staff_of
 
 pytestmark = pytest.mark.slow
 

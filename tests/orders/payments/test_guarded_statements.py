@@ -29,9 +29,9 @@ from orders.payments import accept, settle, submit
 from orders.payments.plans import Intent
 from tests.budgets import Assistant, stocked
 from tests.mandates import change_mandate, new_mandate, spent_and_held
-from tests.patience import eventually
 from tests.stores import add_product, items, open_cart, stock_of
 from tests.threads import Threads, at_once
+from tests.timeouts import eventually
 
 pytestmark = pytest.mark.slow
 

@@ -10,9 +10,9 @@ from orders.models import Operation
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.late_money import deliver, fail_as_not_sent, make_late_charge
 from tests.orders.payments.outcomes.test_unresolved_payments import held
-from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
 from tests.threads import Threads
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -57,7 +57,7 @@ class TestRefundedLateCharge:
             stripe.fault("drop_after", account=acme.account, method="POST")
             assert acme.complete(checkout, other, DECLINED).status == 202
             release()
-            sent.result(PATIENCE)
+            sent.result(TEST_TIMEOUT)
         refund_in_dashboard(
             acme, stripe, Operation.objects.get(idempotency_key=key).contradicted_by
         )
@@ -87,7 +87,7 @@ class TestRefundBeforeTheOrderExists:
             stripe.dashboard_refund(intent, 1000, account=acme.account)
             [early] = acme.post_events(stripe, "refund.created")
             release()
-            response = sent.result(PATIENCE)
+            response = sent.result(TEST_TIMEOUT)
 
         [late] = acme.post_events(stripe, "refund.created")
 
@@ -106,7 +106,7 @@ class TestRefundBeforeTheOrderExists:
             [early] = acme.post_events(stripe, "refund.created")
             stripe.clear_faults()
             release()
-            sent.result(PATIENCE)
+            sent.result(TEST_TIMEOUT)
 
         acme.apply_due_events()
 

@@ -10,9 +10,9 @@ import pytest
 from tests.cut_wire import Wire, wire_to
 from tests.databases import database_url_of
 from tests.orders.api.problems import problem
-from tests.patience import PATIENCE
 from tests.processes import web_process
 from tests.shop import BASKET, TEE, Reply, Shop, new_key, open_shop
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -101,7 +101,7 @@ class TestAGuardedStatement:
         assert "not known" in problem(lost, "service_unavailable")["detail"]
         assert acme.operations() == []
         wire.released.set()
-        assert wire.delivered.wait(PATIENCE)
+        assert wire.delivered.wait(TEST_TIMEOUT)
 
         retry = shop.complete(checkout, "buy", headers={"Prefer": "respond-async"})
         assert (retry.status, retry.json()["status"]) == (202, "submitting")
@@ -120,7 +120,7 @@ class TestAGuardedStatement:
         first, retry = shop.complete(checkout, "buy"), shop.complete(checkout, "buy")
         entries = acme.mutations()
         wire.released.set()
-        assert wire.delivered.wait(PATIENCE)
+        assert wire.delivered.wait(TEST_TIMEOUT)
 
         assert (first.status, retry.status) == (first_status, 200)
         assert acme.mutations() == entries

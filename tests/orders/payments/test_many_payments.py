@@ -16,9 +16,9 @@ from orders.sandbox.client import SandboxControl
 from tests.databases import database_url_of, wait_for_waiting
 from tests.orders.api.problems import problem
 from tests.orders.payments.test_merchant_orders import SHOP_ORDER, anomalies, paid, pay
-from tests.patience import PATIENCE
 from tests.shop import Reply, new_key, open_shop
 from tests.threads import Threads
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -103,7 +103,7 @@ class TestManyPaymentsPerMerchantOrder:
             second = threads.submit(pay_after_the_change)
             wait_for_waiting(other, 2)
             other.rollback()
-            responses = [first.result(PATIENCE), second.result(PATIENCE)]
+            responses = [first.result(TEST_TIMEOUT), second.result(TEST_TIMEOUT)]
 
         assert [response.status for response in responses] == [200, 409]
         assert stripe.summary(shop.account).charges == 1
@@ -125,7 +125,7 @@ class TestManyPaymentsPerMerchantOrder:
                 result = execute(sql, *args)
                 if connection.in_atomic_block and "merchant_order_id" in sql and not first.done():
                     stripe.open_gate(gate)
-                    first.result(PATIENCE)
+                    first.result(TEST_TIMEOUT)
                 return result
 
             with connection.execute_wrapper(settle_after_query):

@@ -11,8 +11,8 @@ import requests
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import make_intent
 from tests.orders.api.problems import unknown_reason
-from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -26,7 +26,7 @@ class TestResponseAboutAnotherOperation:
         response = requests.get(
             f"{stripe.base_url}/v1/payment_intents/{intent}",
             auth=(shop.account, ""),
-            timeout=PATIENCE,
+            timeout=TEST_TIMEOUT,
         )
         payment: dict[str, Any] = response.json()
         return payment
@@ -78,7 +78,7 @@ class TestResponseAboutAnotherOperation:
         first, second = acme.bought(), acme.bought()
         assert acme.order_action(first, "refund", {"amount": 1000}).status == 200
         [other_refund] = requests.get(
-            f"{stripe.base_url}/v1/refunds", auth=(acme.account, ""), timeout=PATIENCE
+            f"{stripe.base_url}/v1/refunds", auth=(acme.account, ""), timeout=TEST_TIMEOUT
         ).json()["data"]
         key = new_key()
         self.respond_with(acme, stripe, other_refund, method="POST", status=200)

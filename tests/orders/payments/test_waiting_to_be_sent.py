@@ -17,9 +17,9 @@ from orders.payments import submit
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import charge_at
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.patience import PATIENCE
 from tests.restores import after_restore, close_all
 from tests.shop import Shop, new_key
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
@@ -101,7 +101,7 @@ class TestOperationQueuedBeforeARestore:
         order = acme.order(acme.bought(capture="manual"))
         assert acme.order_action(order["order_id"], "capture", headers=ASYNC).status == 202
         path = f"/v1/payment_intents/{order['payment']['reference']}/cancel"
-        requests.post(f"{stripe.base_url}{path}", auth=(acme.account, ""), timeout=PATIENCE)
+        requests.post(f"{stripe.base_url}{path}", auth=(acme.account, ""), timeout=TEST_TIMEOUT)
         close_all()
 
         after_restore()

@@ -12,9 +12,9 @@ from orders.payments.settle import settle
 from tests.confirmations import approved, require_confirmations
 from tests.mandates import new_mandate
 from tests.orders.payouts.steps import look_up, run_recovery
-from tests.patience import PATIENCE
 from tests.payouts import connect, execute, new_beneficiary, post_beneficiary
 from tests.shop import new_key, open_shop
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -44,7 +44,9 @@ def post_link(shop, beneficiary_id, *, key="", role="merchant", **body):
 def finish(link):
     """Complete onboarding at the simulator, and return where it sends the recipient."""
     assert link.startswith("http://127.0.0.1:")
-    response = requests.post(link, {"result": "complete"}, allow_redirects=False, timeout=PATIENCE)
+    response = requests.post(
+        link, {"result": "complete"}, allow_redirects=False, timeout=TEST_TIMEOUT
+    )
     return response.headers["Location"]
 
 

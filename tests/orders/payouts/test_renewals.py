@@ -13,9 +13,9 @@ from orders.models import Beneficiary, Mail
 from orders.payouts.recipients import refresh_beneficiary
 from tests.orders.mails.conftest import mails  # noqa: F401
 from tests.orders.payouts.test_beneficiaries import finish, is_stored, post_link, read
-from tests.patience import PATIENCE
 from tests.payouts import connect, post_beneficiary
-from tests.people import member_of
+from tests.timeouts import TEST_TIMEOUT
+from tests.users import member_of
 
 pytestmark = pytest.mark.usefixtures("mails")
 EMAIL = "ada@example.com"
@@ -24,8 +24,8 @@ EMAIL = "ada@example.com"
 def expire(link):
     """Use up a link without completing the account, and return its refresh URL."""
     assert link.startswith("http://127.0.0.1:")
-    requests.post(link, {"result": "later"}, allow_redirects=False, timeout=PATIENCE)
-    return requests.get(link, allow_redirects=False, timeout=PATIENCE).headers["Location"]
+    requests.post(link, {"result": "later"}, allow_redirects=False, timeout=TEST_TIMEOUT)
+    return requests.get(link, allow_redirects=False, timeout=TEST_TIMEOUT).headers["Location"]
 
 
 def emailed_links(shop):

@@ -7,9 +7,9 @@ from orders.core.buyer_links import buyer_url
 from orders.models import Merchant, Order
 from tests.buyer import Tab, add_public_keys
 from tests.orders.printing.reading import buyer_path, text_of
-from tests.people import member_of
 from tests.shop import new_key
 from tests.stores import add_download, add_pickup, create_cart, items, open_cart
+from tests.users import member_of
 from tests.vat_shop import ADDRESS, BUYER, buy_items, stock_shelves, units
 
 pytestmark = pytest.mark.slow

@@ -21,10 +21,10 @@ from tests.databases import settable_clock
 from tests.orders.api.intents import charge_at, make_intent
 from tests.orders.api.late_money import deliver, let_days_pass, post_cancel
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.patience import PATIENCE
-from tests.people import member_of
 from tests.restores import after_restore, bought, close_all, lose_purchase, lose_refunds
 from tests.shop import Shop, new_key, open_shop
+from tests.timeouts import TEST_TIMEOUT
+from tests.users import member_of
 
 MALFORMED_LIST = json.dumps({"object": "list", "data": [{"id": "pi_1"}], "has_more": False})
 
@@ -116,7 +116,7 @@ class TestOrderFromBeforeTheLostPeriod:
         dispute = stripe.dispute(acme.order(disputed)["payment"]["reference"], account=acme.account)
         acme.post_events(stripe)
         path = f"/v1/payment_intents/{acme.order(authorised)['payment']['reference']}/capture"
-        requests.post(f"{stripe.base_url}{path}", auth=(acme.account, ""), timeout=PATIENCE)
+        requests.post(f"{stripe.base_url}{path}", auth=(acme.account, ""), timeout=TEST_TIMEOUT)
         stripe.move_dispute(dispute["id"], "won")
 
         tomorrow = database_now() + timedelta(days=1)
@@ -136,7 +136,9 @@ class TestOrderFromBeforeTheLostPeriod:
         if is_being_captured:
             stripe.fault("drop_before", account=acme.account, path=f"{path}/capture", method="POST")
             assert acme.order_action(order["order_id"], "capture").status == 202
-        requests.post(f"{stripe.base_url}{path}/cancel", auth=(acme.account, ""), timeout=PATIENCE)
+        requests.post(
+            f"{stripe.base_url}{path}/cancel", auth=(acme.account, ""), timeout=TEST_TIMEOUT
+        )
         close_all()
         for operation in acme.operations(status="indeterminate"):
             look_up.look_up(operation["id"], actor="system:test", now=database_now())
@@ -234,7 +236,7 @@ class TestLostPurchaseRetriedBeforeReconciliation:
             },
             headers={"Idempotency-Key": f"{acme.id}:{key}"},
             auth=(acme.account, ""),
-            timeout=PATIENCE,
+            timeout=TEST_TIMEOUT,
         )
         response.raise_for_status()
 

@@ -20,8 +20,8 @@ from orders.tasks import read_balances
 from tests.orders.api.payments import payment_of
 from tests.orders.models.rows import a_merchant
 from tests.orders.ui.test_exports import csv_rows, download_export
-from tests.patience import PATIENCE
 from tests.shop import Shop, open_shop
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -31,7 +31,7 @@ HOUR = timedelta(hours=1)
 def balance_of(stripe: SandboxControl, shop: Shop) -> dict[str, int]:
     """Return the provider's balance by currency."""
     url, key = f"{stripe.base_url}/v1/balance", (shop.account, "")
-    document = requests.get(url, auth=key, timeout=PATIENCE).json()
+    document = requests.get(url, auth=key, timeout=TEST_TIMEOUT).json()
     return {entry["currency"]: entry["amount"] for entry in document["available"]}
 
 

@@ -15,9 +15,9 @@ from tests.orders.api.late_money import fail_as_not_sent
 from tests.orders.api.merchant_events import events_of, status_detail
 from tests.orders.api.order_actions import state
 from tests.orders.api.payments import money, stripe_client
-from tests.patience import PATIENCE
 from tests.shop import new_key
 from tests.threads import Threads
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -39,7 +39,7 @@ def slow_response(stripe, shop, call, method="POST"):
             yield response
         finally:
             stripe.open_gate(gate)
-        response.result(PATIENCE)
+        response.result(TEST_TIMEOUT)
 
 
 def hand_off(shop, checkout):

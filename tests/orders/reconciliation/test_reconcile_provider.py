@@ -14,9 +14,9 @@ from orders.models import Operation, Order
 from orders.purchases.verdicts import Verdict, checkout_verdict
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import charge_at
-from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
 from tests.threads import Threads
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -158,7 +158,7 @@ class TestReconcilingWithTheProvider:
         stripe.shift_clock(3 * 86_400)
         stripe.expire(acme.order(lapsed)["payment"]["reference"])
         path = f"/v1/payment_intents/{acme.order(captured)['payment']['reference']}/capture"
-        requests.post(f"{stripe.base_url}{path}", auth=(acme.account, ""), timeout=PATIENCE)
+        requests.post(f"{stripe.base_url}{path}", auth=(acme.account, ""), timeout=TEST_TIMEOUT)
         stripe.end_refund(refund, "failed")
         day = (datetime.now(UTC) + timedelta(days=3)).date().isoformat()
 
@@ -265,7 +265,7 @@ class TestReconcilingWithTheProvider:
 
         with Threads(1) as pool, transaction.atomic():
             Order.objects.select_for_update().get(id=locked)
-            report, needs_review = pool.submit(reconciled, acme).result(PATIENCE)
+            report, needs_review = pool.submit(reconciled, acme).result(TEST_TIMEOUT)
 
         assert needs_review
         assert f"LOOK not_compared {payments[1]}" in report

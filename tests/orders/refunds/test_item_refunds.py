@@ -5,10 +5,10 @@ from functools import partial
 import pytest
 
 from tests.orders.admin.test_manual_resolution import fail_look_ups, resolve_path
-from tests.people import member_of, staff_of
 from tests.shop import new_key
 from tests.stores import stock_of
 from tests.threads import at_once
+from tests.users import member_of, staff_of
 from tests.vat_shop import buy_items, units
 
 pytestmark = pytest.mark.slow

@@ -11,7 +11,7 @@ from tests.orders.refunds.test_unassigned_amounts import (
     refund_outside,
     ship,
 )
-from tests.people import member_of
+from tests.users import member_of
 from tests.vat_shop import buy_items, units
 
 pytestmark = pytest.mark.slow

@@ -12,9 +12,9 @@ from orders.core import locks
 from orders.models import Operation
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.order_actions import sent, state
-from tests.patience import PATIENCE
 from tests.shop import Reply, Shop, new_key, open_shop
 from tests.threads import Threads
+from tests.timeouts import TEST_TIMEOUT
 
 
 class TestARefund:
@@ -190,7 +190,7 @@ class TestARefund:
 
         with Threads(1) as pool, transaction.atomic():
             locks.operation(charge.id)
-            response = pool.submit(request_refund).result(PATIENCE)
+            response = pool.submit(request_refund).result(TEST_TIMEOUT)
 
         assert (response.status, response.json()["status"]) == (202, "accepted")
 
@@ -207,7 +207,7 @@ class TestARefund:
             assert stripe.waiting_at(gate, at_least=1) == 1
             deliveries = acme.post_events(stripe, "refund.created")
             stripe.open_gate(gate)
-            response = future.result(PATIENCE)
+            response = future.result(TEST_TIMEOUT)
 
         assert ([response.status for response in deliveries], response.status) == ([200], 200)
         assert acme.order(order_id)["amount_refunded"] == 1000

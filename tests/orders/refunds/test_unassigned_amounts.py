@@ -4,10 +4,10 @@ import pytest
 
 from orders.core.refunds_owed import amounts_owed
 from orders.models import Merchant
-from tests.people import member_of
 from tests.restores import lose_refunds
 from tests.shop import new_key
 from tests.stores import add_product, items, open_cart, stock_of
+from tests.users import member_of
 from tests.vat_shop import ADDRESS, BUYER, buy_items, stock_shelves, units
 
 pytestmark = pytest.mark.slow

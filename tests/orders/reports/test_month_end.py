@@ -23,7 +23,7 @@ from tests.orders.models.rows import a_checkout, an_order
 from tests.orders.reports.test_period_totals import JULY, JUNE, june, refund
 from tests.orders.ui.test_exports import csv_rows, download_export
 from tests.payouts import new_payee
-from tests.people import member_of, staff_of
+from tests.users import member_of, staff_of
 from tests.vat_shop import buy_items, stock_shelves, units
 
 pytestmark = pytest.mark.slow

@@ -14,9 +14,9 @@ from orders.handlers.registry import label_of
 from orders.handlers.shop_pay import charges
 from orders.models import Merchant
 from tests.orders.ui.test_exports import csv_rows
-from tests.patience import PATIENCE
-from tests.people import member_of
 from tests.shop import open_shop
+from tests.timeouts import TEST_TIMEOUT
+from tests.users import member_of
 
 pytestmark = pytest.mark.slow
 
@@ -51,7 +51,7 @@ def entries_of(shop, stripe, handler):
     if handler != "stripe":
         return shop.provider(handler).act("books")["entries"]
     url = f"{stripe.base_url}/v1/balance_transactions?limit=100"
-    rows = requests.get(url, auth=(shop.account, ""), timeout=PATIENCE).json()["data"]
+    rows = requests.get(url, auth=(shop.account, ""), timeout=TEST_TIMEOUT).json()["data"]
     return [row | {"kind": row["reporting_category"], "gross": row["amount"]} for row in rows]
 
 

@@ -8,7 +8,7 @@ from django.utils import timezone
 from orders.models import OfflineRefund
 from tests.german_shop import buy, open_roastery
 from tests.orders.reports.test_month_end import downloaded, page_text
-from tests.people import member_of
+from tests.users import member_of
 from tests.vat_shop import units
 
 pytestmark = pytest.mark.slow

@@ -30,8 +30,8 @@ from tests.orders.models.rows import (
 )
 from tests.orders.reconciliation.test_balances import exported
 from tests.orders.ui.test_other_providers import without_balance_report
-from tests.patience import PATIENCE
 from tests.threads import Threads
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -78,7 +78,7 @@ def around_now():
 
 def sync(shop):
     merchant = Merchant.objects.get(id=shop.id)
-    read_balance(merchant, at_most=timedelta(seconds=PATIENCE))
+    read_balance(merchant, at_most=timedelta(seconds=TEST_TIMEOUT))
     return merchant
 
 
@@ -195,7 +195,7 @@ class TestRollups:
 
         with Threads(1) as threads, transaction.atomic():
             DailyRollup.invalidate(merchant.id, "payments", since=june(1))
-            threads.submit(roll_up, merchant, now=JULY).result(PATIENCE)
+            threads.submit(roll_up, merchant, now=JULY).result(TEST_TIMEOUT)
 
         assert not DailyRollup.objects.filter(merchant=merchant).exists()
 

@@ -34,9 +34,9 @@ from tests.orders.buyers.test_pauses import PAID, PAUSED, buy, buyer, merchant
 from tests.orders.buyers.test_succession import grant
 from tests.orders.erasure.scans import erase, everything, places
 from tests.orders.revocations.conftest import Backup
-from tests.people import member_of
 from tests.restores import after_restore
 from tests.shop import new_key
+from tests.users import member_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("log_folder")]
 

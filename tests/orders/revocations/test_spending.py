@@ -32,9 +32,9 @@ from tests.orders.buyers.test_succession import account_page, grant, reconnect, 
 from tests.orders.payments.outcomes.test_hand_offs import PAYMENT
 from tests.orders.reconciliation.test_spending import new_payee, run_outbox
 from tests.orders.revocations.conftest import Backup
-from tests.people import member_of
 from tests.restores import after_restore, bought
 from tests.shop import new_key, open_shop
+from tests.users import member_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("log_folder")]
 

@@ -10,7 +10,7 @@ from typing import Any
 
 import stripe
 
-from tests.patience import PATIENCE
+from tests.timeouts import TEST_TIMEOUT
 
 SECRET = "whsec_test_0123456789"
 
@@ -79,4 +79,4 @@ def receiver() -> Iterator[Receiver]:
     finally:
         server.shutdown()
         server.server_close()
-        thread.join(PATIENCE)
+        thread.join(TEST_TIMEOUT)

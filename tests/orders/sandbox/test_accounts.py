@@ -8,7 +8,7 @@ import stripe
 
 from orders.sandbox.client import SandboxControl
 from tests.orders.sandbox.server import StripeAccount, error_body
-from tests.patience import PATIENCE
+from tests.timeouts import TEST_TIMEOUT
 
 
 class TestAccount:
@@ -78,7 +78,7 @@ class TestApiKey:
         assert key not in str(caught.value) or len(key) < 13
 
     def test_is_required(self, url: str) -> None:
-        response = requests.get(f"{url}/v1/payment_intents", timeout=PATIENCE)
+        response = requests.get(f"{url}/v1/payment_intents", timeout=TEST_TIMEOUT)
         assert response.status_code == 401
         assert response.json()["error"]["type"] == "invalid_request_error"
 
@@ -87,7 +87,9 @@ class TestApiKey:
     ) -> None:
         paid = stripe_account.pay()
         response = requests.get(
-            f"{url}/v1/payment_intents/{paid.id}", auth=(stripe_account.key, ""), timeout=PATIENCE
+            f"{url}/v1/payment_intents/{paid.id}",
+            auth=(stripe_account.key, ""),
+            timeout=TEST_TIMEOUT,
         )
         assert response.json()["id"] == paid.id
 
@@ -99,7 +101,7 @@ class TestRequestBody:
                 f"{url}/v1/payment_intents",
                 auth=(stripe_account.key, ""),
                 data=body,
-                timeout=PATIENCE,
+                timeout=TEST_TIMEOUT,
             )
             assert response.status_code == 400
 

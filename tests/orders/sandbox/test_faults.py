@@ -13,7 +13,7 @@ import stripe
 from orders.sandbox.client import SandboxControl, SandboxRefused
 from tests.client_timeout import client_timeout
 from tests.orders.sandbox.server import StripeAccount, error_body
-from tests.patience import PATIENCE
+from tests.timeouts import TEST_TIMEOUT
 
 
 def charges(control: SandboxControl, stripe_account: StripeAccount) -> int:
@@ -213,7 +213,9 @@ class TestFaultMatching:
     )
     def test_rejects_invalid_settings(self, url: str, settings: dict[str, Any]) -> None:
         response = requests.post(
-            f"{url}/_sandbox/faults", json={"action": "drop_after", **settings}, timeout=PATIENCE
+            f"{url}/_sandbox/faults",
+            json={"action": "drop_after", **settings},
+            timeout=TEST_TIMEOUT,
         )
         assert response.status_code == 400
 

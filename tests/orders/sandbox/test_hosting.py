@@ -12,8 +12,8 @@ import requests
 from orders.sandbox.client import SandboxControl
 from tests.dev.test_run import eventually
 from tests.orders.sandbox.receiver import receiver
-from tests.patience import PATIENCE
 from tests.processes import free_port, running
+from tests.timeouts import TEST_TIMEOUT
 
 
 @contextmanager
@@ -39,7 +39,7 @@ def provider(control):
 def send(provider, key="one", method="POST", **body):
     headers = {"Api-Key": provider.account, "Key": key}
     url = f"{provider.api_base}/pay"
-    return requests.request(method, url, json=body, headers=headers, timeout=PATIENCE)
+    return requests.request(method, url, json=body, headers=headers, timeout=TEST_TIMEOUT)
 
 
 def status_of(provider, **request):
@@ -111,7 +111,7 @@ class TestFaults:
 
 class TestRequests:
     def test_without_credentials_get_the_simulators_401(self, provider):
-        response = requests.post(f"{provider.api_base}/pay", timeout=PATIENCE)
+        response = requests.post(f"{provider.api_base}/pay", timeout=TEST_TIMEOUT)
 
         assert response.json() == {"minimal": 401}
 
@@ -120,7 +120,7 @@ class TestRequests:
 
         date = parsedate_to_datetime(send(provider).headers["Date"])
 
-        assert 0 <= date.timestamp() - now < PATIENCE
+        assert 0 <= date.timestamp() - now < TEST_TIMEOUT
 
 
 class TestWebhooks:
@@ -131,7 +131,7 @@ class TestWebhooks:
             send(control.provider("minimal", "rival"))
             send(provider)
             endpoint.wait_for(1)
-            control.webhooks(settled_within=PATIENCE)
+            control.webhooks(settled_within=TEST_TIMEOUT)
 
         [event] = provider.events()
         assert endpoint.received == [(event.body, f"by {provider.account}")]

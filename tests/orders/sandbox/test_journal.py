@@ -15,8 +15,8 @@ from orders.sandbox.client import SandboxControl
 from sarvex.dev.servers import CHECKOUT
 from tests.orders.sandbox.receiver import receiver
 from tests.orders.sandbox.server import StripeAccount, header, new_key, running_sandbox
-from tests.patience import PATIENCE
 from tests.processes import free_port
+from tests.timeouts import TEST_TIMEOUT
 
 
 @pytest.fixture
@@ -162,7 +162,7 @@ def startup_error(folder: Path) -> str:
         cwd=CHECKOUT,
         capture_output=True,
         text=True,
-        timeout=PATIENCE,
+        timeout=TEST_TIMEOUT,
         check=False,
     )
     assert result.returncode == 1

@@ -8,7 +8,7 @@ from orders.sandbox.client import SandboxRefused
 from orders.sandbox.discovery import simulator_names
 from orders.sandbox.summary import Payment
 from tests.orders.sandbox.server import StripeAccount
-from tests.patience import PATIENCE
+from tests.timeouts import TEST_TIMEOUT
 
 TOKEN = {"handler": "stripe", "amount": 3500, "currency": "usd", "behaviour": "succeed"}
 
@@ -66,7 +66,7 @@ class TestBadInput:
         ],
     )
     def test_gets_a_400(self, url, path, body, message):
-        response = requests.post(f"{url}/_sandbox/{path}", json=body, timeout=PATIENCE)
+        response = requests.post(f"{url}/_sandbox/{path}", json=body, timeout=TEST_TIMEOUT)
 
         assert response.status_code == 400
         assert message in response.json()["error"]

@@ -14,8 +14,8 @@ import stripe
 from orders.sandbox.client import SandboxControl, SandboxRefused
 from tests.orders.sandbox.receiver import SECRET, receiver
 from tests.orders.sandbox.server import at_once, issue_card, outcome, running_sandbox
-from tests.patience import PATIENCE
 from tests.processes import free_port
+from tests.timeouts import TEST_TIMEOUT
 
 HELPER = "test_helpers/issuing/authorizations"
 
@@ -89,7 +89,7 @@ def test_unreachable_endpoint_declines_and_unset_endpoint_approves(issuing, card
 
 def test_slow_response_times_out(issuing, endpoint, card):
     decided = Event()
-    endpoint.before_response = lambda: decided.wait(PATIENCE)
+    endpoint.before_response = lambda: decided.wait(TEST_TIMEOUT)
     issuing.configure_authorizations(timeout_ms=50)
     authorization = issuing.authorize(card, 700)
     decided.set()
@@ -139,7 +139,7 @@ def test_requests_are_in_flight_together_and_readable_meanwhile(
 ):
     undecided = []
     endpoint.before_response = Barrier(
-        4, action=lambda: undecided.extend(issuing.authorizations()), timeout=PATIENCE
+        4, action=lambda: undecided.extend(issuing.authorizations()), timeout=TEST_TIMEOUT
     ).wait
 
     decided = at_once(*[partial(stripe_account.post, HELPER, card=card, amount=100)] * 4)
@@ -170,7 +170,7 @@ def test_state_survives_a_restart_which_times_out_open_requests(tmp_path):
         card = issue_card(issuing)
         issuing.capture(issuing.authorize(card, 49_000)["id"])
         issuing.configure_authorizations(url=endpoint.url, timeout_ms=60_000)
-        endpoint.before_response = lambda: copied.wait(PATIENCE)
+        endpoint.before_response = lambda: copied.wait(TEST_TIMEOUT)
         with ThreadPoolExecutor() as pool:
             pool.submit(issuing.authorize, card, 700)
             endpoint.wait_for(1)

@@ -10,7 +10,7 @@ from orders.search.index_orders import index_orders
 from orders.search.named_orders import orders_by_name
 from orders.search_words import vector
 from tests.orders.search.test_search import found
-from tests.people import member_of
+from tests.users import member_of
 from tests.vat_shop import buy_items, units
 
 pytestmark = pytest.mark.slow

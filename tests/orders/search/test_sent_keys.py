@@ -15,12 +15,12 @@ from orders.purchases.request_status import what_happened
 from orders.reports.purchase_evidence import purchase_evidence
 from orders.search.search import search
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.people import member_of, staff_of
 from tests.protocols.acp import Acp
 from tests.protocols.mcp import Mcp
 from tests.restores import lose_purchase
 from tests.shop import new_key
 from tests.stores import add_product
+from tests.users import member_of, staff_of
 
 pytestmark = pytest.mark.slow
 

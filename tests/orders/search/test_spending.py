@@ -13,8 +13,8 @@ from tests.cards import new_card, run_periodic_sync
 from tests.confirmations import new_intent
 from tests.mandates import change_mandate, new_mandate, post_mandate, purchase
 from tests.payouts import new_payee
-from tests.people import member_of, staff_of
 from tests.shop import new_key, open_shop
+from tests.users import member_of, staff_of
 
 pytestmark = pytest.mark.slow
 

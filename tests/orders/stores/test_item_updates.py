@@ -5,8 +5,8 @@ import pytest
 from tests.http_store import http_store  # noqa: F401
 from tests.orders.stores.test_following import buy, do, notes, shop, sync  # noqa: F401
 from tests.orders.stores.woocommerce.samples import net_tax
-from tests.people import member_of
 from tests.stores import items
+from tests.users import member_of
 from tests.vat_shop import units
 
 pytestmark = pytest.mark.slow

@@ -13,7 +13,7 @@ from tests.order_requests import decide, requested
 from tests.orders.fulfilment.test_failed_refunds import MUGS, fail_refund, parcels
 from tests.orders.fulfilment.test_shipping_holds import BEANS_AND_MUGS, CANCEL, codes, overrides
 from tests.orders.stores.test_following import buy, do, notes, shop, sync  # noqa: F401
-from tests.people import member_of
+from tests.users import member_of
 from tests.vat_shop import units
 
 pytestmark = pytest.mark.slow

@@ -16,10 +16,10 @@ from orders.stores.retry import retry_store_order
 from orders.stores.sender import StoreSender, sync_due
 from orders.stores.sync import sync_order
 from tests.orders.stores.woocommerce.samples import ADDRESS
-from tests.patience import PATIENCE, eventually
 from tests.shop import new_key, open_shop
 from tests.stores import items, open_cart, stop_calling
 from tests.threads import Threads
+from tests.timeouts import TEST_TIMEOUT, eventually
 
 pytestmark = pytest.mark.slow
 
@@ -165,7 +165,7 @@ class TestAnOrder:
             assert stripe.waiting_at(gate, at_least=1) == 1
             acme.order_action(order_id, "refund", {"amount": 500})
             stripe.open_gate(gate)
-            syncing.result(PATIENCE)
+            syncing.result(TEST_TIMEOUT)
 
         assert summary(woo) == [("processing", "30.00", ["-5.00"])]
 
@@ -234,7 +234,7 @@ class TestAnUnconfirmedWrite:
             StoreOrder.objects.update(lease_until=None)
             assert sync(order_id).claims > lease.row.claims
             stripe.open_gate(gate)
-            stalled.result(PATIENCE)
+            stalled.result(TEST_TIMEOUT)
 
         assert (sync(order_id).state, summary(woo)) == ("synced", self.DONE)
 
@@ -299,7 +299,7 @@ class TestAStoreThatIsDown:
             finally:
                 stripe.open_gate(gate)
                 stop.set()
-            running.result(PATIENCE)
+            running.result(TEST_TIMEOUT)
 
 
 class TestAChangeInTheStore:

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 import pytest
 
 from idempotency import request_log
-from tests.people import Person, member_of, staff_of
 from tests.shop import Shop
+from tests.users import SignedInUser, member_of, staff_of
 
 # Both UIs mount the same views, so tests use the merchant's unless they have this mark.
 in_both_uis = pytest.mark.parametrize("ui", ["pages", "admin"])
@@ -23,7 +23,7 @@ def ui():
 class UiUser:
     """A signed-in user and the URL patterns of their UI."""
 
-    session: Person
+    session: SignedInUser
     pattern: str
     order_pattern: str
 
@@ -53,7 +53,7 @@ def ui_user(acme: Shop, ui: str) -> UiUser:
 class Reader:
     """A signed-in user who opens purchase pages in one UI."""
 
-    session: Person
+    session: SignedInUser
     base: str
     suffix: str
 

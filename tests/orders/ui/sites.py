@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from tests.people import Person, member_of, staff_of
 from tests.shop import Shop
+from tests.users import SignedInUser, member_of, staff_of
 
 
 @dataclass(frozen=True)
@@ -14,8 +14,8 @@ class Site:
     """A UI, with factories for a user who can make changes and a read-only user."""
 
     name: str
-    actor_at: Callable[[Shop], Person]
-    reader_at: Callable[[Shop], Person]
+    actor_at: Callable[[Shop], SignedInUser]
+    reader_at: Callable[[Shop], SignedInUser]
 
     @property
     def is_staff(self) -> bool:

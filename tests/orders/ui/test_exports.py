@@ -13,8 +13,8 @@ from django.utils import timezone
 from orders.models import Merchant
 from orders.sandbox.client import SandboxControl
 from tests.orders.models.rows import a_checkout, an_order
-from tests.people import Person, member_of, staff_of
 from tests.shop import Shop, open_shop
+from tests.users import SignedInUser, member_of, staff_of
 
 ROLES = ("viewer", "finance")
 
@@ -22,7 +22,7 @@ ROLES = ("viewer", "finance")
 pytestmark = pytest.mark.usefixtures("alone")
 
 
-def exporter(role: str, shop: Shop) -> tuple[Person, str, dict[str, str]]:
+def exporter(role: str, shop: Shop) -> tuple[SignedInUser, str, dict[str, str]]:
     """Return a user, their export path, and the form fields that select the merchant."""
     if role == "finance":
         return staff_of(role), "/admin/purchases/exports/", {"merchant": shop.id}

@@ -20,8 +20,8 @@ from tests.orders.ui.conftest import in_both_uis
 from tests.orders.ui.purchases.test_purchase_list import names
 from tests.orders.ui.purchases.test_purchase_page import headline
 from tests.orders.ui.test_exports import csv_rows, download_export
-from tests.people import Person, member_of, staff_of
 from tests.shop import Shop, new_key
+from tests.users import SignedInUser, member_of, staff_of
 
 ATTEMPTED_ORDER = re.compile(r'href="(/admin/purchases/[0-9a-f]{24}/)"')
 OPTION = re.compile(r'<option value="(\w+)"')
@@ -31,7 +31,7 @@ OPTION = re.compile(r'<option value="(\w+)"')
 class MerchantView:
     """A signed-in user who views one merchant's purchases in one UI."""
 
-    session: Person
+    session: SignedInUser
     base: str
     suffix: str
     merchant: dict[str, str]

@@ -12,8 +12,8 @@ from django.test import Client
 from django_otp.plugins.otp_totp.models import TOTPDevice
 
 from orders.models import ApiKey, Member
-from tests.people import Person, member_of, staff_of
 from tests.shop import Shop
+from tests.users import SignedInUser, member_of, staff_of
 
 SIGN_INS = ("/orders/sign-in", "/admin/login/")
 
@@ -54,7 +54,7 @@ class TestWrongPasswords:
 
 
 class TestRevokePerson:
-    def revoke(self, user: Person, *options: str) -> str:
+    def revoke(self, user: SignedInUser, *options: str) -> str:
         """Run the command and return its output."""
         output = StringIO()
         call_command("revoke_person", user.username, *options, stdout=output)

@@ -35,8 +35,8 @@ from tests.orders.ui.dashboard.test_page import DECLINE, buyers, named, totals
 from tests.orders.ui.purchases.test_ship_many import preview_batch
 from tests.orders.ui.states import findings, priced
 from tests.orders.ui.test_exports import csv_rows, download_export
-from tests.people import member_of, staff_of
 from tests.shop import new_key
+from tests.users import member_of, staff_of
 
 MARK = ">Test</span>"
 

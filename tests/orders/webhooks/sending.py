@@ -20,7 +20,7 @@ from sarvex.dev.tether import tethered
 from tests.audit.rules import sql
 from tests.databases import database_url_of
 from tests.orders.webhooks.receivers import Receiver
-from tests.patience import PATIENCE
+from tests.timeouts import TEST_TIMEOUT
 
 
 def send_due() -> int:
@@ -51,12 +51,12 @@ def sending() -> Iterator[None]:
         yield
     finally:
         stop.set()
-        sender.join(PATIENCE)
+        sender.join(TEST_TIMEOUT)
 
 
 def wait_for(shop: Receiver, count: int) -> None:
     """Wait until the receiver has `count` webhooks."""
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TEST_TIMEOUT
     while len(shop.received) < count:
         assert time.monotonic() < deadline, "timed out waiting for webhooks"
         time.sleep(0.01)

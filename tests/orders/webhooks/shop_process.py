@@ -25,8 +25,8 @@ from standardwebhooks import Webhook, WebhookVerificationError
 
 from sarvex.dev.servers import CHECKOUT
 from sarvex.dev.tether import tethered
-from tests.patience import PATIENCE
 from tests.processes import free_port
+from tests.timeouts import TEST_TIMEOUT
 
 TAKES, FAILS, HANGS = "takes", "fails", "hangs"
 
@@ -79,7 +79,7 @@ class ShopProcess:
 
     def wait_for(self, count: int) -> None:
         """Wait for `count` additional webhooks."""
-        goal, deadline = len(self.received()) + count, time.monotonic() + PATIENCE
+        goal, deadline = len(self.received()) + count, time.monotonic() + TEST_TIMEOUT
         while len(self.received()) < goal:
             assert time.monotonic() < deadline, "timed out waiting for webhooks"
             time.sleep(0.02)

@@ -20,9 +20,9 @@ from tests import proof
 from tests.crashes.stack import own_stack
 from tests.orders.webhooks.sending import let_time_pass, send_due, sender_process
 from tests.orders.webhooks.shop_process import FAILS, HANGS, TAKES, ShopProcess
-from tests.patience import PATIENCE
 from tests.shop import Shop, new_key, open_shop
 from tests.threads import Threads
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -60,7 +60,7 @@ def senders() -> Iterator[Senders]:
 
 def _kill(process: subprocess.Popen[bytes]) -> None:
     process.kill()
-    process.wait(PATIENCE)
+    process.wait(TEST_TIMEOUT)
 
 
 def buy(merchant: Shop) -> None:

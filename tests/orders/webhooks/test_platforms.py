@@ -34,11 +34,11 @@ from orders.webhooks.signature import signed_headers
 from tests.orders.api.rest.test_webhooks import register_endpoint, webhook_request
 from tests.orders.webhooks.receivers import receiver
 from tests.orders.webhooks.sending import let_time_pass, send_due
-from tests.people import member_of
 from tests.protocols.acp import Acp
 from tests.protocols.ucp import Ucp, profile
 from tests.stores import add_product
 from tests.threads import at_once
+from tests.users import member_of
 
 pytestmark = pytest.mark.slow
 

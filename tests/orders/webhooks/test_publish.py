@@ -20,9 +20,9 @@ from orders.webhooks.publish import publish_events
 from tests.idempotency.rows import an_event
 from tests.orders.models.rows import a_merchant, a_name
 from tests.orders.models.webhooks import an_endpoint
-from tests.patience import PATIENCE
 from tests.shop import Shop
 from tests.threads import at_once
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -53,18 +53,18 @@ def write_rounds(merchant: Merchant, barrier: Barrier, *, is_overtaken: bool) ->
     for order_id in [a_name("order") for _ in range(ROUNDS)]:
         for sequence in (1, 2):
             if not is_overtaken:
-                barrier.wait(PATIENCE)  # the other writer has not committed yet
+                barrier.wait(TEST_TIMEOUT)  # the other writer has not committed yet
             event = an_order_event(merchant, order_id, sequence)
             with transaction.atomic():
                 write([event])
                 if is_overtaken:
-                    barrier.wait(PATIENCE)
-                    barrier.wait(PATIENCE)  # the other writer has committed
+                    barrier.wait(TEST_TIMEOUT)
+                    barrier.wait(TEST_TIMEOUT)  # the other writer has committed
             if not is_overtaken:
                 if sequence == 1:  # numbered before the other writer commits
                     while not MerchantEvent.objects.filter(event_id=event.event_id).exists():
                         publish_events()
-                barrier.wait(PATIENCE)
+                barrier.wait(TEST_TIMEOUT)
 
 
 class TestConcurrentSequencers:
@@ -133,10 +133,10 @@ class TestAnEvent:
             with transaction.atomic():
                 write([an_order_event(merchant, "slow", 1)])
                 is_written.set()
-                assert may_commit.wait(PATIENCE)
+                assert may_commit.wait(TEST_TIMEOUT)
 
         def quick() -> None:
-            assert is_written.wait(PATIENCE)
+            assert is_written.wait(TEST_TIMEOUT)
             with transaction.atomic():
                 write([an_order_event(merchant, "quick", 1)])
             assert [event["order_id"] for event in published(merchant)] == ["quick"]

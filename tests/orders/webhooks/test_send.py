@@ -33,8 +33,8 @@ from tests.orders.webhooks.sending import (
     wait_for,
 )
 from tests.orders.webhooks.test_publish import an_order_event
-from tests.patience import PATIENCE
 from tests.shop import Shop
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
@@ -302,7 +302,7 @@ class TestDeadEndpoints:
 class TestSlowEndpoints:
     def test_leave_threads_to_the_others(self, monkeypatch: pytest.MonkeyPatch) -> None:
         """Ten endpoints hold eight webhooks each, more than a process sends at once."""
-        monkeypatch.setattr("orders.webhooks.post.TIMEOUT", PATIENCE)
+        monkeypatch.setattr("orders.webhooks.post.TIMEOUT", TEST_TIMEOUT)
         with receiver(hangs=True) as slow, receiver() as live, sending():
             for _ in range(10):
                 emit_events(an_endpoint(url=slow.url).merchant, 8)
@@ -355,7 +355,7 @@ class TestSenderShutdown:
             wait_for(slow, 1)
             sender.terminate()
 
-            assert sender.wait(PATIENCE) == 0
+            assert sender.wait(TEST_TIMEOUT) == 0
             assert claim_due(failing=False, at_most=1) == [only_delivery(endpoint)]
             assert not WebhookAttempt.objects.filter(delivery__endpoint=endpoint).exists()
 

@@ -13,7 +13,7 @@ from tests.mandates import change_mandate
 from tests.orders.webhooks.receivers import receiver
 from tests.orders.webhooks.sending import send_due
 from tests.payouts import connect, new_payee, post_beneficiary
-from tests.people import member_of
+from tests.users import member_of
 
 pytestmark = pytest.mark.slow
 

@@ -12,9 +12,9 @@ from django.test import Client
 from tests.buyer import EMAIL
 from tests.orders.api.oauth.flows import Flow, query_of
 from tests.orders.api.oauth.test_clients import CHATGPT, PING, SERVER, own_host
-from tests.patience import PATIENCE
 from tests.sign_in import BuyerBrowser, mailed_codes
 from tests.threads import at_once
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -66,10 +66,12 @@ def test_a_long_request_survives_the_sign_in_on_the_web_server(acme, web):
             action = re.match(r'[^>]* action="(.*?)"', form)
             url = urljoin(page.url, action[1] if action else "")
             return browser.post(
-                url, hidden | fields, allow_redirects=bool(action), timeout=PATIENCE
+                url, hidden | fields, allow_redirects=bool(action), timeout=TEST_TIMEOUT
             )
 
-        page = browser.get(web + flow.url(state=state, resource=web + flow.path), timeout=PATIENCE)
+        page = browser.get(
+            web + flow.url(state=state, resource=web + flow.path), timeout=TEST_TIMEOUT
+        )
         page = submit(page, email=EMAIL)
         page = submit(page, code=mailed_codes(acme)[0])
         page = submit(page, decision="allow")

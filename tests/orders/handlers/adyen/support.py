@@ -13,8 +13,8 @@ from orders.handlers.registry import handler_for
 from orders.merchants.credentials import save_credentials
 from orders.models import Merchant, Operation
 from orders.payments import look_up as reconcile
-from tests.patience import PATIENCE
 from tests.shop import new_key
+from tests.timeouts import TEST_TIMEOUT
 
 PAST_THE_WEBHOOK_DELAY = 15 * 60
 DETAILS = "/v72/payments/details"
@@ -56,7 +56,7 @@ def challenge_payment():
 
 def answer_challenge(url, result="complete"):
     """Press a button on the simulator's challenge page, and return where it sends the buyer."""
-    response = requests.post(url, {"result": result}, allow_redirects=False, timeout=PATIENCE)
+    response = requests.post(url, {"result": result}, allow_redirects=False, timeout=TEST_TIMEOUT)
     return response.headers["Location"]
 
 

@@ -7,8 +7,8 @@ import requests
 
 from orders.handlers.paypal.handler import PayPalHandler
 from tests.orders.management.probes.probing import Reversal, probe
-from tests.patience import PATIENCE
 from tests.shop import open_shop
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -22,7 +22,7 @@ def shop(stripe):
 
 def approve(prompt):
     form = {"choice": "complete"}
-    response = requests.post(prompt["url"], form, allow_redirects=False, timeout=PATIENCE)
+    response = requests.post(prompt["url"], form, allow_redirects=False, timeout=TEST_TIMEOUT)
     return response.headers["Location"]
 
 

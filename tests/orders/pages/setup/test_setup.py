@@ -20,10 +20,10 @@ from orders.models import (
 )
 from tests.http_store import http_store  # noqa: F401
 from tests.orders.merchants.test_set_provider import row, shop_without_provider
-from tests.people import member_of
 from tests.shop import open_shop
 from tests.stores import add_product
 from tests.threads import at_once
+from tests.users import member_of
 
 pytestmark = pytest.mark.usefixtures("stripe")
 

@@ -2,7 +2,7 @@ import pytest
 
 from tests.http_store import http_store  # noqa: F401
 from tests.orders.pages.store.rows import forget_stores
-from tests.people import member_of
+from tests.users import member_of
 
 
 @pytest.fixture(autouse=True)

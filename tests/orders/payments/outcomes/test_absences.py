@@ -17,9 +17,9 @@ from orders.sandbox.client import SandboxControl
 from tests.databases import settable_clock
 from tests.orders.api.intents import make_intent
 from tests.orders.api.problems import unknown_reason
-from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
 from tests.threads import Threads
+from tests.timeouts import TEST_TIMEOUT
 
 EMPTY_LIST = json.dumps({"object": "list", "data": [], "has_more": False})
 TRUNCATED_LIST = json.dumps({"object": "list", "data": [], "has_more": True})
@@ -203,7 +203,7 @@ class TestDatabaseClockChange:
             unknown = acme.complete(checkout, key)
             other = acme.complete(checkout, new_key())
             stripe.open_gate(gate)
-            response = sent.result(PATIENCE)
+            response = sent.result(TEST_TIMEOUT)
 
         assert unknown_reason(unknown) == "not_seen_yet"
         assert other.json()["code"] == "checkout_in_progress"

@@ -20,9 +20,9 @@ from tests.orders.api.late_money import (
     post_cancel,
 )
 from tests.orders.payments.outcomes.test_unresolved_payments import held
-from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
 from tests.threads import Threads
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -101,7 +101,7 @@ class TestLateSuccess:
             stripe.fault("rate_limited", account=acme.account, method="POST")
             assert acme.complete(checkout, key).status == 503
             release()
-            assert sent.result(PATIENCE).status == 202
+            assert sent.result(TEST_TIMEOUT).status == 202
 
         response = acme.complete(checkout, key)
 
@@ -166,7 +166,7 @@ class TestLateSuccess:
             fail_as_not_sent(acme, key)
             other = acme.complete(checkout, new_key())
             release()
-            sent.result(PATIENCE)
+            sent.result(TEST_TIMEOUT)
 
         deliver(acme, key)
 
@@ -245,7 +245,7 @@ class TestLateSuccess:
             stripe.fault("drop_before", account=acme.account, method="POST")
             assert acme.complete(checkout, other, "pm_card_visa_chargeDeclined").status == 202
             release()
-            sent.result(PATIENCE)
+            sent.result(TEST_TIMEOUT)
         acme.let_time_pass(63)
         unsent = acme.complete(checkout, other, "pm_card_visa_chargeDeclined")
 
@@ -267,7 +267,7 @@ class TestLateSuccess:
             assert stripe.waiting_at(f"gate-{key}", at_least=1) == 1
             fail_as_not_sent(acme, key)
             stripe.open_gate(f"gate-{key}")
-            sent.result(PATIENCE)
+            sent.result(TEST_TIMEOUT)
 
         acme.post_events(stripe, "payment_intent.canceled")
 
@@ -331,7 +331,7 @@ class TestLateSuccess:
             assert stripe.waiting_at(f"gate-{key}", at_least=1) == 1
             fail_as_not_sent(shop, key)
             stripe.open_gate(f"gate-{key}")
-            assert sent.result(PATIENCE).status == 202
+            assert sent.result(TEST_TIMEOUT).status == 202
 
     def test_is_found_before_reusing_a_provider_key_that_may_have_expired(
         self, acme: Shop, stripe: SandboxControl

@@ -20,9 +20,9 @@ from orders.models.operations import handler_key
 from orders.payments import look_up
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import make_intent
-from tests.patience import PATIENCE
 from tests.shop import Reply, Shop, new_key
 from tests.threads import Threads
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -50,7 +50,7 @@ class TestAChargeInFlight:
             look_up.look_up(operation["id"], actor="system:test", now=database_now())
             other = acme.complete(checkout, new_key())
             release()
-            response = sent.result(PATIENCE)
+            response = sent.result(TEST_TIMEOUT)
 
         assert other.json()["code"] == "checkout_in_progress"
         assert response.status == 200
@@ -65,7 +65,7 @@ class TestAChargeInFlight:
             operation = acme.operations(idempotency_key=key)[0]
             result = look_up.look_up(operation["id"], actor="system:test", now=database_now())
             release()
-            response = sent.result(PATIENCE)
+            response = sent.result(TEST_TIMEOUT)
 
         assert (result.status, response.status) == (200, 200)
         assert response.content == result.body
@@ -83,7 +83,7 @@ class TestAChargeInFlight:
             look_up.look_up(operation["id"], actor="system:test", now=database_now())
             abandoned = acme.operations(idempotency_key=key)[0]
             release()
-            response = sent.result(PATIENCE)
+            response = sent.result(TEST_TIMEOUT)
         resolved = acme.complete(checkout, key)
 
         assert abandoned["error"]["code"] == "not_sent"

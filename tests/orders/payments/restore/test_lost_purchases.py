@@ -15,10 +15,10 @@ from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import charge_at
 from tests.orders.api.late_money import let_days_pass
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.patience import PATIENCE
-from tests.people import staff_of
 from tests.restores import bought, lose_purchase, purchase_of
 from tests.shop import Shop, new_key
+from tests.timeouts import TEST_TIMEOUT
+from tests.users import staff_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
@@ -30,7 +30,7 @@ def take_key(stripe: SandboxControl, shop: Shop, key: str) -> None:
         data={"amount": 900, "currency": "usd"},
         headers={"Idempotency-Key": f"{shop.id}:{key}"},
         auth=(shop.account, ""),
-        timeout=PATIENCE,
+        timeout=TEST_TIMEOUT,
     )
     response.raise_for_status()
 

@@ -10,10 +10,10 @@ from orders.sandbox.client import SandboxControl
 from tests.orders.admin.test_manual_resolution import fail_look_ups, resolve_path
 from tests.orders.api.late_money import deliver, let_days_pass
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.patience import PATIENCE
-from tests.people import staff_of
 from tests.restores import bought, lose_purchase, lose_refunds
 from tests.shop import Shop, new_key
+from tests.timeouts import TEST_TIMEOUT
+from tests.users import staff_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
@@ -137,7 +137,7 @@ class TestALostRefund:
                 "metadata[sarvex_operation]": f"op_{'0' * 32}",
             },
             auth=(acme.account, ""),
-            timeout=PATIENCE,
+            timeout=TEST_TIMEOUT,
         )
         response.raise_for_status()
         reconciled(acme)

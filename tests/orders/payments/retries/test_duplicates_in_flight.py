@@ -16,15 +16,15 @@ from orders.errors import ServiceUnavailable
 from orders.payments import accept, submit
 from orders.payments.retries import duplicates as equal_requests
 from orders.payments.retries.keys import RequestInProgress
-from tests.patience import PATIENCE, eventually
 from tests.shop import open_shop
 from tests.threads import Threads
+from tests.timeouts import TEST_TIMEOUT, eventually
 
 
 @pytest.fixture
 def followers(settings, monkeypatch):
     """Allow eight concurrency slots and a very long wait. Return the waiting duplicates."""
-    settings.SARVEX_DUPLICATE_WAIT = timedelta(seconds=PATIENCE)
+    settings.SARVEX_DUPLICATE_WAIT = timedelta(seconds=TEST_TIMEOUT)
     monkeypatch.setattr(equal_requests, "MAX_FOLLOW", settings.SARVEX_DUPLICATE_WAIT)
     monkeypatch.setattr(capacity, "_places", capacity.Places(8))
     waiting = []

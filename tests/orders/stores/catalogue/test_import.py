@@ -17,10 +17,10 @@ from orders.stores.catalogue import importer
 from orders.stores.catalogue.importer import apply_import, save_import
 from orders.stores.catalogue.preview import preview_import
 from orders.stores.catalogue.storefront import search_products
-from tests.patience import PATIENCE
 from tests.shop import new_key
 from tests.stores import create_cart, items, open_cart
 from tests.threads import Threads, at_once
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -272,7 +272,7 @@ class TestApply:
 
 def wait_until_blocking():
     """Return once another connection waits for a lock that this one holds."""
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TEST_TIMEOUT
     with connection.cursor() as cursor:
         while time.monotonic() < deadline:
             cursor.execute(

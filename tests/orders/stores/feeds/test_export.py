@@ -16,9 +16,9 @@ from orders.stores.connect import set_store
 from orders.stores.feeds import export
 from tests.http_store import http_store  # noqa: F401
 from tests.orders.ui.spending.pages import ASYNC, text
-from tests.people import member_of
 from tests.shop import new_key
 from tests.stores import open_cart, stop_calling
+from tests.users import member_of
 
 pytestmark = pytest.mark.slow
 

@@ -17,7 +17,7 @@ from orders.stores.http.client import signing_key
 from orders.stores.http.connector import HttpStore
 from orders.stores.records import Refund
 from tests.orders.stores.http.samples import DAY, a_cart, a_snapshot
-from tests.patience import PATIENCE
+from tests.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 
@@ -39,7 +39,7 @@ class TestSignature:
 
         def status(**changes):
             body = json.dumps(request | changes, separators=(",", ":"))
-            response = requests.post(http_store.url, body, headers=headers, timeout=PATIENCE)
+            response = requests.post(http_store.url, body, headers=headers, timeout=TEST_TIMEOUT)
             return response.status_code
 
         assert status() == 200

@@ -2,8 +2,8 @@
 
 from orders.models import RefundRequest
 from tests.orders.ui.conftest import in_both_uis
-from tests.people import member_of, staff_of
 from tests.stores import add_download, stock_of
+from tests.users import member_of, staff_of
 from tests.vat_shop import buy_items
 
 

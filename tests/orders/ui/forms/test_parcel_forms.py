@@ -6,7 +6,7 @@ from datetime import timedelta
 import pytest
 from django.utils import timezone
 
-from tests.people import member_of, staff_of
+from tests.users import member_of, staff_of
 from tests.vat_shop import buy_items, units
 
 

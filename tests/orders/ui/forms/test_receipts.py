@@ -13,13 +13,13 @@ from tests.orders.mails.servers import MailServer
 from tests.orders.mails.test_send import deliver
 from tests.orders.mails.test_send import only_on_request as only_on_request
 from tests.orders.ui.sites import SITES, Site
-from tests.people import Person
 from tests.shop import Shop
+from tests.users import SignedInUser
 
 BUYER = "b@example.com"
 
 
-def pages(user: Person, order_id: str) -> tuple[str, str]:
+def pages(user: SignedInUser, order_id: str) -> tuple[str, str]:
     """Return the paths of an order's page and its receipt form."""
     if user.actor.startswith("staff:"):
         return f"/admin/orders/order/{order_id}/", f"/admin/purchases/{order_id}/receipt/"

@@ -9,11 +9,11 @@ from django.utils import timezone
 
 from orders.purchases.comments import due_follow_ups
 from tests.orders.ui.sites import SITES, Site
-from tests.people import Person, member_of, staff_of
 from tests.shop import Shop
+from tests.users import SignedInUser, member_of, staff_of
 
 
-def comments_path(user: Person, checkout_id: str) -> str:
+def comments_path(user: SignedInUser, checkout_id: str) -> str:
     if user.actor.startswith("staff:"):
         return f"/admin/purchases/{checkout_id}/comments/"
     return f"/orders/{checkout_id}/comments"

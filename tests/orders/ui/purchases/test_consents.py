@@ -18,10 +18,10 @@ from tests.orders.erasure.scans import erase
 from tests.orders.erasure.test_everywhere import run_workers
 from tests.orders.mails.conftest import mails  # noqa: F401
 from tests.orders.reports.test_evidence import download_evidence, evidence_in, run_verify
-from tests.people import member_of, staff_of
 from tests.protocols.mcp import tool_request
 from tests.shop import open_shop
 from tests.stores import items
+from tests.users import member_of, staff_of
 
 NAME = "Helper <b>"
 LABEL = escape(f"{NAME} (assistant.example)")

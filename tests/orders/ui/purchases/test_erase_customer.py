@@ -14,7 +14,7 @@ from tests.buyer import ADDRESS, EMAIL
 from tests.orders.mails.conftest import mails  # noqa: F401
 from tests.orders.mails.test_notices import add_email
 from tests.orders.ui.conftest import in_both_uis
-from tests.people import PASSWORD_FIELD, member_of, staff_of
+from tests.users import PASSWORD_FIELD, member_of, staff_of
 
 BUYER = {"email": EMAIL}
 

@@ -12,8 +12,8 @@ from orders.reports.attempt_counts import attempt_counts
 from tests.buyer import Tab
 from tests.orders.api.intents import make_intent
 from tests.orders.ui.states import is_listed, purchase
-from tests.people import member_of, staff_of
 from tests.shop import new_key, open_shop
+from tests.users import member_of, staff_of
 
 FAILED = {"verdict": "failed", "reference": "", "reason": "Not in the dashboard"}
 

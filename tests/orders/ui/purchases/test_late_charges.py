@@ -3,10 +3,10 @@
 from tests.orders.api.intents import make_intent
 from tests.orders.api.late_money import fail_as_not_sent
 from tests.orders.ui.states import findings, is_listed, purchase
-from tests.patience import PATIENCE
-from tests.people import member_of
 from tests.shop import new_key
 from tests.threads import Threads
+from tests.timeouts import TEST_TIMEOUT
+from tests.users import member_of
 
 
 def test_a_late_authorisation_that_gets_its_order_and_is_voided_leaves_no_finding(acme, stripe):
@@ -17,7 +17,7 @@ def test_a_late_authorisation_that_gets_its_order_and_is_voided_leaves_no_findin
         stripe.waiting_at(key, at_least=1)
         fail_as_not_sent(acme, key)
         stripe.open_gate(key)
-        request.result(PATIENCE)
+        request.result(TEST_TIMEOUT)
     assert list(findings(acme)) == ["charge_without_order"]
     order_id = acme.complete(checkout, key).json()["order_id"]
 

@@ -12,7 +12,7 @@ from orders.reports.evidence_blocks import evidence_blocks
 from orders.reports.purchase_evidence import purchase_evidence
 from tests.buyer import Tab
 from tests.orders.ui.states import is_listed, purchase
-from tests.people import member_of
+from tests.users import member_of
 from tests.vat_shop import buy_items, stock_shelves, units
 
 

@@ -22,9 +22,9 @@ from tests.orders.models.rows import a_checkout, advance_to, an_operation, an_or
 from tests.orders.purchases.test_purchase_facts import checkouts_without_orders, paid_orders
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.orders.ui.test_exports import csv_rows
-from tests.people import Person, member_of, staff_of
 from tests.restores import bought, lose_purchase
 from tests.shop import Shop, new_key
+from tests.users import SignedInUser, member_of, staff_of
 
 ROW = re.compile(r'<th scope="row" class="of-name"><a href="[^"]*(\w{8})/?"[^>]*>([^<]+)</a>')
 TAB = re.compile(r'<a href="[^"]*"[^>]*>([^<]+?) <span class="count(?: some)?">([^<]+)</span></a>')
@@ -47,13 +47,13 @@ def id_suffixes(ids: set[str]) -> set[str]:
 
 
 @pytest.fixture
-def manager(acme: Shop) -> Person:
+def manager(acme: Shop) -> SignedInUser:
     return member_of(acme, "manager")
 
 
 class TestAWorkQueue:
     def test_queues_and_state_filters_list_the_matching_purchases(
-        self, acme: Shop, rival: Shop, stripe: SandboxControl, manager: Person
+        self, acme: Shop, rival: Shop, stripe: SandboxControl, manager: SignedInUser
     ) -> None:
         purchases = {**paid_orders(acme, stripe), **checkouts_without_orders(acme, stripe)}
         rival.bought()
@@ -91,7 +91,7 @@ class TestAWorkQueue:
         assert dict(TAB.findall(staff_page))["To ship"] == "2+"
 
     def test_duplicates_queue_lists_and_exports_both_orders(
-        self, acme: Shop, stripe: SandboxControl, manager: Person
+        self, acme: Shop, stripe: SandboxControl, manager: SignedInUser
     ) -> None:
         buyer = {"email": "twice@example.com"}
         duplicates = {acme.bought(buyer=buyer) for _ in range(2)}
@@ -104,7 +104,7 @@ class TestAWorkQueue:
         assert {row["order_id"] for row in exported} == duplicates
 
     def test_follow_ups_queue_lists_due_comments_from_the_same_ui(
-        self, acme: Shop, stripe: SandboxControl, manager: Person
+        self, acme: Shop, stripe: SandboxControl, manager: SignedInUser
     ) -> None:
         declined, unpaid, later = acme.checkout(), acme.checkout(), acme.checkout()
         acme.complete(declined, new_key(), "pm_card_chargeDeclined")
@@ -132,7 +132,7 @@ class TestAWorkQueue:
 class TestTheList:
     @pytest.mark.parametrize("is_declined_first", [False, True])
     def test_includes_a_charge_recorded_only_at_the_provider(
-        self, acme: Shop, stripe: SandboxControl, manager: Person, is_declined_first: bool
+        self, acme: Shop, stripe: SandboxControl, manager: SignedInUser, is_declined_first: bool
     ) -> None:
         checkout, _, _ = bought(acme)
         lose_purchase(checkout)
@@ -159,7 +159,7 @@ class TestTheList:
             assert names(page) == [checkout[-8:]]
 
     def test_lists_a_purchase_once_after_declines_and_a_payment(
-        self, acme: Shop, stripe: SandboxControl, manager: Person
+        self, acme: Shop, stripe: SandboxControl, manager: SignedInUser
     ) -> None:
         checkout = acme.checkout()
         for _ in range(2):
@@ -171,7 +171,7 @@ class TestTheList:
         assert names(manager.see("/orders/")) == [order[-8:]]
 
     def test_paginates_orders_and_declines_in_both_directions(
-        self, acme: Shop, manager: Person
+        self, acme: Shop, manager: SignedInUser
     ) -> None:
         at = timezone.now()
         created = set()
@@ -221,7 +221,7 @@ class TestTheList:
         assert all(f">{count} results" in page for page in pages)
 
     def test_shows_the_merchants_order_number(
-        self, acme: Shop, stripe: SandboxControl, manager: Person
+        self, acme: Shop, stripe: SandboxControl, manager: SignedInUser
     ) -> None:
         acme.bought(metadata={"merchant_order_id": "W-1047"})
 
@@ -241,7 +241,7 @@ class TestTheList:
 
 
 class TestAView:
-    def test_is_managed_only_by_its_owner(self, acme: Shop, manager: Person) -> None:
+    def test_is_managed_only_by_its_owner(self, acme: Shop, manager: SignedInUser) -> None:
         other = member_of(acme, "viewer")
         query = "state=refused&amp;since=2026-01-01"
 

@@ -11,8 +11,8 @@ from orders.anomalies.anomalies import anomalies
 from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.models import Finding, Order
 from orders.purchases.verdicts import buyer_verdict
-from tests.people import Person, member_of, staff_of
 from tests.shop import Shop
+from tests.users import SignedInUser, member_of, staff_of
 
 pytestmark = pytest.mark.usefixtures("alone")
 
@@ -30,7 +30,7 @@ def duplicates(shop: Shop) -> list[list[str]]:
     return [anomaly["order_ids"] for anomaly in results]
 
 
-def dismiss_path(user: Person, *orders: Order) -> str:
+def dismiss_path(user: SignedInUser, *orders: Order) -> str:
     """Return the path of the "Not a duplicate" form."""
     path = "/meant/".join(order.checkout_id for order in orders)
     is_staff = user.actor.startswith("staff:")

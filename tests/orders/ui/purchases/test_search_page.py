@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from orders.sandbox.client import SandboxControl
-from tests.people import member_of
 from tests.shop import Shop, new_key
+from tests.users import member_of
 
 
 class TestASearch:

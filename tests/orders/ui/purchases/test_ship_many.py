@@ -11,19 +11,19 @@ from orders.models import Order, ShipmentLine
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.conftest import order_of, refund_request_by
 from tests.orders.reconciliation.test_lagging_reads import lagging
-from tests.people import Person, member_of, staff_of
 from tests.shop import Shop
 from tests.threads import at_once
+from tests.users import SignedInUser, member_of, staff_of
 
 NUMBER = "AB123456785GB"
 
 
 @pytest.fixture
-def manager(acme: Shop) -> Person:
+def manager(acme: Shop) -> SignedInUser:
     return member_of(acme, "manager")
 
 
-def preview_batch(user: Person, lines: str, *, path: str = "/orders/ship") -> tuple[str, str]:
+def preview_batch(user: SignedInUser, lines: str, *, path: str = "/orders/ship") -> tuple[str, str]:
     """Submit shipment rows, and return the preview's path and HTML."""
     page = user.send(path, user.form(path, lines=lines))
     assert page.status_code == 200, page.text
@@ -49,7 +49,7 @@ class TestABatch:
         assert acme.order(order["order_id"])["status"] == "confirmed"
 
     def test_previews_each_row_and_ships_the_valid_ones(
-        self, acme: Shop, rival: Shop, stripe: SandboxControl, manager: Person
+        self, acme: Shop, rival: Shop, stripe: SandboxControl, manager: SignedInUser
     ) -> None:
         by_number = acme.bought(metadata={"merchant_order_id": "W-1047"})
         by_suffix, by_id, shipped, foreign = (
@@ -95,7 +95,7 @@ class TestABatch:
         assert acme.order(disputed)["status"] == "confirmed"
 
     def test_concurrent_submissions_ship_each_order_once(
-        self, acme: Shop, manager: Person, web: str
+        self, acme: Shop, manager: SignedInUser, web: str
     ) -> None:
         orders = [acme.bought() for _ in range(6)]
         preview_path, _ = preview_batch(manager, "\n".join(orders))
@@ -113,7 +113,7 @@ class TestABatch:
         assert [shipped_events(acme, order) for order in orders] == [1] * 6
 
     def test_resumes_after_a_crash_without_shipping_twice(
-        self, acme: Shop, manager: Person
+        self, acme: Shop, manager: SignedInUser
     ) -> None:
         orders = [acme.bought() for _ in range(3)]
         preview_path, _ = preview_batch(manager, "\n".join(orders))
@@ -128,7 +128,7 @@ class TestABatch:
         assert [shipped_events(acme, order) for order in orders] == [1, 1, 1]
 
     def test_reports_an_order_that_changed_after_the_preview(
-        self, acme: Shop, stripe: SandboxControl, manager: Person
+        self, acme: Shop, stripe: SandboxControl, manager: SignedInUser
     ) -> None:
         refunded, other = acme.bought(), acme.bought()
         preview_path, _ = preview_batch(manager, f"{refunded}\n{other}")
@@ -140,7 +140,9 @@ class TestABatch:
         assert "Not shipped" in page
         assert Order.objects.get(id=refunded).status == "refunded"
 
-    def test_skips_an_order_with_a_new_refund_request(self, acme: Shop, manager: Person) -> None:
+    def test_skips_an_order_with_a_new_refund_request(
+        self, acme: Shop, manager: SignedInUser
+    ) -> None:
         to_refund, other = order_of(acme), acme.bought()
         preview_path, _ = preview_batch(manager, f"{to_refund}\n{other}")
         refund_request_by(staff_of("support"), to_refund)
@@ -152,7 +154,7 @@ class TestABatch:
         assert acme.order(to_refund)["status"] == "confirmed"
 
     def test_is_hidden_from_other_users_and_read_only_roles(
-        self, acme: Shop, manager: Person
+        self, acme: Shop, manager: SignedInUser
     ) -> None:
         preview_path, _ = preview_batch(manager, acme.bought())
 
@@ -169,7 +171,7 @@ class TestABatch:
         assert "2 of 2 shipped" in support.do(preview_path)
 
     def test_is_prefilled_with_the_selected_orders(
-        self, acme: Shop, rival: Shop, manager: Person
+        self, acme: Shop, rival: Shop, manager: SignedInUser
     ) -> None:
         order, foreign = acme.bought(), rival.bought()
 
@@ -178,14 +180,14 @@ class TestABatch:
         assert "#1001, </textarea>" in page
 
     @pytest.mark.parametrize("lines", ["", " \n ", "W\n" * 501])
-    def test_has_from_one_to_five_hundred_lines(self, manager: Person, lines: str) -> None:
+    def test_has_from_one_to_five_hundred_lines(self, manager: SignedInUser, lines: str) -> None:
         page = manager.send("/orders/ship", manager.form("/orders/ship", lines=lines))
 
         assert page.status_code == 400
 
 
 class TestImport:
-    def test_reads_an_uploaded_file_by_heading(self, acme: Shop, manager: Person) -> None:
+    def test_reads_an_uploaded_file_by_heading(self, acme: Shop, manager: SignedInUser) -> None:
         order_id = acme.bought(metadata={"merchant_order_id": "#1001"})
         text = (
             f"Order ID;Service;Tracking ID;Notes\r\n1001;Österreich Post;{NUMBER};{'x' * 300_000}"
@@ -198,7 +200,7 @@ class TestImport:
         shipping = acme.order(order_id)["shipping"]
         assert shipping == {"carrier": "Österreich Post", "tracking_number": NUMBER}
 
-    def test_explains_that_a_workbook_is_not_csv(self, manager: Person) -> None:
+    def test_explains_that_a_workbook_is_not_csv(self, manager: SignedInUser) -> None:
         file = SimpleUploadedFile("labels.xlsx", b"PK\x03\x04\x14\x00")
 
         page = manager.client.post("/orders/ship", {"upload": "", "file": file})
@@ -206,7 +208,7 @@ class TestImport:
         assert page.status_code == 400
         assert "choose Save As" in page.text
 
-    def test_asks_which_column_is_which(self, acme: Shop, manager: Person) -> None:
+    def test_asks_which_column_is_which(self, acme: Shop, manager: SignedInUser) -> None:
         order_id = acme.bought()
         form = {"lines": f"Pedido,Empresa,Paquete\n{order_id},Correos,{NUMBER}"}
         assert "Which column is which?" in manager.send("/orders/ship", form).text
@@ -221,7 +223,7 @@ class TestImport:
 
     @pytest.mark.parametrize("path", ["/orders/ship", "/admin/purchases/ship/"])
     def test_names_damaged_rows_and_keeps_the_text(
-        self, acme: Shop, manager: Person, path: str
+        self, acme: Shop, manager: SignedInUser, path: str
     ) -> None:
         user = manager if path == "/orders/ship" else staff_of("support")
         damaged, long, good = (acme.bought() for _ in range(3))
@@ -240,7 +242,7 @@ class TestImport:
 
 
 class TestLikelyDuplicates:
-    def test_ship_only_when_selected(self, acme: Shop, manager: Person) -> None:
+    def test_ship_only_when_selected(self, acme: Shop, manager: SignedInUser) -> None:
         first, second = (acme.bought(buyer={"email": "ada@example.com"}) for _ in range(2))
         preview_path, page = preview_batch(manager, f"{first}\n{second}\n{acme.bought()}")
         assert page.count("Possible duplicate of") == 2
@@ -254,7 +256,7 @@ class TestLikelyDuplicates:
         ]
 
     def test_are_held_if_the_other_order_came_after_the_preview(
-        self, acme: Shop, manager: Person
+        self, acme: Shop, manager: SignedInUser
     ) -> None:
         order_id = acme.bought(buyer={"email": "ada@example.com"})
         preview_path, _ = preview_batch(manager, order_id)

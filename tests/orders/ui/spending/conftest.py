@@ -1,6 +1,6 @@
 import pytest
 
-from tests.people import member_of
+from tests.users import member_of
 
 
 @pytest.fixture

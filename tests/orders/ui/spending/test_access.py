@@ -16,7 +16,7 @@ from tests.confirmations import new_intent
 from tests.mandates import change_mandate, new_mandate, purchase, read_mandate
 from tests.orders.ui.spending.pages import BASE, MARKUP, priced
 from tests.payouts import connect, execute, post_beneficiary
-from tests.people import member_of, staff_of
+from tests.users import member_of, staff_of
 
 pytestmark = pytest.mark.usefixtures("stripe")
 STOPS = {"suspend-mandate", "revoke-mandate", "freeze-card", "close-card", "disconnect-assistant"}

@@ -12,8 +12,8 @@ from tests.confirmations import new_intent, read_intent
 from tests.mandates import new_mandate, post_mandate
 from tests.orders.ui.spending.pages import BASE, section, text
 from tests.payouts import new_beneficiary, post_beneficiary
-from tests.people import member_of
 from tests.shop import new_key
+from tests.users import member_of
 
 pytestmark = pytest.mark.usefixtures("stripe")
 TERMS = {"agent": "default", "currency": "usd"}

@@ -10,8 +10,8 @@ from tests.confirmations import require_confirmations
 from tests.mandates import new_mandate, purchase, read_mandate
 from tests.orders.ui.spending.pages import BASE, MARKUP, text
 from tests.payouts import new_beneficiary
-from tests.people import member_of
 from tests.shop import open_shop
+from tests.users import member_of
 
 CREATE = f"{BASE}/mandates/create"
 

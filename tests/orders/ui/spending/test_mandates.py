@@ -11,8 +11,8 @@ from tests.cards import new_card
 from tests.mandates import change_mandate, new_mandate, purchase, read_mandate
 from tests.orders.ui.spending.pages import ASYNC, BASE, MARKUP, priced, section, text
 from tests.payouts import new_payee
-from tests.people import member_of
 from tests.shop import open_shop
+from tests.users import member_of
 
 pytestmark = pytest.mark.usefixtures("stripe")
 

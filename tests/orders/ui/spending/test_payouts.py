@@ -7,8 +7,8 @@ import pytest
 from orders.models import Beneficiary
 from tests.orders.ui.spending.pages import BASE, section, text
 from tests.payouts import connect, new_payee
-from tests.people import member_of
 from tests.shop import open_shop
+from tests.users import member_of
 
 pytestmark = pytest.mark.usefixtures("stripe")
 CREATE = f"{BASE}/beneficiaries/create"

@@ -37,7 +37,7 @@ class Page(Protocol):
 
 
 @dataclass
-class Person:
+class SignedInUser:
     """A signed-in user.
 
     Without `url` requests are served in this process; with it they go over HTTP.
@@ -57,7 +57,7 @@ class Person:
         client.force_login(User.objects.get(username=self.username))
         return client
 
-    def at(self, url: str) -> Person:
+    def at(self, url: str) -> SignedInUser:
         """Return the same user, signed in over HTTP."""
         user = replace(self, url=url)
         user.session.cookies.set(settings.SESSION_COOKIE_NAME, self.session_id)
@@ -124,7 +124,7 @@ class Person:
 class Form:
     """An open form, which can be submitted any number of times."""
 
-    person: Person
+    sender: SignedInUser
     path: str
     fields: dict[str, str]
 
@@ -133,25 +133,25 @@ class Form:
 
         If that page shows the form again, its fields are sent the next time.
         """
-        page = self.person.send(self.path, self.fields)
+        page = self.sender.send(self.path, self.fields)
         fields = filled_in(page.text)
         if "intent" in fields:
             self.fields |= fields
         return page
 
 
-def staff_of(group: str) -> Person:
+def staff_of(group: str) -> SignedInUser:
     """Create a staff user in a back-office group."""
     username = f"{group}-{secrets.token_hex(4)}"
     password = create_staff(username=username, password=PASSWORD, group=group)
-    return Person(username, password, f"staff:{username}", "/admin/")
+    return SignedInUser(username, password, f"staff:{username}", "/admin/")
 
 
-def member_of(shop: Shop, role: str) -> Person:
+def member_of(shop: Shop, role: str) -> SignedInUser:
     """Create a member of a shop's team."""
     username = f"{role}-{secrets.token_hex(4)}"
     password = create_member(merchant_id=shop.id, username=username, password=PASSWORD, role=role)
-    return Person(username, password, f"merchant:{username}@pages", "/orders/")
+    return SignedInUser(username, password, f"merchant:{username}@pages", "/orders/")
 
 
 def filled_in(page: str) -> dict[str, str]:

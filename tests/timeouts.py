@@ -8,12 +8,12 @@ import time
 from tests import proof
 
 # In seconds. Lower it to see a hanging test fail sooner.
-PATIENCE = float(os.environ.get("SARVEX_TEST_PATIENCE") or (900 if proof.IS_FULL else 120))
+TEST_TIMEOUT = float(os.environ.get("SARVEX_TEST_PATIENCE") or (900 if proof.IS_FULL else 120))
 
 
 def eventually(condition):
     """Return as soon as `condition()` is true."""
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TEST_TIMEOUT
     while not condition():
         assert time.monotonic() < deadline, "the condition never became true"
         time.sleep(0.05)
