@@ -6,7 +6,9 @@ from types import SimpleNamespace
 
 import orjson
 import pytest
+from django.db import transaction
 from django.test import RequestFactory
+from django_fsm import ConcurrentTransition
 from oauth2_provider.cimd import CIMDError
 from packaging.requirements import Requirement
 from packaging.version import Version
@@ -15,6 +17,7 @@ from rest_framework.request import Request
 from orders.api.bodies import set_body
 from orders.api.oauth.clients import GuardedFetcher
 from orders.api.problems import django_request
+from orders.core import locks
 from orders.outbound import guarded_http
 from orders.printing.pdf import render_pdf
 from sarvex.metrics import files
@@ -64,6 +67,16 @@ def test_the_fetcher_validates_the_url_and_reads_the_cache_lifetime(database, mo
     assert GuardedFetcher().fetch("https://client.example/id")[1] == 1234
     with pytest.raises(CIMDError, match="fragment"):
         GuardedFetcher().fetch("https://client.example/id#part")
+
+
+def test_a_decoded_row_cannot_overwrite_a_later_status(acme):
+    checkout_id = acme.checkout()
+    with transaction.atomic():
+        stale = locks.checkout(merchant_id=acme.id, checkout_id=checkout_id)
+    acme.complete(checkout_id, "purchase-1")
+
+    with pytest.raises(ConcurrentTransition):
+        stale.save()
 
 
 def test_a_pdf_declares_its_colour_profile():
