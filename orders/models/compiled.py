@@ -11,6 +11,7 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from functools import lru_cache
 from typing import Any, TypeVar
 
+import orjson
 from django.contrib.postgres.fields import ArrayField
 from django.db import DEFAULT_DB_ALIAS, connection, models
 from django.db.models.base import ModelState
@@ -95,12 +96,13 @@ def next_object(
 
     Skips `Model.__init__`, which costs several times as much as decoding the row.
     """
-    names, converters = _columns(model, defer)
+    names, json_names = _columns(model, defer)
     row = object.__new__(model)
     fields = vars(row)
     fields.update(zip(names, values, strict=False), _state=ModelState())
-    for name, converter in converters:
-        fields[name] = converter(fields[name], None, connection)
+    for name in json_names:
+        if fields[name] is not None:
+            fields[name] = orjson.loads(fields[name])
     row._state.adding, row._state.db = False, DEFAULT_DB_ALIAS
     if isinstance(row, ConcurrentTransitionMixin):
         row._update_initial_state()
@@ -114,12 +116,9 @@ def column_list(model: type[models.Model], alias: str, *, defer: tuple[str, ...]
 
 
 @lru_cache
-def _columns(
-    model: type[models.Model], defer: tuple[str, ...]
-) -> tuple[list[str], list[tuple[str, Any]]]:
-    """Return a model's attribute names, and the converters of fields that need one."""
+def _columns(model: type[models.Model], defer: tuple[str, ...]) -> tuple[list[str], list[str]]:
+    """Return a model's attribute names, and those of its JSON fields."""
     fields = [field for field in model._meta.concrete_fields if field.attname not in defer]
-    converters = [
-        (field.attname, field.from_db_value) for field in fields if hasattr(field, "from_db_value")
-    ]
-    return [field.attname for field in fields], converters
+    converted = [field for field in fields if hasattr(field, "from_db_value")]
+    assert all(type(field) is models.JSONField for field in converted), "only JSON is decoded"
+    return [field.attname for field in fields], [field.attname for field in converted]
