@@ -191,7 +191,7 @@ class TestInternalError:
         self, acme: Shop, monkeypatch: pytest.MonkeyPatch, debug: bool
     ) -> None:
         monkeypatch.setattr(settings, "DEBUG", debug)
-        monkeypatch.setattr(orders, "page", _raise)
+        monkeypatch.setattr(orders, "list_response", _raise)
         monkeypatch.setattr(PaymentRequest, "pay", _raise)
         monkeypatch.setattr(replay_cache, "is_up", _raise)
 
@@ -220,7 +220,7 @@ class TestInternalError:
 
 class TestUnreachableDatabase:
     def test_returns_a_retryable_503(self, acme: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr(orders, "page", _raise_connection_error)
+        monkeypatch.setattr(orders, "list_response", _raise_connection_error)
 
         error = problem(acme.get("{m}/orders"), "service_unavailable")
 
