@@ -17,10 +17,11 @@ from rest_framework.response import Response
 from idempotency.responses import Claim
 from orders.api.authentication import AGENT, MERCHANT, OPERATOR
 from orders.api.capacity import slow_request
-from orders.api.idempotent import claim_from, confirmation_from, reply, required_key
+from orders.api.idempotent import confirmation_from, reply, required_key
 from orders.api.openapi import card_schemas as schemas
 from orders.api.path_ids import M
 from orders.api.rest.card_authorizations import DecideAuthorization
+from orders.api.rest.claims import request_claim
 from orders.api.rest.endpoints import Endpoint
 from orders.api.rest.lists import list_response
 from orders.api.rest.optional_keys import replay, store
@@ -63,11 +64,8 @@ class CardEndpoint(Endpoint):
 
     def claim(self, route: str, body: Any, card_id: str = "") -> Claim:
         """Return the request's claim on its key, which is required."""
-        request, ids = self.http_request, {"card_id": card_id} if card_id else {}
-        key = required_key(request)
-        return claim_from(
-            request, self.principal, key=key, route=route, subject=card_id, path=ids, body=body
-        )
+        ids = {"card_id": card_id} if card_id else {}
+        return request_claim(self, required_key(self.http_request), route, body, **ids)
 
 
 class Cards(CardEndpoint):

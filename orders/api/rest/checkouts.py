@@ -24,6 +24,7 @@ from orders.api.problems import response_for
 from orders.api.protocols.buyer_advice import buyer_advice, cause_of
 from orders.api.protocols.pay import PaymentRequest
 from orders.api.public_url import optional_public_url
+from orders.api.rest.claims import request_claim
 from orders.api.rest.endpoints import DirectEndpoint
 from orders.api.validation.cart_inputs import (
     CheckoutUpdateInput,
@@ -65,15 +66,7 @@ class CreateCheckout(DirectEndpoint):
         fields = validated(StoreCheckoutInput if is_store_priced else CheckoutInput, body)
         if is_agent and (names := merchant_only_fields(fields)):
             raise Forbidden(f"Only an API key with the merchant role can set {', '.join(names)}.")
-        claim = claim_from(
-            self.http_request,
-            self.principal,
-            key=key,
-            route="create_checkout",
-            subject="",
-            path={},
-            body=body,
-        )
+        claim = request_claim(self, key, "create_checkout", body)
         base_url = optional_public_url(self.http_request)
         if is_store_priced:
             with slow_request(claim.merchant):
@@ -107,15 +100,7 @@ class ReadCheckout(DirectEndpoint):
         """Changes an open checkout session that the store prices, and prices it again."""
         body, now, key = self.body, timezone.now(), key_of(self.http_request)
         changes = validated(CheckoutUpdateInput, body)
-        claim = claim_from(
-            self.http_request,
-            self.principal,
-            key=key,
-            route="update_checkout",
-            subject=checkout_id,
-            path={"checkout_id": checkout_id},
-            body=body,
-        )
+        claim = request_claim(self, key, "update_checkout", body, checkout_id=checkout_id)
         base_url = optional_public_url(self.http_request)
         with slow_request(claim.merchant):
             result = update_checkout(claim=claim, changes=changes, base_url=base_url, now=now)
@@ -197,15 +182,7 @@ class CancelCheckout(DirectEndpoint):
         """Cancels an open checkout session. A canceled session cannot be completed."""
         body, now, key = self.optional_body, timezone.now(), key_of(self.http_request)
         validated(NothingInput, body)
-        claim = claim_from(
-            self.http_request,
-            self.principal,
-            key=key,
-            route="cancel_checkout",
-            subject=checkout_id,
-            path={"checkout_id": checkout_id},
-            body=body,
-        )
+        claim = request_claim(self, key, "cancel_checkout", body, checkout_id=checkout_id)
         base_url = optional_public_url(self.http_request)
         result = cancel_checkout(claim=claim, base_url=base_url, now=now)
         return _checkout_reply(result, claim, base_url=base_url)

@@ -13,9 +13,10 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from orders.api.authentication import MERCHANT, OPERATOR
-from orders.api.idempotent import claim_from, reply, required_key
+from orders.api.idempotent import reply, required_key
 from orders.api.openapi import confirmation_schemas as schemas
 from orders.api.path_ids import M
+from orders.api.rest.claims import request_claim
 from orders.api.rest.endpoints import Endpoint
 from orders.api.rest.lists import list_response
 from orders.api.validation.confirmation_inputs import ConfirmationIntentInput, check_body
@@ -49,15 +50,7 @@ class ConfirmationIntents(Endpoint):
         """
         body, key, now = self.body, required_key(self.http_request), timezone.now()
         confirmation = Confirmation(**validated(ConfirmationIntentInput, body))
-        claim = claim_from(
-            self.http_request,
-            self.principal,
-            key=key,
-            route="create_confirmation",
-            subject="",
-            path={},
-            body=body,
-        )
+        claim = request_claim(self, key, "create_confirmation", body)
         response = create_confirmation(
             claim=claim,
             request=confirmation,

@@ -14,9 +14,10 @@ from rest_framework.response import Response
 
 from idempotency.responses import Claim
 from orders.api.authentication import AGENT, MERCHANT, OPERATOR
-from orders.api.idempotent import claim_from, confirmation_from, reply, required_key
+from orders.api.idempotent import confirmation_from, reply, required_key
 from orders.api.openapi import mandate_schemas as schemas
 from orders.api.path_ids import M
+from orders.api.rest.claims import request_claim
 from orders.api.rest.endpoints import Endpoint
 from orders.api.rest.lists import list_response
 from orders.api.validation.inputs import NothingInput, validated
@@ -39,15 +40,7 @@ def _claim_change(
 ) -> tuple[Claim, Confirmation]:
     """Return the claim and the confirmation of a request that changes a mandate."""
     request = view.http_request
-    claim = claim_from(
-        request,
-        view.principal,
-        key=key,
-        route=route,
-        subject=mandate_id,
-        path={"mandate_id": mandate_id},
-        body=body,
-    )
+    claim = request_claim(view, key, route, body, mandate_id=mandate_id)
     return claim, confirmation_from(request, action=route, subject=mandate_id, body=body)
 
 
@@ -76,9 +69,7 @@ class Mandates(Endpoint):
         """Creates a mandate. Its limits can change later; to change other terms, replace it."""
         body, key, action = self.body, required_key(self.http_request), "create_mandate"
         terms = terms_from(body)
-        claim = claim_from(
-            self.http_request, self.principal, key=key, route=action, subject="", path={}, body=body
-        )
+        claim = request_claim(self, key, action, body)
         confirmation = confirmation_from(self.http_request, action=action, body=body)
         now = timezone.now()
         return reply(

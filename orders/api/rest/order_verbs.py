@@ -16,8 +16,9 @@ from idempotency.responses import Answer, Claim
 from orders.api.authentication import MERCHANT
 from orders.api.bodies import announces_no_body
 from orders.api.capacity import slow_request
-from orders.api.idempotent import claim_from, prefers_async, reply, required_key
+from orders.api.idempotent import prefers_async, reply, required_key
 from orders.api.openapi import order_schemas as schemas
+from orders.api.rest.claims import request_claim
 from orders.api.rest.endpoints import DirectEndpoint
 from orders.api.validation.inputs import (
     Members,
@@ -72,15 +73,7 @@ class OrderVerb(DirectEndpoint):
         body, now = {} if is_omitted else self.body, timezone.now()
         key = required_key(self.http_request)
         try:
-            claim = claim_from(
-                self.http_request,
-                self.principal,
-                key=key,
-                route=self.route,
-                subject=order_id,
-                path={"order_id": order_id},
-                body=body,
-            )
+            claim = request_claim(self, key, self.route, body, order_id=order_id)
         except Invalid:
             validated(self.form, body)  # its error names the invalid field
             raise

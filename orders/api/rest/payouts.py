@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import Any
 
 from django.http import HttpRequest, HttpResponse
 from django.template.loader import render_to_string
@@ -15,11 +14,9 @@ from drf_spectacular.utils import extend_schema
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from idempotency.responses import Claim
 from orders.api.authentication import AGENT, MERCHANT, OPERATOR
 from orders.api.capacity import slow_request
 from orders.api.idempotent import (
-    claim_from,
     confirmation_from,
     prefers_async,
     reply,
@@ -28,6 +25,7 @@ from orders.api.idempotent import (
 from orders.api.openapi import payout_schemas as schemas
 from orders.api.path_ids import M
 from orders.api.problems import django_request
+from orders.api.rest.claims import request_claim
 from orders.api.rest.endpoints import DirectEndpoint, Endpoint
 from orders.api.rest.lists import list_response
 from orders.api.rest.orders import one_of
@@ -51,17 +49,7 @@ EVERYONE = frozenset({AGENT, MERCHANT, OPERATOR})
 
 
 class _KeyedEndpoint(Endpoint):
-    def claim(self, key: str, route: str, body: Any, **subject: str) -> Claim:
-        """Return the request's claim. `subject` is the id in its path, if it has one."""
-        return claim_from(
-            self.http_request,
-            self.principal,
-            key=key,
-            route=route,
-            subject=next(iter(subject.values()), ""),
-            path=subject,
-            body=body,
-        )
+    claim = request_claim
 
 
 class Beneficiaries(_KeyedEndpoint):
