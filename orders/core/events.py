@@ -74,6 +74,22 @@ def _event(
     )
 
 
+def _sequenced_event(
+    topic: str,
+    subject: Order | Mandate | Card | Beneficiary | Payout,
+    payload: Callable[[], dict[str, Any]],
+    traceparent: str,
+) -> OutboxEvent:
+    return _event(
+        topic,
+        merchant=subject.merchant_id,
+        subject=subject.id,
+        sequence=subject.event_sequence,
+        payload=payload,
+        traceparent=traceparent,
+    )
+
+
 def order_intent(operation: Operation) -> OutboxEvent:
     """Return the event that makes the recovery subscriber finish an operation.
 
@@ -132,14 +148,7 @@ def _order_payload(order: Order) -> dict[str, Any]:
 
 def order_event(topic: str, order: Order, *, traceparent: str) -> OutboxEvent:
     """Return the event for a new or changed order. Increment `order.event_sequence` first."""
-    return _event(
-        topic,
-        merchant=order.merchant_id,
-        subject=order.id,
-        sequence=order.event_sequence,
-        payload=lambda: _order_payload(order),
-        traceparent=traceparent,
-    )
+    return _sequenced_event(topic, order, lambda: _order_payload(order), traceparent)
 
 
 def order_updated(order: Order, *, origin: Origin) -> Rows:
@@ -160,41 +169,28 @@ def update_event(order: Order, *, traceparent: str) -> OutboxEvent:
 
 def refund_event(operation: Operation, order: Order) -> OutboxEvent:
     """Return the event for a settled or reversed refund, numbered in its order's sequence."""
-    return _event(
+    return _sequenced_event(
         REFUND_UPDATED,
-        merchant=order.merchant_id,
-        subject=order.id,
-        sequence=order.event_sequence,
-        payload=lambda: operation_document(
-            operation, for_merchant=True, order=_order_payload(order)
-        ),
-        traceparent=operation.traceparent,
+        order,
+        lambda: operation_document(operation, for_merchant=True, order=_order_payload(order)),
+        operation.traceparent,
     )
 
 
 def external_event(movement: ExternalMovement, order: Order, *, traceparent: str) -> OutboxEvent:
     """Return the event for an external refund or dispute, numbered in its order's sequence."""
-    return _event(
+    return _sequenced_event(
         REFUND_UPDATED,
-        merchant=order.merchant_id,
-        subject=order.id,
-        sequence=order.event_sequence,
-        payload=lambda: ExternalMovementWithOrderDocument.of(movement, order=_order_payload(order)),
-        traceparent=traceparent,
+        order,
+        lambda: ExternalMovementWithOrderDocument.of(movement, order=_order_payload(order)),
+        traceparent,
     )
 
 
 def request_event(order: Order, document: dict[str, Any], *, traceparent: str) -> OutboxEvent:
     """Return the event for a buyer's request. Write the locked order with it, for its sequence."""
     order.event_sequence += 1
-    return _event(
-        ORDER_REQUEST_UPDATED,
-        merchant=order.merchant_id,
-        subject=order.id,
-        sequence=order.event_sequence,
-        payload=lambda: document,
-        traceparent=traceparent,
-    )
+    return _sequenced_event(ORDER_REQUEST_UPDATED, order, lambda: document, traceparent)
 
 
 def resource_event(
@@ -209,14 +205,7 @@ def resource_event(
     This increments the resource's `event_sequence`, so write the resource with the event.
     """
     resource.event_sequence += 1
-    return _event(
-        topic,
-        merchant=resource.merchant_id,
-        subject=resource.id,
-        sequence=resource.event_sequence,
-        payload=document,
-        traceparent=traceparent,
-    )
+    return _sequenced_event(topic, resource, document, traceparent)
 
 
 def operation_indeterminate(operation: Operation) -> OutboxEvent:
