@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import Any
 
 from django.http import HttpRequest, HttpResponse
-from django.template.response import TemplateResponse
 from django.views.decorators.http import require_safe
 
+from orders.admin.lists import admin_page
 from orders.admin.site import BackOffice
 from orders.ui.sign_in import second_factor
 
@@ -45,17 +45,13 @@ def account_page(site: BackOffice) -> Any:
     @require_safe
     def account(request: HttpRequest) -> HttpResponse:
         user: Any = request.user
-        return TemplateResponse(
-            request,
-            "admin/account.html",
-            {
-                **site.each_context(request),
-                "title": "Your account",
-                "crumbs": [("Your account", "")],
-                "groups": list(user.groups.order_by("name").values_list("name", flat=True)),
-                "rights": [label for name, label in RIGHTS if user.has_perm(name)],
-                "second_factor": second_factor.is_set_up(user),
-            },
-        )
+        context = {
+            "title": "Your account",
+            "crumbs": [("Your account", "")],
+            "groups": list(user.groups.order_by("name").values_list("name", flat=True)),
+            "rights": [label for name, label in RIGHTS if user.has_perm(name)],
+            "second_factor": second_factor.is_set_up(user),
+        }
+        return admin_page(site, request, "admin/account.html", context)
 
     return account

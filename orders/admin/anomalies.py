@@ -7,13 +7,12 @@ from urllib.parse import urlencode
 
 from django.core.exceptions import PermissionDenied
 from django.http import Http404, HttpRequest, HttpResponse
-from django.template.response import TemplateResponse
 from django.urls import reverse
 from django.utils import timezone
 from django.views.decorators.http import require_safe
 
 from orders.admin.documents import Paragraph
-from orders.admin.lists import PER_PAGE
+from orders.admin.lists import PER_PAGE, admin_page
 from orders.admin.showing import by_id, merchant_link, moment
 from orders.admin.site import BackOffice
 from orders.anomalies import anomaly_kinds as kinds
@@ -98,22 +97,18 @@ def anomalies_page(site: BackOffice) -> Any:
             )
         except Invalid as error:
             raise Http404("no such page") from error
-        return TemplateResponse(
-            request,
-            "admin/anomalies.html",
-            {
-                **site.each_context(request),
-                "title": "Anomalies",
-                "crumbs": [("Anomalies", "")],
-                "kind": kind,
-                "kinds": WORDS.items(),
-                "rows": [_row(anomaly) for anomaly in anomalies],
-                "may_confirm": request.user.has_perm("orders.add_intendedrepeat"),
-                "older": urlencode({"kind": kind, "after": next_cursor}) if next_cursor else "",
-                "is_first": not after,
-                "newest": urlencode({"kind": kind}),
-            },
-        )
+        context = {
+            "title": "Anomalies",
+            "crumbs": [("Anomalies", "")],
+            "kind": kind,
+            "kinds": WORDS.items(),
+            "rows": [_row(anomaly) for anomaly in anomalies],
+            "may_confirm": request.user.has_perm("orders.add_intendedrepeat"),
+            "older": urlencode({"kind": kind, "after": next_cursor}) if next_cursor else "",
+            "is_first": not after,
+            "newest": urlencode({"kind": kind}),
+        }
+        return admin_page(site, request, "admin/anomalies.html", context)
 
     return view
 

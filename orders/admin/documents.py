@@ -12,12 +12,12 @@ from typing import Any
 from django.conf import settings
 from django.http import Http404, HttpRequest, HttpResponse
 from django.shortcuts import redirect
-from django.template.response import TemplateResponse
 from django.urls import reverse
 from django.views.decorators.http import require_safe
 from markdown_it import MarkdownIt
 from markdown_it.token import Token
 
+from orders.admin.lists import admin_page
 from orders.admin.moved_pages import MOVED
 from orders.admin.site import BackOffice
 
@@ -71,9 +71,7 @@ def document_page(site: BackOffice) -> Any:
             return HttpResponse((DOCS / name).read_bytes(), content_type=content_type)
         title, body = _render((DOCS / name).read_text("utf-8"))
         context = {"title": title, "crumbs": [(title, "")], "body": body}
-        return TemplateResponse(
-            request, "admin/document.html", {**site.each_context(request), **context}
-        )
+        return admin_page(site, request, "admin/document.html", context)
 
     return document
 

@@ -11,13 +11,13 @@ from urllib.parse import urlencode
 from django import forms
 from django.db.models import QuerySet
 from django.http import HttpRequest, HttpResponse
-from django.template.response import TemplateResponse
 from django.urls import reverse
 from django.utils import timezone
 from django.views.decorators.http import require_safe
 
 from orders.admin.anomalies import PARAGRAPHS, WORDS
 from orders.admin.documents import Paragraph
+from orders.admin.lists import admin_page
 from orders.admin.requests import NOT_SENT
 from orders.admin.showing import (
     age,
@@ -69,20 +69,16 @@ def front_page(site: BackOffice) -> Any:
         filters = PurchaseFilters(merchants=[merchant_id] if merchant else None, is_staff=True)
         with planned_for_a_page():
             tabs = tabs_of(filters, merchant=merchant_id, has_list=False)
-        return TemplateResponse(
-            request,
-            "admin/front.html",
-            {
-                **site.each_context(request),
-                "title": "Needs attention",
-                "viewer": viewer,
-                "tabs": tabs,
-                "form": form,
-                "merchants": suggested_merchants(viewer),
-                "concerns": concerns(merchant_id, now=now),
-                "at": moment(now),
-            },
-        )
+        context = {
+            "title": "Needs attention",
+            "viewer": viewer,
+            "tabs": tabs,
+            "form": form,
+            "merchants": suggested_merchants(viewer),
+            "concerns": concerns(merchant_id, now=now),
+            "at": moment(now),
+        }
+        return admin_page(site, request, "admin/front.html", context)
 
     return front
 

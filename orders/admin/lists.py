@@ -14,7 +14,7 @@ from typing import Any, ClassVar, Generic, TypeVar
 from urllib.parse import urlencode
 
 from django import forms
-from django.contrib.admin import ModelAdmin
+from django.contrib.admin import AdminSite, ModelAdmin
 from django.contrib.admin.utils import display_for_field, label_for_field, lookup_field
 from django.core.exceptions import PermissionDenied
 from django.core.validators import MaxValueValidator, MinValueValidator
@@ -36,6 +36,13 @@ PER_PAGE = 50
 BETWEEN = "~"  # separates a cursor's values in the URL
 FIRST_DAY, LAST_DAY = date(1, 1, 3), date(9998, 12, 31)
 COUNTED = 1_000  # counting stops at this many rows
+
+
+def admin_page(
+    site: AdminSite, request: HttpRequest, template: str, context: dict[str, Any]
+) -> TemplateResponse:
+    """Render a page in the back office's layout."""
+    return TemplateResponse(request, template, site.each_context(request) | context)
 
 
 class Filters(forms.Form):
@@ -195,30 +202,24 @@ class Looking(ModelAdmin):  # type: ignore[type-arg]
         except Invalid as error:
             raise Http404("no such page") from error
         headers = [self._label(name) for name in self.columns]
-        return TemplateResponse(
-            request,
-            "admin/list.html",
-            {
-                **self.admin_site.each_context(request),
-                "title": self.title,
-                "explanation": self.explanation,
-                "form": form,
-                "headers": headers,
-                "rows": [
-                    (row.pk, list(zip(headers, self._cells(row), strict=True))) for row in page
-                ],
-                "for_chosen": self.for_chosen(request) if page else None,
-                "count": f"{count:,}" if count <= COUNTED else f"more than {COUNTED:,}",
-                "number": count,
-                "older": urlencode({**form.given, "after": BETWEEN.join(next_cursor)})
-                if next_cursor
-                else "",
-                "is_first": not after,
-                "newest": urlencode(form.given),
-                "export": self._export(request, form),
-                **(extra_context or {}),
-            },
-        )
+        context = {
+            "title": self.title,
+            "explanation": self.explanation,
+            "form": form,
+            "headers": headers,
+            "rows": [(row.pk, list(zip(headers, self._cells(row), strict=True))) for row in page],
+            "for_chosen": self.for_chosen(request) if page else None,
+            "count": f"{count:,}" if count <= COUNTED else f"more than {COUNTED:,}",
+            "number": count,
+            "older": urlencode({**form.given, "after": BETWEEN.join(next_cursor)})
+            if next_cursor
+            else "",
+            "is_first": not after,
+            "newest": urlencode(form.given),
+            "export": self._export(request, form),
+            **(extra_context or {}),
+        }
+        return admin_page(self.admin_site, request, "admin/list.html", context)
 
     def _label(self, name: str) -> str:
         return capfirst(re.sub(r"\b[Ii]d\b", "ID", str(label_for_field(name, self.model, self))))
@@ -260,19 +261,15 @@ class Looking(ModelAdmin):  # type: ignore[type-arg]
         if request.method not in {"GET", "HEAD"}:
             return HttpResponseNotAllowed(["GET", "HEAD"])
         list_url = reverse(f"admin:{self.list_name}")
-        return TemplateResponse(
-            request,
-            self.row_template,
-            {
-                **self.admin_site.each_context(request),
-                "title": self.name_of(row),
-                "kind": capfirst(self.called[0] if self.called else str(self.opts.verbose_name)),
-                "crumbs": [(self.title, list_url), (self.name_of(row), "")],
-                "facts": self._detail_fields(row),
-                **self.context_of(request, row),
-                **(extra_context or {}),
-            },
-        )
+        context = {
+            "title": self.name_of(row),
+            "kind": capfirst(self.called[0] if self.called else str(self.opts.verbose_name)),
+            "crumbs": [(self.title, list_url), (self.name_of(row), "")],
+            "facts": self._detail_fields(row),
+            **self.context_of(request, row),
+            **(extra_context or {}),
+        }
+        return admin_page(self.admin_site, request, self.row_template, context)
 
     def _detail_fields(self, row: Any) -> list[tuple[str, Any]]:
         """Return the label and value of each non-empty field."""
