@@ -285,7 +285,6 @@ def _orphan_charges(page: Page) -> list[Anomaly]:
             id=f"{ORPHAN_CHARGE}:{charge.pk:020d}",
             kind=ORPHAN_CHARGE,
             merchant_id=charge.merchant_id,
-            key="",
             at=charge.found_at,
             detail=(
                 f"The provider has {format_amount(charge.amount, charge.currency)} as"

@@ -52,7 +52,6 @@ def compared(kind: str) -> Callable[[Page], list[Anomaly]]:
                 id=f"{kind}:{finding.pk:020d}",
                 kind=kind,
                 merchant_id=finding.merchant_id,
-                key="",
                 at=finding.first_seen_at,
                 detail=finding.detail
                 if kind in EXTRA_COPIES

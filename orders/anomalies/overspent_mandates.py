@@ -73,7 +73,6 @@ def overspent_mandates(page: Page) -> list[Anomaly]:
             id=f"{MANDATE_OVER_LIMIT}:{mandate.id}",
             kind=MANDATE_OVER_LIMIT,
             merchant_id=mandate.merchant_id,
-            key="",
             at=mandate.exceeded_at,
             detail=_describe(mandate, excesses[mandate.id]),
             operation_ids=list(

@@ -124,7 +124,6 @@ def _about_store(store: Store, stalled_at: datetime, *, now: datetime) -> Anomal
         id=f"{STORE_NOT_SYNCING}:{store.pk:020d}",
         kind=STORE_NOT_SYNCING,
         merchant_id=store.merchant_id,
-        key="",
         at=stalled_at,
         detail=f"Orders cannot be synced with {store.public_url}, and stay queued.{cause}",
         order_ids=[order_id for order_id, _ in oldest],
@@ -149,7 +148,6 @@ def negative_stock(page: Page) -> list[Anomaly]:
             id=f"{NEGATIVE_STOCK}:{product.pk:020d}",
             kind=NEGATIVE_STOCK,
             merchant_id=product.merchant_id,
-            key="",
             at=product.found_at,
             detail=(
                 f"{product.name} ({product.sku}) is oversold: its stock is {product.stock}."

@@ -39,7 +39,7 @@ from orders.core.api_objects.card_documents import (
     with_operation,
 )
 from orders.core.responses import done
-from orders.errors import NotFound, ServiceUnavailable
+from orders.errors import ServiceUnavailable, first_or_404
 from orders.models import Card
 
 EVERYONE = frozenset({AGENT, MERCHANT, OPERATOR})
@@ -57,10 +57,8 @@ class CardEndpoint(Endpoint):
 
     def card(self, card_id: str) -> Card:
         """Return one of them with its operation. Raises `NotFound`."""
-        card = with_operation(self.cards()).filter(id=card_id).first()
-        if card is None:
-            raise NotFound("No such card.")
-        return card
+        cards = with_operation(self.cards()).filter(id=card_id)
+        return first_or_404(cards, "No such card.")
 
     def claim(self, route: str, body: Any, card_id: str = "") -> Claim:
         """Return the request's claim on its key, which is required."""

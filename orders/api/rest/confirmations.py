@@ -22,7 +22,7 @@ from orders.api.rest.lists import list_response
 from orders.api.validation.confirmation_inputs import ConfirmationIntentInput, check_body
 from orders.api.validation.inputs import validated
 from orders.core.confirmations import Confirmation
-from orders.errors import NotFound
+from orders.errors import first_or_404
 from orders.mandates.confirmation_documents import confirmation_document
 from orders.mandates.confirmations import create_confirmation
 from orders.models import ConfirmationIntent
@@ -69,9 +69,8 @@ class ReadConfirmationIntent(Endpoint):
     @extend_schema(**schemas.READ_CONFIRMATION)
     def get(self, request: Request, merchant_id: str, intent_id: str) -> Response:
         """Returns a confirmation intent. Poll it to learn the person's decision."""
-        intent = ConfirmationIntent.objects.filter(merchant_id=merchant_id, id=intent_id).first()
-        if intent is None:
-            raise NotFound("No such confirmation intent.")
+        intents = ConfirmationIntent.objects.filter(merchant_id=merchant_id, id=intent_id)
+        intent = first_or_404(intents, "No such confirmation intent.")
         return Response(_document(request, intent))
 
 
