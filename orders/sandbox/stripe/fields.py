@@ -2,8 +2,16 @@
 
 from __future__ import annotations
 
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Any
+
+
+@dataclass(slots=True)
+class StripeObject:
+    """The first two fields of a record."""
+
+    id: str
+    created: int
 
 
 def internal(default: Any = None) -> Any:

@@ -10,17 +10,15 @@ from dataclasses import dataclass, field
 from typing import Any, ClassVar
 
 from .connect import records as connect
-from .fields import internal
+from .fields import StripeObject, internal
 from .issuing import records as issuing
 
 
 @dataclass(slots=True)
-class PaymentIntent:
+class PaymentIntent(StripeObject):
     """https://docs.stripe.com/api/payment_intents/object"""
 
     object: ClassVar[str] = "payment_intent"
-    id: str
-    created: int
     amount: int
     currency: str
     status: str = "requires_payment_method"
@@ -56,12 +54,10 @@ class PaymentIntent:
 
 
 @dataclass(slots=True)
-class Charge:
+class Charge(StripeObject):
     """https://docs.stripe.com/api/charges/object"""
 
     object: ClassVar[str] = "charge"
-    id: str
-    created: int
     amount: int
     currency: str
     payment_intent: str
@@ -95,12 +91,10 @@ class Charge:
 
 
 @dataclass(slots=True)
-class Refund:
+class Refund(StripeObject):
     """https://docs.stripe.com/api/refunds/object"""
 
     object: ClassVar[str] = "refund"
-    id: str
-    created: int
     amount: int
     currency: str
     charge: str
@@ -121,12 +115,10 @@ class Refund:
 
 
 @dataclass(slots=True)
-class Dispute:
+class Dispute(StripeObject):
     """https://docs.stripe.com/api/disputes/object"""
 
     object: ClassVar[str] = "dispute"
-    id: str
-    created: int
     amount: int
     currency: str
     charge: str
@@ -149,12 +141,10 @@ class Dispute:
 
 
 @dataclass(slots=True)
-class BalanceTransaction:
+class BalanceTransaction(StripeObject):
     """https://docs.stripe.com/api/balance_transactions/object"""
 
     object: ClassVar[str] = "balance_transaction"
-    id: str
-    created: int
     available_on: int
     amount: int
     currency: str
@@ -167,12 +157,10 @@ class BalanceTransaction:
 
 
 @dataclass(slots=True)
-class Payout:
+class Payout(StripeObject):
     """https://docs.stripe.com/api/payouts/object"""
 
     object: ClassVar[str] = "payout"
-    id: str
-    created: int
     amount: int
     currency: str
     status: str = "paid"
@@ -184,12 +172,10 @@ class Payout:
 
 
 @dataclass(slots=True)
-class Customer:
+class Customer(StripeObject):
     """https://docs.stripe.com/api/customers/object"""
 
     object: ClassVar[str] = "customer"
-    id: str
-    created: int
     description: str | None = None
     email: str | None = None
     name: str | None = None
@@ -198,12 +184,10 @@ class Customer:
 
 
 @dataclass(slots=True)
-class PaymentMethod:
+class PaymentMethod(StripeObject):
     """https://docs.stripe.com/api/payment_methods/object"""
 
     object: ClassVar[str] = "payment_method"
-    id: str
-    created: int
     card: str = internal("pm_card_visa")  # the test card whose behaviour it has
     type: str = "card"
     customer: str | None = None
@@ -214,24 +198,20 @@ class PaymentMethod:
 
 
 @dataclass(slots=True)
-class Token:
+class Token(StripeObject):
     """A single-use card token, as Google Pay and Apple Pay return it to a browser."""
 
     object: ClassVar[str] = "token"
-    id: str
-    created: int
     card: str
     wallet: str | None = None
     used: bool = False
 
 
 @dataclass(slots=True)
-class SharedToken:
+class SharedToken(StripeObject):
     """A shared payment token that an agent has granted to the account."""
 
     object: ClassVar[str] = "shared_payment.granted_token"
-    id: str
-    created: int
     usage_limits: dict[str, Any]
     shared_metadata: dict[str, str] = field(default_factory=dict)
     deactivated_at: int | None = None
@@ -243,12 +223,10 @@ class SharedToken:
 
 
 @dataclass(slots=True)
-class Review:
+class Review(StripeObject):
     """https://docs.stripe.com/api/radar/reviews/object"""
 
     object: ClassVar[str] = "review"
-    id: str
-    created: int
     charge: str
     payment_intent: str
     open: bool = True
@@ -258,12 +236,10 @@ class Review:
 
 
 @dataclass(slots=True)
-class FraudWarning:
+class FraudWarning(StripeObject):
     """https://docs.stripe.com/api/radar/early_fraud_warnings/object"""
 
     object: ClassVar[str] = "radar.early_fraud_warning"
-    id: str
-    created: int
     charge: str
     payment_intent: str
     actionable: bool = True
@@ -304,11 +280,9 @@ class DeferredRequest:
 
 
 @dataclass(slots=True)
-class Event:
+class Event(StripeObject):
     """An event with its exact webhook body."""
 
-    id: str
-    created: int
     type: str
     body: bytes
 

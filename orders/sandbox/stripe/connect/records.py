@@ -5,16 +5,14 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any, ClassVar
 
-from ..fields import internal, nulls
+from ..fields import StripeObject, internal, nulls
 
 
 @dataclass(slots=True)
-class ConnectedAccount:
+class ConnectedAccount(StripeObject):
     """https://docs.stripe.com/api/accounts/object"""
 
     object: ClassVar[str] = "account"
-    id: str
-    created: int
     type: str = "standard"
     country: str = "US"
     default_currency: str = "usd"
@@ -30,12 +28,10 @@ class ConnectedAccount:
 
 
 @dataclass(slots=True)
-class AccountLink:
+class AccountLink(StripeObject):
     """A single-use link to a connected account's onboarding."""
 
     object: ClassVar[str] = "account_link"
-    id: str
-    created: int
     expires_at: int
     account: str
     refresh_url: str
@@ -44,12 +40,10 @@ class AccountLink:
 
 
 @dataclass(slots=True)
-class Transfer:
+class Transfer(StripeObject):
     """https://docs.stripe.com/api/transfers/object"""
 
     object: ClassVar[str] = "transfer"
-    id: str
-    created: int
     amount: int
     currency: str
     destination: str
@@ -65,12 +59,10 @@ class Transfer:
 
 
 @dataclass(slots=True)
-class TransferReversal:
+class TransferReversal(StripeObject):
     """https://docs.stripe.com/api/transfer_reversals/object"""
 
     object: ClassVar[str] = "transfer_reversal"
-    id: str
-    created: int
     amount: int
     currency: str
     transfer: str

@@ -5,18 +5,16 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any, ClassVar
 
-from ..fields import internal, nulls
+from ..fields import StripeObject, internal, nulls
 
 REQUEST_EVENT = "issuing_authorization.request"
 
 
 @dataclass(slots=True)
-class Cardholder:
+class Cardholder(StripeObject):
     """https://docs.stripe.com/api/issuing/cardholders/object"""
 
     object: ClassVar[str] = "issuing.cardholder"
-    id: str
-    created: int
     name: str
     billing: dict[str, Any]
     type: str = "individual"
@@ -27,12 +25,10 @@ class Cardholder:
 
 
 @dataclass(slots=True)
-class IssuedCard:
+class IssuedCard(StripeObject):
     """https://docs.stripe.com/api/issuing/cards/object"""
 
     object: ClassVar[str] = "issuing.card"
-    id: str
-    created: int
     cardholder: str
     currency: str
     exp_month: int
@@ -48,12 +44,10 @@ class IssuedCard:
 
 
 @dataclass(slots=True)
-class Authorization:
+class Authorization(StripeObject):
     """https://docs.stripe.com/api/issuing/authorizations/object"""
 
     object: ClassVar[str] = "issuing.authorization"
-    id: str
-    created: int
     card: str
     cardholder: str
     currency: str
@@ -79,12 +73,10 @@ class Authorization:
 
 
 @dataclass(slots=True)
-class CardTransaction:
+class CardTransaction(StripeObject):
     """https://docs.stripe.com/api/issuing/transactions/object. A capture's amount is negative."""
 
     object: ClassVar[str] = "issuing.transaction"
-    id: str
-    created: int
     type: str
     amount: int
     currency: str
