@@ -19,6 +19,8 @@ class Redeliver(RowStep[OutboxEvent]):
 
     route, permission = "redeliver_event", "orders.redeliver_events"
     title, button_words = "Resend", "Resend"
+    effects = [("The event is resent with the same ID, so receivers can recognise a duplicate.")]
+    success_message = "The event is queued to be resent."
 
     def facts(self) -> list[tuple[str, Any]]:
         return [
@@ -29,18 +31,12 @@ class Redeliver(RowStep[OutboxEvent]):
             ("Delivery", wording.delivery(self.row)),
         ]
 
-    def sentences(self) -> list[str]:
-        return [("The event is resent with the same ID, so receivers can recognise a duplicate.")]
-
     @property
     def merchant_id(self) -> str:
         return self.row.merchant
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         return redeliver_event(event_id=self.row.event_id, claim=claim, now=timezone.now())
-
-    def done(self, form_data: dict[str, Any]) -> str:
-        return "The event is queued to be resent."
 
 
 EVENT_STEPS = {"redeliver": Redeliver}

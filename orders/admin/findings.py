@@ -32,6 +32,7 @@ class Close(RowStep[Finding]):
     route, permission = "close_finding", "orders.close_finding"
     title, button_words, is_grave = "Close the finding", "Close finding", True
     form_class = CloseForm
+    success_message = "The finding is closed."
 
     @property
     def about(self) -> str:
@@ -62,9 +63,6 @@ class Close(RowStep[Finding]):
         return close_finding(
             finding_id=self.row.id, reason=form_data["reason"], claim=claim, now=timezone.now()
         )
-
-    def done(self, form_data: dict[str, Any]) -> str:
-        return "The finding is closed."
 
 
 FINDING_STEPS = {"close": Close}

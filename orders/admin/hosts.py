@@ -52,6 +52,12 @@ class SetHosts(RowStep[Merchant]):
     title, button_words = "Set hosts", "Save"
     form_class = HostsForm
     needs_password = True
+    effects = [
+        (
+            "A host publishes the merchant's UCP profile at /.well-known/ucp. Agents without"
+            " an API key reach the merchant there, at /mcp and /ucp."
+        )
+    ]
 
     @property
     def public_host(self) -> str:
@@ -70,14 +76,6 @@ class SetHosts(RowStep[Merchant]):
     def facts(self) -> list[tuple[str, Any]]:
         hosts = (h if is_allowed(h) else f"{h} (not in ALLOWED_HOSTS)" for h in self.hosts())
         return [("Merchant", self.row.name), ("Hosts", ", ".join(hosts) or "None")]
-
-    def sentences(self) -> list[str]:
-        return [
-            (
-                "A host publishes the merchant's UCP profile at /.well-known/ucp. Agents without"
-                " an API key reach the merchant there, at /mcp and /ucp."
-            )
-        ]
 
     def initial(self) -> dict[str, Any]:
         is_suggested = self.is_public_host_free() and not (self.hosts() or self.has_neighbours())

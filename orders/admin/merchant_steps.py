@@ -47,15 +47,13 @@ class SetRefundLimit(RowStep[Merchant]):
     title, button_words = "Set refund limit", "Save"
     form_class = LimitForm
     needs_password = True
+    effects = [
+        "Support can refund up to this amount per order without approval.",
+        "Larger refunds, and refunds in a currency with no limit, need approval from finance.",
+    ]
 
     def facts(self) -> list[tuple[str, Any]]:
         return [("Merchant", self.row.name), ("Support refund limit", limits_of(self.row))]
-
-    def sentences(self) -> list[str]:
-        return [
-            "Support can refund up to this amount per order without approval.",
-            "Larger refunds, and refunds in a currency with no limit, need approval from finance.",
-        ]
 
     def initial(self) -> dict[str, Any]:
         """Default to the merchant's currency."""
@@ -91,12 +89,10 @@ class EndAccess(RowStep[Member]):
     title, button_words, is_grave = "Remove member", "Remove member", True
     form_class = EndAccessForm
     needs_password = True
+    effects = [REMOVAL_EFFECTS]
 
     def facts(self) -> list[tuple[str, Any]]:
         return [("Username", self.row.user.get_username()), ("Merchant", self.row.merchant_id)]
-
-    def sentences(self) -> list[str]:
-        return [REMOVAL_EFFECTS]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> str:
         ended = end_access(

@@ -43,16 +43,12 @@ class Cancel(OperationStep):
     route, permission = "cancel_operation", "orders.cancel_operation"
     title, button_words = "Cancel operation", "Cancel operation"
     begins = (Operation.Status.ACCEPTED,)
-
-    def sentences(self) -> list[str]:
-        return ["It has not been sent and will not be. Its idempotency key cannot be used again."]
+    effects = ["It has not been sent and will not be. Its idempotency key cannot be used again."]
+    success_message = "The operation was cancelled before it was sent."
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         """Cancel the operation, unless a worker sends it first."""
         return cancel_operation(operation_id=self.row.id, claim=claim, now=timezone.now())
-
-    def done(self, form_data: dict[str, Any]) -> str:
-        return "The operation was cancelled before it was sent."
 
 
 class LookUp(OperationStep, CheckStatus):

@@ -40,6 +40,10 @@ class MakeOrder(OrphanStep):
 
     route = "take_up_orphan"
     title, button_words, is_grave = "Create its order", "Create the order", True
+    effects = [
+        ("Sarvex reads the payment from the provider and creates its order. Nothing is charged.")
+    ]
+    success_message = "The order was created."
 
     def obstacles(self) -> list[str]:
         """Also block the action if the purchased items are unknown."""
@@ -48,19 +52,8 @@ class MakeOrder(OrphanStep):
         )
         return [*super().obstacles(), *unknown]
 
-    def sentences(self) -> list[str]:
-        return [
-            (
-                "Sarvex reads the payment from the provider and creates its order. Nothing is"
-                " charged."
-            )
-        ]
-
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         return take_up_orphan(orphan_id=self.row.id, claim=claim, now=timezone.now())
-
-    def done(self, form_data: dict[str, Any]) -> str:
-        return "The order was created."
 
 
 class ReleaseForm(StepForm):
@@ -73,22 +66,18 @@ class Release(OrphanStep):
     route = "release_orphan"
     title, button_words, is_grave = "Release the checkout", "Release it", True
     form_class = ReleaseForm
-
-    def sentences(self) -> list[str]:
-        return [
-            (
-                "The checkout can then be paid again. This moves no money: refund the charge at"
-                " the provider first, or the buyer may be charged twice."
-            )
-        ]
+    effects = [
+        (
+            "The checkout can then be paid again. This moves no money: refund the charge at"
+            " the provider first, or the buyer may be charged twice."
+        )
+    ]
+    success_message = "The checkout is released."
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         return release_orphan(
             orphan_id=self.row.id, claim=claim, reason=form_data["reason"], now=timezone.now()
         )
-
-    def done(self, form_data: dict[str, Any]) -> str:
-        return "The checkout is released."
 
 
 ORPHAN_STEPS: dict[str, type[OrphanStep]] = {"order": MakeOrder, "release": Release}

@@ -120,12 +120,10 @@ class Refuse(RequestStep):
     route, permission = "refuse_refund", "orders.decide_refundrequest"
     title, button_words = "Reject", "Reject the request"
     form_class = RefuseForm
+    effects = ["Nothing is sent, and the request is closed. Another one can be made."]
 
     def may(self) -> bool:
         return super().may() or self.row.asked_by == self.viewer.actor
-
-    def sentences(self) -> list[str]:
-        return ["Nothing is sent, and the request is closed. Another one can be made."]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> str:
         refuse_refund(

@@ -90,9 +90,7 @@ class RevokeKey(KeyStep):
 
     route = "revoke_api_key"
     title, button_words, is_grave = "Revoke API key", "Revoke key", True
-
-    def sentences(self) -> list[str]:
-        return ["Requests with this key will fail within 5 seconds. You cannot undo this."]
+    effects = ["Requests with this key will fail within 5 seconds. You cannot undo this."]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> str:
         try:

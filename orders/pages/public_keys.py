@@ -116,6 +116,7 @@ class RevokePublicKey(Step[ClientPublicKey]):
     route, permission, section = "revoke_public_key", "orders.change_apikey", "keys"
     title, button_words, is_grave = "Revoke public key", "Revoke public key", True
     about = "Request signing"
+    effects = ["Requests signed with this key will fail within 5 seconds."]
 
     def __init__(self, viewer: Viewer, row: ClientPublicKey) -> None:
         super().__init__(viewer, row)
@@ -139,9 +140,6 @@ class RevokePublicKey(Step[ClientPublicKey]):
             f"This is the last public key. Every request of {self.api_key.actor} will fail until"
             " you add another or stop requiring signatures."
         )
-
-    def sentences(self) -> list[str]:
-        return ["Requests signed with this key will fail within 5 seconds."]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> str:
         # An old form must not revoke a newer key with the same ID.

@@ -161,13 +161,11 @@ class ChangeRole(MemberStep):
 class RemoveMember(MemberStep):
     route, form_class = "end_access", EndAccessForm
     title, button_words, is_grave = "Remove member", "Remove member", True
+    effects = [REMOVAL_EFFECTS]
 
     def notice(self) -> str:
         is_self = self.row.user.username == self.viewer.name
         return "This is your own account. You will lose access." if is_self else ""
-
-    def sentences(self) -> list[str]:
-        return [REMOVAL_EFFECTS]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> str:
         ended = remove_member(

@@ -35,6 +35,7 @@ class AgentsStep(Step[Merchant]):
 
     section, about, button_words = "settings", "Agent protocols", "Save"
     back_name = "agents"
+    success_message = f"Saved. {APPLIES}"
 
     def __init__(self, viewer: Viewer) -> None:
         super().__init__(viewer, own_merchant(viewer))
@@ -53,9 +54,6 @@ class AgentsStep(Step[Merchant]):
 
         return respond_once(claim, change, now=now)
 
-    def done(self, form_data: dict[str, Any]) -> str:
-        return f"Saved. {APPLIES}"
-
 
 class SettingsStep(AgentsStep):
     route, permission, form_class = "set_agent_settings", "orders.set_provider", SettingsForm
@@ -69,9 +67,7 @@ class SettingsStep(AgentsStep):
 
 class SetLinks(SettingsStep):
     title = "Legal links"
-
-    def sentences(self) -> list[str]:
-        return ["Platforms show these links to buyers before they pay."]
+    effects = ["Platforms show these links to buyers before they pay."]
 
     def fields(self) -> dict[str, forms.Field]:
         return {name: text_field(f"{label} URL") for name, label in LINKS.items()}
@@ -79,6 +75,7 @@ class SetLinks(SettingsStep):
 
 class SetPaymentSettings(SettingsStep):
     needs_password = True
+    effects = ["Platforms use these values to create payment tokens. Anyone can read them."]
 
     def __init__(self, viewer: Viewer, handler: str) -> None:
         super().__init__(viewer)
@@ -87,9 +84,6 @@ class SetPaymentSettings(SettingsStep):
     @property
     def title(self) -> str:
         return f"Public {label_of(self.handler)} settings"
-
-    def sentences(self) -> list[str]:
-        return ["Platforms use these values to create payment tokens. Anyone can read them."]
 
     def fields(self) -> dict[str, forms.Field]:
         return {
@@ -160,6 +154,7 @@ class RemovePlatform(AgentsStep):
     route, permission = "remove_platform", "orders.change_apikey"
     button_words, is_grave = "Remove the platform", True
     needs_password = True
+    effects = ["It then needs an API key for every request. Its keys, mandates and orders remain."]
 
     def __init__(self, viewer: Viewer, platform: Platform) -> None:
         super().__init__(viewer)
@@ -168,9 +163,6 @@ class RemovePlatform(AgentsStep):
     @property
     def title(self) -> str:
         return f"Remove {self.platform}"
-
-    def sentences(self) -> list[str]:
-        return ["It then needs an API key for every request. Its keys, mandates and orders remain."]
 
     def notice(self) -> str:
         if self.platform.is_enabled:

@@ -17,6 +17,7 @@ class EndAuthentication(OperationForm):
     route, permission = END, "orders.cancel_operation"
     title, button_words = "Cancel payment", "Cancel payment"
     begins = (Operation.Status.INDETERMINATE,)
+    success_message = "The payment was cancelled."
 
     def obstacles(self) -> list[str]:
         reason = why_cannot_end(self.row)
@@ -36,9 +37,6 @@ class EndAuthentication(OperationForm):
         if charge.status == Operation.Status.SUCCEEDED:
             return "The buyer had already paid, so the order was created. Nothing was cancelled."
         return self.done(form_data) if charge.is_final else under_way(charge)
-
-    def done(self, form_data: dict[str, Any]) -> str:
-        return "The payment was cancelled."
 
     def unknown(self, form_data: dict[str, Any]) -> str:
         return (

@@ -37,6 +37,10 @@ class PaidAnotherWay(OrderStep):
 
     verb, route, permission = "paid-another-way", "offline_refund", WITHOUT_LIMIT
     title, form_class = "Paid another way", OfflineRefundForm
+    effects = [
+        "Use this after you have paid the buyer, such as by bank transfer. It moves no money.",
+        "The amount can then no longer be refunded through Sarvex. This cannot be undone.",
+    ]
 
     @property
     def owed(self) -> int:
@@ -55,12 +59,6 @@ class PaidAnotherWay(OrderStep):
     def facts(self) -> list[tuple[str, Any]]:
         owed = format_amount(self.owed, self.row.currency)
         return [*super().facts(), ("Owed to the buyer", owed)]
-
-    def sentences(self) -> list[str]:
-        return [
-            "Use this after you have paid the buyer, such as by bank transfer. It moves no money.",
-            "The amount can then no longer be refunded through Sarvex. This cannot be undone.",
-        ]
 
     def initial(self) -> dict[str, Any]:
         owed = self.owed

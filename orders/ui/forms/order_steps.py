@@ -192,6 +192,7 @@ class Void(OrderStep):
 
     verb, route, permission = "void", "void_order", "orders.void_order"
     title, is_grave = "Void", True
+    effects = ["The buyer is not charged. A cancelled order cannot be reopened."]
 
     @property
     def money(self) -> str:
@@ -201,9 +202,6 @@ class Void(OrderStep):
     @property
     def button_words(self) -> str:
         return f"Release {self.money} and cancel the order"
-
-    def sentences(self) -> list[str]:
-        return ["The buyer is not charged. A cancelled order cannot be reopened."]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         return void_order(claim=claim, now=timezone.now())
@@ -232,6 +230,8 @@ class Confirm(OrderStep):
     verb, route, permission = "confirm", "confirm_order", "orders.confirm_order"
     title, button_words = "Confirm", "Confirm order"
     form_class = ConfirmForm
+    effects = ["You can ship the order once it is confirmed. The buyer is not charged again."]
+    success_message = "The order is confirmed."
 
     def obstacles(self) -> list[str]:
         """Return the failed preconditions, except for stock, which the form asks about."""
@@ -242,13 +242,7 @@ class Confirm(OrderStep):
         finally:
             self.row.stock_available = in_stock
 
-    def sentences(self) -> list[str]:
-        return ["You can ship the order once it is confirmed. The buyer is not charged again."]
-
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         """Keep the stock availability that the merchant reported, unless the user corrects it."""
         in_stock = True if form_data["in_stock"] else None
         return confirm_order(claim=claim, stock_available=in_stock, now=timezone.now())
-
-    def done(self, form_data: dict[str, Any]) -> str:
-        return "The order is confirmed."

@@ -126,23 +126,24 @@ class ApproveReturn(MessageStep):
     verb, route = "approve-return", "approve_return"
     decide = staticmethod(approve_return)
     title = "Approve return"
+    effects = [
+        "The buyer is asked to send the items back. Use the message to say where and how.",
+        "No money moves until you record their arrival.",
+    ]
+    success_message = "The return is approved. Refund it when the items arrive."
 
     def obstacles(self) -> list[str]:
         return list(filter(None, [approval_obstacle(self.result)]))
-
-    def sentences(self) -> list[str]:
-        return [
-            "The buyer is asked to send the items back. Use the message to say where and how.",
-            "No money moves until you record their arrival.",
-        ]
-
-    def done(self, form_data: dict[str, Any]) -> str:
-        return "The return is approved. Refund it when the items arrive."
 
 
 class AcceptAddress(RequestStep):
     verb, route, form_class = "accept-order-request", "accept_request", MessageForm
     title = "Accept address change"
+    effects = [
+        "Unshipped items go to the requested address. The total, tax and shipping cost stay.",
+        "Your provider's seller protection may cover only the address given with the payment.",
+    ]
+    success_message = "The order has the new address."
 
     def obstacles(self) -> list[str]:
         return list(filter(None, [acceptance_obstacle(self.request, None)]))
@@ -157,12 +158,6 @@ class AcceptAddress(RequestStep):
             return ""
         return "The address is in another state or region, where tax and shipping rates may differ."
 
-    def sentences(self) -> list[str]:
-        return [
-            "Unshipped items go to the requested address. The total, tax and shipping cost stay.",
-            "Your provider's seller protection may cover only the address given with the payment.",
-        ]
-
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         decision = Decision(options=Options(), message=form_data["message"])
         try:
@@ -171,9 +166,6 @@ class AcceptAddress(RequestStep):
             )
         finally:
             self.reload()
-
-    def done(self, form_data: dict[str, Any]) -> str:
-        return "The order has the new address."
 
 
 @dataclass(frozen=True)

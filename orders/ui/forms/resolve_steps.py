@@ -59,11 +59,9 @@ class CheckStatus(OperationForm):
     route, permission = "look_up_operation", "orders.look_up_operation"
     title, button_words = "Check status", "Check status"
     begins = (Operation.Status.INDETERMINATE, Operation.Status.SUBMITTING)
-
-    def sentences(self) -> list[str]:
-        return [
-            ("Sarvex fetches the status from the provider and records it. Nothing is sent again.")
-        ]
+    effects = [
+        ("Sarvex fetches the status from the provider and records it. Nothing is sent again.")
+    ]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> str:
         look_up.look_up(self.row.id, actor=claim.actor, now=database_now())

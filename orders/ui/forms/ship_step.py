@@ -126,6 +126,7 @@ class Ship(OrderStep):
 
     verb, route, permission = "ship", "ship_order", "orders.ship_order"
     form_class = ShipForm
+    effects = ["You cannot undo this, but you can edit the tracking later."]
 
     @property
     def title(self) -> str:
@@ -165,9 +166,6 @@ class Ship(OrderStep):
         quantities = {QUANTITY.format(i): left.get(i, 0) for i in range(len(order.line_items))}
         seen = {"seen_disputed": order.amount_disputed, "seen_units": units_version(order)}
         return quantities | seen
-
-    def sentences(self) -> list[str]:
-        return ["You cannot undo this, but you can edit the tracking later."]
 
     def notice(self) -> str:
         return fit_advice(" ".join(map(str, self.holds)), self.viewer)

@@ -6,7 +6,7 @@ Back button, a reload and a second window therefore count as one request.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, ClassVar, Generic, TypeVar
 
@@ -69,13 +69,15 @@ class Step(Generic[Row]):
     """An action that a user can perform on a row.
 
     `route` identifies it in fingerprints and the request log. Subclasses implement the action in
-    `do` and its success message in `done`.
+    `do`.
     """
 
     route: ClassVar[str]
     permission: ClassVar[str]
     form_class: ClassVar[type[StepForm]] = StepForm
     section: ClassVar[str] = ""  # the active menu item
+    effects: ClassVar[Sequence[str]] = ()  # override `sentences` if they vary
+    success_message: ClassVar[str]  # override `done` if it varies
     back_name: ClassVar[str]  # the URL name of `back`, unless that depends on the row
     template: ClassVar[str] = "people/step.html"
     # Set it if the action redirects money or grants access. It must then call `notify_managers`.
@@ -134,7 +136,7 @@ class Step(Generic[Row]):
 
     def sentences(self) -> list[str]:
         """Describe the action's effects."""
-        return []
+        return list(self.effects)
 
     def notice(self) -> str:
         """Return a warning to highlight above the form, if there is one."""
@@ -161,7 +163,7 @@ class Step(Generic[Row]):
 
     def done(self, form_data: dict[str, Any]) -> str:
         """Return the success message."""
-        raise NotImplementedError
+        return self.success_message
 
     def unknown(self, form_data: dict[str, Any]) -> str:
         """Return the message for an unknown outcome."""

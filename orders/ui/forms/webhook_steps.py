@@ -46,17 +46,15 @@ class Disable(EndpointStep):
 
     route, permission = "disable_webhook_endpoint", "orders.disable_webhookendpoint"
     title, button_words = "Disable", "Disable the endpoint"
+    effects = [
+        (
+            "Deliveries stop until it is enabled again. Its events are kept for 30 days. The"
+            " merchant's pages show that staff disabled it."
+        )
+    ]
 
     def obstacles(self) -> list[str]:
         return super().obstacles() or (["It is disabled."] if self.row.disabled_at else [])
-
-    def sentences(self) -> list[str]:
-        return [
-            (
-                "Deliveries stop until it is enabled again. Its events are kept for 30 days. The"
-                " merchant's pages show that staff disabled it."
-            )
-        ]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> str:
         disable_endpoint(
@@ -75,12 +73,10 @@ class Enable(EndpointStep):
     route, permission = "enable_webhook_endpoint", "orders.disable_webhookendpoint"
     title, button_words = "Enable", "Enable the endpoint"
     needs_password = True
+    effects = ["Deliveries resume, starting with the events missed in the last 30 days."]
 
     def obstacles(self) -> list[str]:
         return super().obstacles() or ([] if self.row.disabled_at else ["It is enabled."])
-
-    def sentences(self) -> list[str]:
-        return ["Deliveries resume, starting with the events missed in the last 30 days."]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> str:
         enable_endpoint(

@@ -58,6 +58,7 @@ class Approve(Decision):
     name, route, sources = "approve-request", "approve_confirmation", (Status.PENDING,)
     title, button_words = "Approve", "Approve this request"
     needs_password = True
+    success_message = "The request was approved."
 
     def obstacles(self) -> list[str]:
         reason = why_not_payable(self.row, now=timezone.now())
@@ -76,14 +77,12 @@ class Approve(Decision):
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         return approve_confirmation(claim=claim, now=timezone.now())
 
-    def done(self, form_data: dict[str, Any]) -> str:
-        return "The request was approved."
-
 
 class Reject(Decision):
     name, route = "reject-request", "reject_confirmation"
     title, button_words, is_grave = "Reject", "Reject this request", True
     sources = (Status.PENDING, Status.APPROVED)
+    success_message = "The request was rejected."
 
     def sentences(self) -> list[str]:
         return (
@@ -94,9 +93,6 @@ class Reject(Decision):
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         return reject_confirmation(claim=claim, now=timezone.now())
-
-    def done(self, form_data: dict[str, Any]) -> str:
-        return "The request was rejected."
 
 
 DECISIONS: list[type[Decision]] = [Approve, Reject]

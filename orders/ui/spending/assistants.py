@@ -65,6 +65,14 @@ class DisconnectAssistant(Step[Connection]):
     route, permission, section = "disconnect_assistant", "orders.stop_mandate", "orders"
     title, button_words, is_grave = "Disconnect assistant", "Disconnect the assistant", True
     about = "Customer"
+    effects = [
+        (
+            "The assistant's budgets are revoked at once, and it loses its access within"
+            " seconds. Its saved payment methods are queued for removal at the provider."
+            " Payments that were already submitted can still complete."
+        ),
+        "You cannot undo this, but the buyer can connect the assistant again.",
+    ]
 
     @property
     def merchant_id(self) -> str:
@@ -88,16 +96,6 @@ class DisconnectAssistant(Step[Connection]):
             ("Assistant", self.row.label),
             ("Connected", self.viewer.clock.exact(self.row.created_at)),
             ("Budgets", budgets_of(self.row).count()),
-        ]
-
-    def sentences(self) -> list[str]:
-        return [
-            (
-                "The assistant's budgets are revoked at once, and it loses its access within"
-                " seconds. Its saved payment methods are queued for removal at the provider."
-                " Payments that were already submitted can still complete."
-            ),
-            "You cannot undo this, but the buyer can connect the assistant again.",
         ]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> str:

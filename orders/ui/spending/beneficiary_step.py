@@ -67,22 +67,18 @@ class CreateBeneficiary(CreateStep):
     name, route, list_name = "create-beneficiary", ROUTE, "beneficiaries"
     title, button_words = "New beneficiary", "Save the beneficiary"
     form_class = BeneficiaryForm
+    effects = ["An agent can pay a beneficiary only under a mandate that lists it."]
+    success_message = "The beneficiary is saved."
 
     def obstacles(self) -> list[str]:
         if payout_handlers(self.row.id):
             return []
         return ["Payouts need Stripe or PayPal. Ask an administrator to configure one of them."]
 
-    def sentences(self) -> list[str]:
-        return ["An agent can pay a beneficiary only under a mandate that lists it."]
-
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         fields = {name: value for name, value in form_data.items() if name != "intent"}
         details = BeneficiaryDetails(**fields)
         return create_beneficiary(claim=claim, details=details, now=timezone.now())
-
-    def done(self, form_data: dict[str, Any]) -> str:
-        return "The beneficiary is saved."
 
     def unknown(self, form_data: dict[str, Any]) -> str:
         return "The account may have been created. Sarvex is checking; do not create it again."

@@ -58,14 +58,13 @@ class CreateCard(CreateStep):
     name, route, list_name = "create-card", "create_card", "cards"
     title, button_words = "New card", "Create the card"
     form_class = CardForm
+    effects = ["Stripe issues a virtual card. Sarvex never sees its number."]
+    success_message = "The card is created."
 
     def obstacles(self) -> list[str]:
         if _mandates(self.row.id):
             return []
         return ["A card needs an active mandate that allows Stripe and lists no SKUs."]
-
-    def sentences(self) -> list[str]:
-        return ["Stripe issues a virtual card. Sarvex never sees its number."]
 
     def initial(self) -> dict[str, Any]:
         latest = self.row.cards.exclude(reference="").order_by("-id").first()
@@ -79,9 +78,6 @@ class CreateCard(CreateStep):
             handler=ISSUER,
             now=timezone.now(),
         )
-
-    def done(self, form_data: dict[str, Any]) -> str:
-        return "The card is created."
 
     def unknown(self, form_data: dict[str, Any]) -> str:
         return "Stripe has not confirmed the card yet. Sarvex is checking; do not create it again."
@@ -114,6 +110,8 @@ class CardStep(SpendingStep[Card]):
 class FreezeCard(CardStep):
     name, route = "freeze-card", "freeze_card"
     title, button_words = "Freeze", "Freeze the card"
+    effects = ["New payments are declined until a manager unfreezes the card.", CAN_BE_CAPTURED]
+    success_message = "The card was frozen."
 
     def obstacles(self) -> list[str]:
         """Allow it after a freeze that would end without a manager."""
@@ -121,20 +119,16 @@ class FreezeCard(CardStep):
         is_frozen = self.row.target == Card.Target.FROZEN and not is_temporary
         return super().obstacles() or (["The card is already frozen."] if is_frozen else [])
 
-    def sentences(self) -> list[str]:
-        return ["New payments are declined until a manager unfreezes the card.", CAN_BE_CAPTURED]
-
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         return freeze_card(claim=claim, card_id=self.row.id, now=timezone.now())
-
-    def done(self, form_data: dict[str, Any]) -> str:
-        return "The card was frozen."
 
 
 class UnfreezeCard(CardStep):
     name, route, permission = "unfreeze-card", "unfreeze_card", WIDEN
     title, button_words = "Unfreeze", "Unfreeze the card"
     needs_password = True
+    effects = ["The card can spend within its mandate's limits again."]
+    success_message = "The card was unfrozen."
 
     def obstacles(self) -> list[str]:
         if error := why_unusable(self.row.mandate, now=timezone.now()):
@@ -142,14 +136,8 @@ class UnfreezeCard(CardStep):
         is_frozen = self.row.status in (Status.FROZEN, Status.FREEZE_PENDING)
         return super().obstacles() or ([] if is_frozen else ["The card is not frozen."])
 
-    def sentences(self) -> list[str]:
-        return ["The card can spend within its mandate's limits again."]
-
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         return unfreeze_card(claim=claim, card_id=self.row.id, now=timezone.now())
-
-    def done(self, form_data: dict[str, Any]) -> str:
-        return "The card was unfrozen."
 
     def unknown(self, form_data: dict[str, Any]) -> str:
         return "Stripe has not confirmed the change yet. Until then, payments are declined."
@@ -158,15 +146,11 @@ class UnfreezeCard(CardStep):
 class CloseCard(CardStep):
     name, route = "close-card", "close_card"
     title, button_words, is_grave = "Close", "Close the card", True
-
-    def sentences(self) -> list[str]:
-        return ["New payments are declined permanently. You cannot undo this.", CAN_BE_CAPTURED]
+    effects = ["New payments are declined permanently. You cannot undo this.", CAN_BE_CAPTURED]
+    success_message = "The card was closed."
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         return close_card(claim=claim, card_id=self.row.id, now=timezone.now())
-
-    def done(self, form_data: dict[str, Any]) -> str:
-        return "The card was closed."
 
 
 class HoldForm(StepForm):
@@ -196,24 +180,20 @@ class ReleaseHold(CardStep):
     title, button_words = "Release a hold", "Release the hold"
     form_class = HoldForm
     needs_password = True
+    effects = [
+        "The agent can spend the amount again.",
+        "The seller can still capture it, which may exceed the mandate's limits.",
+    ]
+    success_message = "The hold was released."
 
     def obstacles(self) -> list[str]:
         kept = self.row.authorizations.filter(held__gt=0, hold_ends_at__isnull=False)
         return [] if kept.exists() else ["No amount is held for a late capture."]
 
-    def sentences(self) -> list[str]:
-        return [
-            "The agent can spend the amount again.",
-            "The seller can still capture it, which may exceed the mandate's limits.",
-        ]
-
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         return release_hold(
             claim=claim, authorization_id=form_data["authorization"], now=timezone.now()
         )
-
-    def done(self, form_data: dict[str, Any]) -> str:
-        return "The hold was released."
 
 
 CARD_STEPS: list[type[CardStep]] = [FreezeCard, UnfreezeCard, ReleaseHold, CloseCard]
