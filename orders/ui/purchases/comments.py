@@ -95,7 +95,7 @@ def comments(request: HttpRequest, viewer: Viewer, checkout_id: str) -> HttpResp
     checkout = _checkout(viewer, checkout_id)
     if request.method != "POST":
         return _page(request, viewer, checkout)
-    _require_comment_permission(viewer)
+    viewer.require(COMMENT)
     form = CommentForm(request.POST, viewer=viewer)
     if not form.is_valid():
         return _page(request, viewer, checkout, form=form)
@@ -117,7 +117,7 @@ def followed_up(
 ) -> HttpResponse:
     """Mark a comment as followed up."""
     checkout = _checkout(viewer, checkout_id)
-    _require_comment_permission(viewer)
+    viewer.require(COMMENT)
     follow_up(
         comment_id=comment_id,
         checkout=checkout,
@@ -130,10 +130,6 @@ def followed_up(
 
 def _checkout(viewer: Viewer, checkout_id: str) -> CheckoutSession:
     return first_or_404(viewer.checkouts().filter(id=checkout_id), "No such purchase.")
-
-
-def _require_comment_permission(viewer: Viewer) -> None:
-    viewer.require(COMMENT)
 
 
 def _page(
