@@ -59,13 +59,13 @@ class Places:
 _places = Places(settings.SARVEX_SLOW_REQUESTS)
 # Half of the threads that are reserved for fast requests: 4 of 8 by default.
 _places_of_events = Places((settings.SARVEX_WEB_THREADS - settings.SARVEX_SLOW_REQUESTS) // 2)
-_arrived: dict[tuple[str, str, str], object] = {}
+_in_flight: dict[tuple[str, str, str], object] = {}
 _low_priority_group: ContextVar[str] = ContextVar("low_priority_group", default="")
 
 
 @contextmanager
 def low_priority(group: str) -> Iterator[None]:
-    """Give this block's slow requests the share of a `group`, apart from their merchant's."""
+    """Count this block's slow requests against a `group`'s share of slots, not the merchant's."""
     token = _low_priority_group.set(group)
     try:
         yield
@@ -102,12 +102,12 @@ def _track_request(claim: Claim | None) -> Iterator[bool]:
         yield False
         return
     name, token = (claim.merchant, claim.fingerprint, claim.key), object()
-    is_first = _arrived.setdefault(name, token) is token
+    is_first = _in_flight.setdefault(name, token) is token
     try:
         yield not is_first or flight_of(claim) is not None
     finally:
         if is_first:
-            del _arrived[name]
+            del _in_flight[name]
 
 
 @contextmanager

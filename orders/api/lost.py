@@ -1,4 +1,4 @@
-"""Tell a resource that never existed from one that a database restore has lost."""
+"""Distinguish a resource that never existed from one that a database restore has lost."""
 
 from __future__ import annotations
 

@@ -13,7 +13,7 @@ from orders.core.rate_counters import REFUSED, Limit, RateCounter
 from orders.errors import RateLimited
 
 MINUTE = 60
-# A view may authenticate a request more than once. These keys of `META` keep the first verdicts.
+# A view may authenticate a request more than once. These keys of `META` cache the first results.
 REQUEST_WAIT, FAILURE_WAIT = "sarvex.request_wait", "sarvex.failure_wait"
 
 requests = RateCounter("requests")

@@ -74,7 +74,7 @@ class ItemRefund(TypedDict):
     paid: NotRequired[int]
     # Other money that was assigned to the entry, by reference. Any beyond its price is goodwill.
     covers: NotRequired[dict[str, int]]
-    # The most of its money that counts towards earlier failed refunds. Without it, all does.
+    # The maximum amount that counts towards earlier failed refunds. If absent, there is no limit.
     repays: NotRequired[int]
 
 

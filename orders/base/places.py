@@ -16,7 +16,7 @@ COMMON_WORDS = re.compile(
 
 
 def may_be_same_place(first: Mapping[str, str] | None, second: Mapping[str, str] | None) -> bool:
-    """Whether two orders may go to one place. It errs towards yes, so never approve with it.
+    """Whether two orders may share an address. It has false positives, so never approve with it.
 
     An order without a street, such as a pickup or a download, matches any address.
     """
@@ -26,7 +26,7 @@ def may_be_same_place(first: Mapping[str, str] | None, second: Mapping[str, str]
     is_same_town = any(left.get(name) == right.get(name) for name in ("postal_code", "city"))
     if left.get("country") != right.get("country") or not is_same_town:
         return False
-    streets = [" ".join([*place["line1"], *place.get("line2", ())]) for place in (left, right)]
+    streets = [" ".join([*parts["line1"], *parts.get("line2", ())]) for parts in (left, right)]
     ours, theirs = (Counter(re.findall(r"\d+", street)) for street in streets)
     names = [re.findall(r"[^\d ]+", street) for street in streets]
     return (ours <= theirs or theirs <= ours) and _may_be_same_name(*names)
@@ -35,16 +35,16 @@ def may_be_same_place(first: Mapping[str, str] | None, second: Mapping[str, str]
 def is_reformatted(address: Mapping[str, str], changes: Mapping[str, str]) -> bool:
     """Whether the changes only shorten or move words, or extend a postal code, as carriers do."""
     old, new = place_of(address), place_of({**address, **changes})
-    ours, theirs = (
-        [word for name in ("line1", "line2", "city") for word in place.get(name, ())]
-        for place in (old, new)
+    before, after = (
+        [word for name in ("line1", "line2", "city") for word in parts.get(name, ())]
+        for parts in (old, new)
     )
     code = old.get("postal_code", [])
-    if len(ours) != len(theirs) or new.get("postal_code", [])[: len(code)] != code:
+    if len(before) != len(after) or new.get("postal_code", [])[: len(code)] != code:
         return False
     return all(
         word == other or (COMMON_WORDS.fullmatch(word) and _abbreviates(other, word))
-        for word, other in zip(ours, theirs, strict=True)
+        for word, other in zip(before, after, strict=True)
     )
 
 

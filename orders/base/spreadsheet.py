@@ -30,7 +30,7 @@ BYTE_ORDER_MARKS = {
     codecs.BOM_UTF16_BE: "utf-16",
     codecs.BOM_UTF8: "utf-8",
 }
-# Stands for bytes that could not be decoded, so that the error can name their cell.
+# Replaces bytes that could not be decoded, so that the error can name their cell.
 UNDECODABLE = "\ufffd"
 
 _SEP_LINE = re.compile(r'"?sep=(?P<delimiter>[^\w"\r\n])"?[,;\t ]*(?:\r\n|\r|\n)', re.IGNORECASE)
@@ -56,7 +56,7 @@ class Problem:
 
 
 class UnreadableFile(Exception):
-    """The rows of a file cannot be told apart, or there is no way to interpret them."""
+    """The file cannot be split into rows, or its rows cannot be interpreted."""
 
     def __init__(self, message: str, *, row: int | None = None, column: str = "") -> None:
         super().__init__(message)
@@ -107,7 +107,7 @@ def open_table(
         UnreadableFile
     """
     encoding, notes = _text_format(content)
-    # The default of 128 KiB would fail on a long cell even in a column that nobody reads.
+    # The default of 128 KiB would fail on a long cell even in an unused column.
     csv.field_size_limit(max(csv.field_size_limit(), MAX_FILE_SIZE))
     if declared := _SEP_LINE.match(content[:1000].decode(encoding, "replace").lstrip("\ufeff")):
         delimiters = declared["delimiter"]
@@ -181,20 +181,20 @@ def _lines(content: bytes, encoding: str) -> Iterator[str]:
 
 
 def _split_lines(content: bytes, encoding: str) -> Iterator[str]:
-    decoder, rest = codecs.getincrementaldecoder(encoding)("replace"), ""
+    decoder, tail = codecs.getincrementaldecoder(encoding)("replace"), ""
     for chunk in _chunks(content):
-        text = rest + decoder.decode(chunk)
+        text = tail + decoder.decode(chunk)
         # The next chunk may complete a line end of up to three characters.
         end = max(len(text.rstrip("\r")), len(text) - 2)
-        *lines, rest = _with_newlines(text[:end]).split("\n")
+        *lines, tail = _with_newlines(text[:end]).split("\n")
         yield from (f"{line}\n" for line in lines)
-        if len(rest) > MAX_ROW_LENGTH:
+        if len(tail) > MAX_ROW_LENGTH:
             break  # `_rows` refuses it
-        rest += text[end:]
+        tail += text[end:]
     else:
-        rest = (rest + decoder.decode(b"", final=True)).rstrip(_END_PADDING)
-    if rest:
-        yield rest.rstrip("\r")
+        tail = (tail + decoder.decode(b"", final=True)).rstrip(_END_PADDING)
+    if tail:
+        yield tail.rstrip("\r")
 
 
 def _with_newlines(text: str) -> str:

@@ -1,4 +1,4 @@
-"""Keep a buyer's address book in step with their payments and the merchant's corrections."""
+"""Keep a buyer's address book in sync with their payments and the merchant's corrections."""
 
 from __future__ import annotations
 
@@ -55,9 +55,9 @@ def correct_address(order: Order, address: dict[str, str] | None, *, now: dateti
 
 
 def redirect_address(order: Order, address: dict[str, str], *, now: datetime) -> None:
-    """Follow a buyer's request to send the locked order elsewhere.
+    """Apply a buyer's request to send the locked order elsewhere.
 
-    An unknown place can mean a move or a typing error, so budgets stop using the old one.
+    An unknown address can mean a move or a typing error, so budgets stop using the old one.
     """
     old_id, new_id = address_id_of(order.shipping_address), address_id_of(address)
     for buyer_id in buyers_of(order):

@@ -71,7 +71,7 @@ def can_lift(budget: Mandate, own: frozenset[str]) -> bool:
 
 
 def side_that_did(mutation_type: str, budget: Mandate) -> str:
-    """Return `pause_by` of whoever last made this change, or "" if the audit log has no entry."""
+    """Return `pause_by` of the last actor to make this change, or "" without an audit entry."""
     entries = MutationAttempt.objects.alias(mandate=MANDATE_ID).filter(
         ABOUT_A_MANDATE,
         mandate=budget.id,

@@ -32,7 +32,7 @@ class Payment:
     consent_id: str = ""
     customer: str = ""
     is_saved: bool = False
-    repeat_of: str = ""  # the released place of `Purchaser.repeat_of`
+    repeat_of: str = ""  # kept for compatibility; see `Purchaser.repeat_of`
 
 
 def describe(checkout: CheckoutSession, order_id: str) -> str:

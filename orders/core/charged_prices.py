@@ -21,7 +21,7 @@ def charged_rates(order: Order) -> ByRate:
 
 
 def charged_prices(order: Order, *, with_rates: bool = False) -> PriceRows:
-    """Return the order's prices, less the rest of a partial capture.
+    """Return the order's prices, less any uncaptured amount.
 
     `with_rates` lists the rates below the total, if there are several.
     """
@@ -40,17 +40,17 @@ def charged_prices(order: Order, *, with_rates: bool = False) -> PriceRows:
 
 
 def _captured(
-    order: Order, prices: PriceRows, account: Account, rest: tuple[RefundPart, ...]
+    order: Order, prices: PriceRows, account: Account, parts: tuple[RefundPart, ...]
 ) -> PriceRows:
     """Leave out the released units. Money that names no units is one row, "Reduction"."""
     on_top = not prices.includes_tax
     ordered = [part.total - part.tax * on_top for part in account.ordered]
-    uncaptured = [part.amount - part.tax * on_top for part in rest]
+    uncaptured = [part.amount - part.tax * on_top for part in parts]
     step = currencies.row_of(order.currency).step
     lines: list[PriceLine] = []
     discount_released, is_itemised = 0, True
     for index, line in enumerate(prices.lines):
-        released = rest[index].quantity
+        released = parts[index].quantity
         price = portion(ordered[index], released, line.quantity, step)
         if released and abs(price - uncaptured[index]) <= step:
             price = uncaptured[index]

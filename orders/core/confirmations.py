@@ -90,7 +90,7 @@ def use_confirmation(
 ) -> Rows:
     """Lock and use the request's intent, and return the rows to write with its effect.
 
-    Call it after the key is claimed, so that a replay never needs an intent. A signed-in person
+    Call it after the key is claimed, so that a replay never needs an intent. A signed-in user
     needs none either. `used_for` is the id of the resulting operation or object.
 
     Raises:

@@ -66,7 +66,7 @@ class FailedRefund:
 
 def failed_refunds_of(order: Order) -> list[FailedRefund]:
     """Return Sarvex's failed refunds, newest first, and then those made at the provider."""
-    ours = order.operations.filter(
+    operations = order.operations.filter(
         Q(status=Operation.Status.FAILED) | Q(reversed_at__isnull=False),
         type=Operation.Type.REFUND,
     )
@@ -82,7 +82,7 @@ def failed_refunds_of(order: Order) -> list[FailedRefund]:
             items=row.handler_request.get("items"),
             bounced=_bounced_with(order, row.root_id),
         )
-        for row in ours.order_by("-created_at")
+        for row in operations.order_by("-created_at")
     ] + [
         FailedRefund(
             reference=row.operation_name or row.reference,
@@ -110,15 +110,15 @@ def most_repaid(order: Order, entry: ItemRefund, *, retry_of: str = "") -> int |
     unreplaced = [failure for failure in failures if not failure.is_replaced(order)]
     # The units of a refund that bounced are marked as `repeated` instead.
     released = {index for failure in unreplaced if not failure.bounced for index in failure.indexes}
-    same = sum(
+    repaid = sum(
         line["amount"] for line in entry["lines"] if line["repeated"] or line["index"] in released
     )
     if any(failure.has_shipping for failure in failures):
-        same += entry["shipping_amount"]
-    # What a replacement left unpaid has no units, so only goodwill can name it.
-    if same or unreplaced != failures or any(failure.has_goodwill for failure in failures):
-        same += max(money_of(entry) - price_of(entry), 0)
-    return same if same < money_of(entry) else None
+        repaid += entry["shipping_amount"]
+    # A replacement's shortfall has no units, so only goodwill can repay it.
+    if repaid or unreplaced != failures or any(failure.has_goodwill for failure in failures):
+        repaid += max(money_of(entry) - price_of(entry), 0)
+    return repaid if repaid < money_of(entry) else None
 
 
 def _bounced_with(order: Order, reference: str) -> list[ItemRefund]:

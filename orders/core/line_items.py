@@ -19,7 +19,7 @@ def line_subtotal(item: Mapping[str, Any]) -> int:
 
 
 def line_name(item: Mapping[str, Any]) -> str:
-    """Return the line's name for people, with its options. A merchant's line may have no name."""
+    """Return the line's display name, with its options. A merchant's line may have no name."""
     return with_options(str(item.get("name") or item.get("sku") or "item"), item.get("options"))
 
 
@@ -27,11 +27,11 @@ def with_options(name: str, options: Mapping[str, str] | None) -> str:
     """Return "Tee (Size: Large)", leaving out the options whose values are in the name."""
     if not options:
         return name
-    rest, missing = _words(name), []
-    # Each word of the name stands for one option at most, and "Navy Blue" goes before "Blue".
+    unmatched, missing = _words(name), []
+    # Each word of the name matches one option at most, and "Navy Blue" goes before "Blue".
     for label, value in sorted(options.items(), key=lambda option: (-len(option[1]), option)):
-        if (words := _words(value)) in rest:
-            rest = rest.replace(words, " | ", 1)
+        if (words := _words(value)) in unmatched:
+            unmatched = unmatched.replace(words, " | ", 1)
         else:
             missing.append(f"{label}: {value}")
     return f"{name} ({', '.join(sorted(missing))})" if missing else name

@@ -209,6 +209,6 @@ def _operation_query() -> QuerySet[Any, Any]:
 
 
 def named(name: str) -> None:
-    """Lock something that has no row, until the transaction ends."""
+    """Take an advisory lock on a name until the transaction ends."""
     with connection.cursor() as cursor:
         cursor.execute("SELECT pg_advisory_xact_lock(hashtextextended(%s, 0))", [name])

@@ -115,7 +115,7 @@ def items_removed(order: Order, *, traceparent: str) -> Rows:
 
 
 def outcome_unknown(operation: Operation) -> Rows:
-    """Queue a check for whether a purchase's unknown outcome needs a person."""
+    """Queue a check for whether a purchase's unknown outcome needs manual review."""
     if operation.checkout_id is None or operation.is_waiting:
         return []
     kind = Mail.Kind.HELD_PAYMENT
@@ -207,7 +207,7 @@ def _update(kind: Mail.Kind, order: Order, details: dict[str, Any], *, tracepare
 
 def _due(
     kind: Mail.Kind,
-    about: Order | Card | CheckoutSession | ConfirmationIntent | Operation,
+    subject: Order | Card | CheckoutSession | ConfirmationIntent | Operation,
     details: dict[str, Any],
     *,
     due_in: timedelta = timedelta(0),
@@ -215,10 +215,10 @@ def _due(
 ) -> Rows:
     if not settings.SENDS_MAIL:
         return []
-    payload = {"kind": kind.value, ID_FIELDS.get(kind, "order_id"): about.id, **details}
+    payload = {"kind": kind.value, ID_FIELDS.get(kind, "order_id"): subject.id, **details}
     if kind in Mail.AWAITED:
         payload[URGENT] = True
-    return _event(about.merchant_id, payload, due_in=due_in, traceparent=traceparent)
+    return _event(subject.merchant_id, payload, due_in=due_in, traceparent=traceparent)
 
 
 def _event(merchant: str, payload: dict[str, Any], *, due_in: timedelta, traceparent: str) -> Rows:

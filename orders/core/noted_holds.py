@@ -23,7 +23,7 @@ UNANNOUNCED = "unannounced"
 
 
 def announce_later(orders: QuerySet[Order]) -> None:
-    """Have an event sent for these orders if they are open: a setting has changed their holds."""
+    """Schedule an event for each open order, after a setting has changed its holds."""
     noted = Coalesce(F("noted_holds"), Value([], JSONField()))
     marked = Func(noted, Value([UNANNOUNCED], JSONField()), function="jsonb_concat")
     orders.filter(status__in=Order.UNSHIPPED).update(noted_holds=marked)
@@ -37,7 +37,7 @@ def note_holds(order: Order, codes: Iterable[str], *, origin: Origin) -> Rows:
 
 
 def note_request(request: OrderRequest, *, origin: Origin) -> Rows:
-    """Follow a request that is new or has just been decided."""
+    """Update the holds for a request that is new or has just been decided."""
     codes = set(request.order.noted_holds or ())
     codes.discard(REQUEST_HOLDS.get((request.type, OrderRequest.Status.PENDING)))
     if code := REQUEST_HOLDS.get((request.type, request.status)):

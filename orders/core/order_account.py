@@ -83,7 +83,7 @@ class Account:
 
     @property
     def captured(self) -> list[Paid]:
-        """What the buyer was charged, or will be if nothing is captured yet."""
+        """The amounts charged, or the amounts to charge if nothing is captured yet."""
         return _less(self.ordered, [self.uncaptured] if self.uncaptured else [])
 
     @property
@@ -139,14 +139,14 @@ def uncaptured_reference(order: Order) -> str:
 def _uncaptured(order: Order) -> list[SplitRefund]:
     if not 0 < order.amount_captured < order.amount_total:
         return []
-    rest = SplitRefund(
+    uncaptured = SplitRefund(
         id=UNCAPTURED,
         reference=uncaptured_reference(order),
         amount=order.amount_total - order.amount_captured,
         at=order.captured_at or order.created_at,
         reason="Not captured",
     )
-    return [rest]
+    return [uncaptured]
 
 
 def _offline(order: Order) -> list[SplitRefund]:
@@ -156,7 +156,7 @@ def _offline(order: Order) -> list[SplitRefund]:
 
 
 def _amount_unassigned(order: Order, entries: list[ItemRefund]) -> int:
-    """Once all the money is back, it was for everything."""
+    """Return 0 after a full refund, which covers every item."""
     kept = order.amount_kept - order.amount_refunded_offline
     assigned = sum(map(money_of, entries))
     return max(order.amount_total - kept - assigned, 0) if kept > 0 else 0
@@ -186,7 +186,7 @@ def _unassigned(
 
 
 def _split(order: Order, left: list[Paid], refunds: list[SplitRefund]) -> Iterator[SplitRefund]:
-    """Give each refund its parts. Money that names no item is shared out by what is left."""
+    """Split each refund into parts. Unassigned money is prorated over the remaining amounts."""
     step, size = currencies.row_of(order.currency).step, len(left)
     units = [item["quantity"] for item in order.line_items] + [0]
     shares = _shares(
@@ -201,10 +201,10 @@ def _split(order: Order, left: list[Paid], refunds: list[SplitRefund]) -> Iterat
             RefundPart(
                 amount=amount,
                 tax=_tax_in(amount, paid, step),
-                quantity=most if is_last else min(named.quantity, most),
+                quantity=count if is_last else min(named.quantity, count),
                 restocked=named.restocked,
             )
-            for amount, paid, most, named in zip(amounts, left, units, share, strict=True)
+            for amount, paid, count, named in zip(amounts, left, units, share, strict=True)
         )
         yield (split := replace(refund, parts=parts))
         if refund.counts:
@@ -212,9 +212,9 @@ def _split(order: Order, left: list[Paid], refunds: list[SplitRefund]) -> Iterat
 
 
 def _shares(order: Order, size: int, step: int, uncounted: set[str]) -> dict[str, list[RefundPart]]:
-    """Return what each refund names. An entry's units go with the last refund that pays for it."""
+    """Return each refund's assigned parts. An entry's units go to the last refund that pays it."""
     shares: dict[str, list[RefundPart]] = {}
-    nothing = [RefundPart(amount=0, tax=0)] * size
+    empty = [RefundPart(amount=0, tax=0)] * size
     for entry in order.item_refunds or ():
         prices = _prices(entry, size)
         payers = dict(entry.get("covers", {}))
@@ -235,7 +235,7 @@ def _shares(order: Order, size: int, step: int, uncounted: set[str]) -> dict[str
                     quantity=part.quantity + counts.get(index, 0) * has_units,
                     restocked=part.restocked + stock.get(index, 0) * has_units,
                 )
-                for index, part in enumerate(shares.get(reference, nothing))
+                for index, part in enumerate(shares.get(reference, empty))
             ]
     return shares
 
@@ -250,8 +250,8 @@ def _amounts(amount: int, named: list[int], left: list[int], step: int) -> list[
     amount = min(amount, sum(left))
     if amount <= sum(named):
         return _within(amount, named, step)
-    rest = _within(amount - sum(named), _minus(left, named), step)
-    return [taken + share for taken, share in zip(named, rest, strict=True)]
+    shares = _within(amount - sum(named), _minus(left, named), step)
+    return [taken + share for taken, share in zip(named, shares, strict=True)]
 
 
 def _tax_in(amount: int, left: Paid, step: int) -> int:

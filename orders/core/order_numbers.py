@@ -1,4 +1,4 @@
-"""Take order numbers from the merchant's database sequence, which makes no purchase wait.
+"""Take order numbers from the merchant's database sequence, which never blocks a purchase.
 
 A trigger creates the sequence with its merchant. A charge takes its number when it is accepted, so
 a declined one leaves a gap.
@@ -30,7 +30,7 @@ def next_serial(merchant_id: str) -> int:
 
 
 def skip_lost_numbers(merchant_ids: list[str], *, since: datetime, now: datetime) -> None:
-    """After a restore, pass over the numbers that buyers may have been told in the lost period.
+    """After a restore, skip the numbers that may have been issued to buyers in the lost period.
 
     Their count is unknown, so it is estimated generously from the period before.
     """

@@ -30,7 +30,7 @@ class Units:
     bounced: int = 0
     removed: int = 0
     removing: int = 0
-    # A shipped order owes nothing more, also of downloads and what an earlier release shipped.
+    # A shipped order owes no units, even if it has downloads or an earlier release shipped it.
     is_order_shipped: bool = False
 
     @property

@@ -24,8 +24,8 @@ def owed_units(order: Order) -> dict[int, int]:
     if not order.units_to_refund:
         return {}
     counts = (
-        min(meant - line.removed - line.removing, line.to_ship)
-        for meant, line in zip(order.units_to_refund, units_of(order), strict=True)
+        min(intended - line.removed - line.removing, line.to_ship)
+        for intended, line in zip(order.units_to_refund, units_of(order), strict=True)
     )
     return {index: count for index, count in enumerate(counts) if count > 0}
 
@@ -37,13 +37,13 @@ def is_only_owed(order: Order) -> bool:
 
 
 def may_be_for_goods(order: Order, amount_owed: int) -> bool:
-    """Whether the part of an owed amount that names no units reaches a unit that would ship."""
+    """Whether the unassigned part of an owed amount covers the price of an unshipped unit."""
     account, owed = account_of(order), owed_units(order)
     named, prices = 0, []
     for line in account.lines:
-        share, aside = account.ordered[line.index], owed.get(line.index, 0)
-        named += portion(share.total, aside + max(line.bounced, 0), line.ordered, 1)
-        if share.total and line.to_ship > aside:
+        share, withheld = account.ordered[line.index], owed.get(line.index, 0)
+        named += portion(share.total, withheld + max(line.bounced, 0), line.ordered, 1)
+        if share.total and line.to_ship > withheld:
             prices.append(account.unit_price(line.index))
     unnamed = amount_owed - named
     return unnamed > 0 and any(unnamed >= price for price in prices)

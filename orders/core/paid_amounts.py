@@ -1,4 +1,4 @@
-"""What the buyer pays for each line of a checkout and for its shipping."""
+"""The amounts that the buyer pays for each line of a checkout and for its shipping."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class PaidAmounts(NamedTuple):
 
 
 def paid_amounts(checkout: CheckoutSession) -> PaidAmounts:
-    """Use the store's discount and tax for each line, or else share them out by price."""
+    """Use the store's discount and tax for each line, or else prorate them by price."""
     subtotals = [line_subtotal(item) for item in checkout.line_items]
     if not (checkout.tax_amount or checkout.discount_amount):
         lines = [Paid(subtotal, 0) for subtotal in subtotals]
@@ -66,11 +66,11 @@ def _nets(checkout: CheckoutSession, subtotals: list[int], step: int) -> list[in
 
 
 def _taxes(checkout: CheckoutSession, nets: list[int], step: int) -> list[int]:
-    """Return the tax in each of `nets`. What a store has not put on a line is on the shipping."""
+    """Return the tax in each of `nets`. Tax that a store assigned to no line is shipping tax."""
     taxes = _quoted(checkout, "tax")
-    rest = checkout.tax_amount - sum(taxes)
+    remainder = checkout.tax_amount - sum(taxes)
     is_by_line = any(taxes) or bool(checkout.pricing and not checkout.pricing_store_id)
-    if is_by_line and rest >= 0 and (nets[-1] or not rest):
-        return [*taxes, rest]
+    if is_by_line and remainder >= 0 and (nets[-1] or not remainder):
+        return [*taxes, remainder]
     weights = [*(taxes if any(taxes) else nets[:-1]), 0]
     return spread(checkout.tax_amount, weights if any(weights) else nets, step)

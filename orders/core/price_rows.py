@@ -59,7 +59,7 @@ class PriceRows:
 def price_rows(checkout: CheckoutSession) -> PriceRows:
     """Return the prices as the store lists them, with or without tax. Makes no query.
 
-    If a store has not said which, they include tax: a price without it would be too low to refund.
+    If the store does not specify, they include tax: a price without it would be too low to refund.
     If the prices with tax are not known before discounts, they are the prices after discounts.
     """
     quote = checkout.pricing["quote"] if checkout.pricing else {}
@@ -84,13 +84,13 @@ def price_rows(checkout: CheckoutSession) -> PriceRows:
         else:
             amounts, shipping = [line.total for line in paid.lines], paid.shipping.total
             included.append(row("Includes discount before tax", -checkout.discount_amount, codes))
-    rest = checkout.amount_total - sum(amounts) - shipping - tax
-    is_discount = checkout.discount_amount and rest < 0
-    if not is_discount and shipping and shipping + rest > 0:  # the store rounds each part
-        shipping, rest = shipping + rest, 0
+    residual = checkout.amount_total - sum(amounts) - shipping - tax
+    is_discount = checkout.discount_amount and residual < 0
+    if not is_discount and shipping and shipping + residual > 0:  # the store rounds each part
+        shipping, residual = shipping + residual, 0
     label, option = _delivery(checkout)
     sums = [
-        row("Discount", rest, codes) if is_discount else row("Rounding", rest),
+        row("Discount", residual, codes) if is_discount else row("Rounding", residual),
         row(label, shipping, option),
         row("Tax", tax),
     ]

@@ -12,7 +12,7 @@ from orders.core.order_account import Account, SplitRefund, account_of
 from orders.models import ExternalMovement, Operation, Order
 
 Status = Operation.Status
-# What `account_of` reads, and the state fields, which django-fsm reads from every row.
+# The fields that `account_of` reads, and the state fields, which django-fsm reads from every row.
 NEEDED = (
     "currency", "amount_total", "amount_captured", "amount_refunded", "amount_refund_pending",
     "amount_refunded_offline", "created_at", "captured_at", "updated_at", "line_items",
@@ -45,14 +45,14 @@ def _refunds(orders: Collection[Order]) -> dict[str, list[SplitRefund]]:
     """Return the refunds that have moved money or still can, by order id."""
     currencies = {order.id: order.currency for order in orders}
     refunds = defaultdict(list)
-    ours = Operation.objects.filter(
+    operations = Operation.objects.filter(
         Q(status=Status.SUCCEEDED) | ~Q(status__in=Operation.FINAL),
         order__in=currencies,
         type=Operation.Type.REFUND,
     ).annotate(reason=KT("handler_request__reason"), items_id=KT("handler_request__items__id"))
     columns = ("id", "order_id", "root_id", "reference", "amount", "status")
     times = ("settled_at", "created_at", "reversed_at")
-    for row in ours.values_list(*columns, *times, "reason", "items_id", named=True):
+    for row in operations.values_list(*columns, *times, "reason", "items_id", named=True):
         refunds[row.order_id].append(
             SplitRefund(
                 id=row.id,

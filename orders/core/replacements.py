@@ -1,4 +1,4 @@
-"""Follow shipped units into the parcels that replace them. Makes no query.
+"""Track shipped units and the parcels that replace them. Makes no query.
 
 A replacement has `replaces`. An extra box has no `line_items`: its contents are among those of
 the parcel before it. Neither changes how many units have shipped.

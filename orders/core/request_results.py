@@ -63,7 +63,7 @@ class PaymentAction:
 
 @dataclass(frozen=True, slots=True)
 class RequestResult:
-    """A request with its `order` loaded, and what its acceptance did to the payment."""
+    """A request with its `order` loaded, and the refund or void that accepting it started."""
 
     request: OrderRequest
     payment_action: PaymentAction | None = None
@@ -107,7 +107,7 @@ class RequestResult:
 
     @property
     def status_message(self) -> str:
-        """The state in words for the buyer. It has none of their text, so no erasure changes it."""
+        """The status text for the buyer. It quotes none of their text, so erasure leaves it."""
         subject = f"{self.noun} request for order {self.request.order.name}"
         if closure := self.closure_message:
             return f"The {subject} is closed. {closure}"
@@ -118,8 +118,8 @@ class RequestResult:
             )
         if self.waiting_for == "buyer":
             is_emailed = can_email_link(self.request.order)
-            step = "Use the link in the merchant's email" if is_emailed else "Contact the merchant"
-            return f"The {subject} needs your confirmation. {step} to confirm the address."
+            hint = "Use the link in the merchant's email" if is_emailed else "Contact the merchant"
+            return f"The {subject} needs your confirmation. {hint} to confirm the address."
         if self.request.status == Status.PENDING:
             return f"The merchant has not decided on the {subject} yet."
         decision = f"The merchant {self.request.status} the {subject}."

@@ -1,6 +1,6 @@
 """Log revocations and erasures outside the database, so that a restore can apply them again.
 
-An entry is one signed word of letters, digits and dots. It survives any log's prefixes, quoting and
+An entry is a signed token of letters, digits and dots. It survives any log's prefixes, quoting and
 masking, and text from a client cannot forge it. Its details must hold no personal data.
 """
 
@@ -62,7 +62,7 @@ class Kind(StrEnum):
     SIGN_OUT_BUYER = auto()
     REMOVE_ADDRESS = auto()
     ERASE_BUYER = auto()
-    # Never logged. It stands for the lost revocations that no log has.
+    # Never logged. It represents the lost revocations that no log has.
     LOCK_DOWN = auto()
 
 
@@ -77,7 +77,7 @@ def log_revocation(kind: Kind, merchant_id: str = "", **details: Any) -> None:
 
 
 def log_for_user(kind: Kind, user: User, **details: Any) -> None:
-    """A name is personal data, and a restore can give a serial id to another row."""
+    """Identify the user by id and join date: names are personal, and a restore can reuse ids."""
     log_revocation(kind, user={"id": user.pk, "date_joined": str(user.date_joined)}, **details)
 
 
@@ -93,7 +93,7 @@ def serial_key(row: Any) -> dict[str, Any]:
 
 
 def hints(value: str, *, salt: str) -> list[str]:
-    """Return 20 bits for each secret key. They pick a value from a buyer's few, and no more."""
+    """Return a 20-bit digest per secret key: only enough to match one of a buyer's few values."""
     return [_signature(f"{salt}:{value}", key)[:5] for key in _keys()]
 
 
@@ -108,7 +108,7 @@ def muted() -> Iterator[None]:
 
 
 def copy_entries() -> bool:
-    """Log all processes' new entries here too: theirs may have crashed, or had no lasting disk."""
+    """Copy all new entries to this log: their process may have crashed, or had no durable disk."""
     rows = list(Revocation.objects.filter(is_copied=False).order_by("created_at")[:BATCH_SIZE])
     if rows and not _write(rows, to_output=True):
         return False

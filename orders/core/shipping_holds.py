@@ -52,7 +52,7 @@ class Hold:
     message: str
     advice: str = ""
     detail: str = ""
-    # Whether another table gives it. The order's amounts do not include such a dispute yet.
+    # Whether it comes from another table. The order's amounts do not include such a dispute yet.
     is_found: bool = field(default=False, compare=False, kw_only=True)
 
     @property
@@ -169,7 +169,7 @@ MERCHANT_ONLY = {
     Code.FRAUD_WARNING,
     Code.LIKELY_DUPLICATE,
 }
-# Nobody can override these.
+# These cannot be overridden.
 BINDING = {Code.TEST_ORDER, Code.RESTORING}
 # By a request's type and status. An accepted cancellation stands, also if its refund has failed.
 REQUEST_HOLDS: dict[tuple[str, str], Code] = {
@@ -184,8 +184,8 @@ def shipping_holds(
 ) -> list[Hold]:
     """Return the reasons not to ship what is left of an order, most severe first.
 
-    `found` maps the codes that other tables give to their details. It defaults to the noted ones.
-    A shipped order has none, unless the question is about `resending` a parcel.
+    `found` maps the codes from other tables to their details. It defaults to the noted ones.
+    A shipped order has none, except when `resending` a parcel.
     """
     if order.status not in Order.UNSHIPPED and not resending:
         return []

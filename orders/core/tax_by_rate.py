@@ -48,7 +48,7 @@ class OrderRates:
 
 
 def tax_by_rate(checkout: CheckoutSession, account: Account) -> OrderRates:
-    """Return what was charged and refunded at each rate. A full refund leaves nothing at any."""
+    """Return the amounts charged and refunded at each rate. A full refund clears every rate."""
     sale = _Sale(checkout, account.ordered)
     captured = sale.split(account.captured) if account.uncaptured else sale.stated
     left, amount_left, refunds = captured, sum(part.total for part in account.captured), {}
@@ -109,7 +109,7 @@ class _Sale:
         self.stated = stated_rates(self._lines, self._whole)
 
     def split(self, parts: list[Paid]) -> ByRate:
-        """Split some of the money of each part."""
+        """Split a partial amount of each line, and of the shipping, by rate."""
         amounts = [_taxed([part]) for part in parts]
         if self._by_part:
             shares = (

@@ -61,7 +61,6 @@ STATUS_LABELS = {
 
 
 def provider_name(handler: str) -> str:
-    """Return a payment provider's display name."""
     return label_of(handler)
 
 

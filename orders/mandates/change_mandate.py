@@ -1,4 +1,4 @@
-"""Suspend, resume or revoke a mandate, and report what still went through.
+"""Suspend, resume or revoke a mandate, and report the operations that it could not stop.
 
 Every commit of `submitting` under a mandate holds its lock. A stop holds the same lock, so each
 operation is either cancelled by it or was submitted before it.

@@ -1,4 +1,4 @@
-"""Create confirmation intents, and record a person's decision about them."""
+"""Create confirmation intents, and record a user's decision about them."""
 
 from __future__ import annotations
 
@@ -87,7 +87,7 @@ def approve_confirmation(*, claim: Claim, now: datetime) -> Answer:
     """
 
     def approve(key: ClaimedKey | None) -> keys.Change:
-        intent = _lock_for_person(claim)
+        intent = _lock_for_user(claim)
         status = intent.status_at(now)
         if status in (Status.APPROVED, Status.USED):
             return _unchanged(intent, now=now)
@@ -116,7 +116,7 @@ def reject_confirmation(*, claim: Claim, now: datetime) -> Answer:
     """
 
     def reject(key: ClaimedKey | None) -> keys.Change:
-        intent = _lock_for_person(claim)
+        intent = _lock_for_user(claim)
         status = intent.status_at(now)
         if status == Status.REJECTED:
             return _unchanged(intent, now=now)
@@ -144,7 +144,7 @@ def _check_subject(request: Confirmation, *, merchant_id: str) -> None:
         raise Invalid(f"subject: {message}", errors={"subject": [message]})
 
 
-def _lock_for_person(claim: Claim) -> ConfirmationIntent:
+def _lock_for_user(claim: Claim) -> ConfirmationIntent:
     is_member = claim.actor.startswith("merchant:") and claim.actor.endswith(PEOPLE)
     if not is_member and not claim.actor.startswith("staff:"):
         raise NotAPerson("Only a signed-in person can approve or reject a request.")

@@ -80,7 +80,7 @@ class AddressBook(models.Model):
     def correct(
         self, old: dict[str, str] | None, new: dict[str, str] | None, *, at: datetime
     ) -> None:
-        """Apply a merchant's correction of an order. Only the buyer can approve another place."""
+        """Apply a merchant's correction of an order. Only the buyer can approve a new address."""
         address_id = address_id_of(old)
         if address_id != address_id_of(new):
             self.remove(address_id, at=at)

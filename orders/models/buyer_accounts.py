@@ -33,7 +33,7 @@ def new_session_key() -> str:
 
 
 class Buyer(models.Model):
-    """A person who has proved an email address to one merchant. A buyer is not a Django user."""
+    """A shopper who has verified an email address with one merchant. Not a Django user."""
 
     id = models.CharField(primary_key=True, max_length=40, default=new_buyer_id)
     merchant = merchant_foreign_key("buyers")
@@ -139,7 +139,7 @@ class Consent(models.Model):
     replaces = models.CharField(max_length=40, blank=True, default="", db_default="")
     # The fraud disputes of its charges that have paused the buyer's budgets.
     disputes = models.JSONField(default=list, db_default=[])
-    # What the buyer agreed to, and from where. An erasure empties the address and the user agent.
+    # The consent text and its origin. An erasure empties the IP address and the user agent.
     wording = models.TextField()
     ip_address = models.CharField(max_length=45, blank=True, default="")
     user_agent = models.CharField(max_length=500, blank=True, default="")

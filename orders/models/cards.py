@@ -52,8 +52,6 @@ class Card(models.Model):
         CLOSED = "closed"
 
     class FrozenReason(models.TextChoices):
-        """Why the card is frozen."""
-
         REQUESTED = "requested"
         MANDATE = "mandate"  # resuming the mandate lifts only this kind of freeze
         PROVIDER = "provider"  # the provider's dashboard lifts only this kind of freeze
@@ -127,7 +125,6 @@ class Card(models.Model):
         return datetime(self.exp_year + years, month + 1, 1, tzinfo=UTC)
 
     def is_expired(self, now: datetime) -> bool:
-        """Whether the expiry month has ended."""
         return self.expires_at is not None and self.expires_at <= now
 
     def are_limits_due(self, now: datetime) -> bool:
@@ -157,8 +154,6 @@ class CardAuthorization(models.Model):
     """
 
     class Status(models.TextChoices):
-        """The state of the purchase."""
-
         PENDING = "pending"
         DECLINED = "declined"
         CLOSED = "closed"

@@ -80,7 +80,7 @@ def fetch(statement: str, values: Any) -> list[tuple[Any, ...]]:
 
 
 def _merchant_parameters(merchants: Sequence[str] | None) -> tuple[Hashable, dict[str, str]]:
-    ids = {f"merchant{number}": each for number, each in enumerate(merchants or ())}
+    ids = {f"merchant{number}": id_ for number, id_ in enumerate(merchants or ())}
     return tuple(f":{name}" for name in ids) or None, ids
 
 

@@ -1,4 +1,4 @@
-"""Confirmation intents: a person's single-use approval of one exact request."""
+"""Confirmation intents: a user's single-use approval of one exact request."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ APPROVAL_PATH = "/orders/confirmations/{}"
 
 
 def _failed_operations() -> models.QuerySet[Operation]:
-    """Return the attempts that moved no money. A person's unconfirmed verdict is not proof."""
+    """Return the attempts that moved no money. An unconfirmed manual result is not proof."""
     failed = Operation.objects.filter(status=Operation.Status.FAILED, contradicted_by="")
     return failed.exclude(may_complete_late=True, error_code="settled_by_hand")
 
@@ -33,7 +33,7 @@ def new_confirmation_id() -> str:
 
 
 class ConfirmationIntent(ConcurrentTransitionMixin, models.Model):
-    """A request that `actor` wants to send, and a person's decision about it."""
+    """A request that `actor` wants to send, and a user's decision about it."""
 
     class Action(models.TextChoices):
         """The requests that increase spending authority, and large payments."""

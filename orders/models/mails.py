@@ -70,7 +70,7 @@ class Mail(QuickInit):
         Kind.REQUEST_DECIDED,
     )
 
-    # A person or a payment waits for these, so they are sent before any backlog.
+    # A user or a payment waits for these, so they are sent before any backlog.
     AWAITED = (
         Kind.SIGN_IN_CODE,
         Kind.PASSWORD_RESET,

@@ -60,7 +60,7 @@ class Mandate(ConcurrentTransitionMixin, models.Model):
     max_per_month = models.BigIntegerField(null=True)
     max_total = models.BigIntegerField(null=True)
     max_purchases = models.BigIntegerField(null=True)
-    # A larger purchase or payout needs a person's approval.
+    # A larger purchase or payout needs a user's approval.
     approval_above = models.BigIntegerField(null=True)
     # Defines the days, weeks and months of the limits. Fixed, because usage is summed by day.
     time_zone = models.CharField(max_length=64, default="UTC", db_default="UTC")

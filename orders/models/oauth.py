@@ -13,7 +13,7 @@ from orders.models.buyer_accounts import Connection
 
 
 def checksum(secret: str) -> str:
-    """Return what is stored instead of a token or a client secret. Both are long and random."""
+    """Return the digest to store for a token or a client secret. Both are long and random."""
     return sha256(secret.encode()).hexdigest()
 
 
@@ -51,4 +51,4 @@ class OAuthRefreshToken(toolkit.AbstractRefreshToken):  # type: ignore[misc]
 
 
 class OAuthUnused(models.Model):  # noqa: DJ008
-    """Stands in for ID tokens and device grants: the toolkit needs a model for them."""
+    """A placeholder for ID tokens and device grants: the toolkit needs a model for them."""

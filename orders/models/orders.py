@@ -87,8 +87,6 @@ class Order(QuickTransitions, QuickInit):
         REFUNDED = "refunded"
 
     class Payment(models.TextChoices):
-        """The status of the order's payment."""
-
         AUTHORIZED = "authorized"
         CAPTURED = "captured"
         PARTIALLY_REFUNDED = "partially_refunded"
@@ -149,7 +147,7 @@ class Order(QuickTransitions, QuickInit):
     )
     # One count for each line, after a refund by item has failed: see `orders.core.owed_units`.
     units_to_refund = models.JSONField(null=True)
-    # The codes of the shipping holds that other tables give, as last announced. Null if none.
+    # The codes of the shipping holds from other tables, as last announced. Null if none.
     noted_holds = models.JSONField(null=True)
     # Those of the newest parcel.
     carrier = models.CharField(max_length=100, null=True)  # noqa: DJ001 (null in the API)
@@ -389,7 +387,7 @@ class Order(QuickTransitions, QuickInit):
 
     @property
     def number(self) -> str:
-        """The number that people use: the store's or the merchant's own, or else Sarvex's."""
+        """The display number: the store's or the merchant's own, or else Sarvex's."""
         return self.merchant_order_id or str(self.serial or self.id)
 
     @property

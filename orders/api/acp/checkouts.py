@@ -1,4 +1,4 @@
-"""ACP's five calls, for a request that is authenticated and has a body of a valid shape."""
+"""ACP's five calls. Requests are already authenticated and match their schema."""
 
 from __future__ import annotations
 
@@ -74,7 +74,7 @@ def complete(request: Request) -> Answer:
         if unknown.session.awaits_buyer:
             return request.call.respond(unknown.session)
         raise RequestInProgress(IN_FLIGHT, retry_after=RETRY_AFTER) from unknown
-    except (OutOfStock, CheckoutNotReady) as refusal:
+    except (OutOfStock, CheckoutNotReady) as error:
         session = checkouts.read(request.call, request.checkout_id)
         if session.status != Status.OPEN:  # another request has changed it since
             raise
@@ -83,7 +83,7 @@ def complete(request: Request) -> Answer:
             actor=request.call.principal.actor,
             shop=request.shop,
             body=request.body,
-            errors=_store_errors(refusal, session),
+            errors=_store_errors(error, session),
         )
         return done(document)
 
@@ -102,7 +102,7 @@ def _client_data(request: Request, kept: dict[str, Any]) -> dict[str, Any]:
 
 
 def _check_handler(request: Request, handler: str) -> None:
-    """A retry passes, because its payment may have been made before the handler was removed."""
+    """Allow a retry, because its payment may have been made before the handler was removed."""
     is_configured = handler in (*request.shop.handlers, *request.shop.withheld)
     if not is_configured and request.used_key() is None:
         notify_if_missing(request.shop.id, handler)
@@ -111,11 +111,11 @@ def _check_handler(request: Request, handler: str) -> None:
         raise InvalidField("$.payment_data.handler_id", reason)
 
 
-def _store_errors(refusal: Refusal, session: Session) -> list[Message]:
-    """Return the store's current errors, with the more exact code of an equal earlier one."""
+def _store_errors(error: Refusal, session: Session) -> list[Message]:
+    """Return the store's current errors. A repeated message keeps its more specific code."""
     codes = {message.message: message.code for message in session.messages}
     return [
-        Message(type="error", code=codes.get(text, refusal.code), field=field, message=text)
-        for field, texts in refusal.members["errors"].items()
+        Message(type="error", code=codes.get(text, error.code), field=field, message=text)
+        for field, texts in error.members["errors"].items()
         for text in texts
     ]

@@ -52,6 +52,6 @@ def _option(rate: ShippingRate, *, kind: str = "shipping") -> dict[str, Any]:
     }
     if not rate.is_pickup:
         return option
-    # ACP requires an address in parts, and stores give a location only as text.
+    # ACP requires a structured address, and stores give a location only as text.
     location = {"name": rate.name, "address": dict.fromkeys(ADDRESS.required, "")}
     return option | {"type": "pickup", "location": location}

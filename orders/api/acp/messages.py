@@ -90,11 +90,11 @@ def rejected_codes(
             prefix = quotes.discount_code_invalid(code, "").message
             if message.message.startswith(prefix):
                 text = message.message.removeprefix(prefix).lower()
-                reasons = (name for name, words in DISCOUNT_REASONS.items() if words.search(text))
+                reasons = (name for name, regex in DISCOUNT_REASONS.items() if regex.search(text))
                 reason = next(reasons, "discount_code_invalid")
                 yield index, {"code": code, "reason": reason, "message": message.message}
 
 
 def _message(kind: str, content: str, **fields: str) -> dict[str, Any]:
-    given = {name: value for name, value in fields.items() if value}
-    return {"type": kind, **given, "content_type": "plain", "content": content}
+    present = {name: value for name, value in fields.items() if value}
+    return {"type": kind, **present, "content_type": "plain", "content": content}

@@ -22,7 +22,6 @@ from orders.stores.quotes import QuotedLine
 
 
 def render_order(order: Order, *, base_url: str) -> dict[str, Any]:
-    """Return the whole order as it is now."""
     placed = placed_order(order.id, base_url=base_url)
     return {
         "type": "order",
@@ -73,7 +72,7 @@ def _line(placed: PlacedOrder, index: int, line: QuotedLine) -> dict[str, Any]:
 
 
 def _fulfillments(placed: PlacedOrder) -> list[dict[str, Any]]:
-    """Return one for each parcel, and one for what has not shipped."""
+    """Return one fulfilment for each parcel, and one for the unshipped items."""
     address, method = placed.order.shipping_address, delivery_method(placed.quote)
     shared: dict[str, Any] = {"type": method}
     if address and method == "shipping":
@@ -81,9 +80,9 @@ def _fulfillments(placed: PlacedOrder) -> list[dict[str, Any]]:
     if description := placed.shipping_description:
         shared["description"] = description
     parts = [_shipped(*entry) for entry in enumerate(placed.shipments, start=1)]
-    if (rest := _unshipped(placed)) and (address or method != "shipping"):
+    if (unshipped := _unshipped(placed)) and (address or method != "shipping"):
         status = "canceled" if placed.is_called_off else "pending"
-        parts.append({"status": status, "line_items": _references(rest)})
+        parts.append({"status": status, "line_items": _references(unshipped)})
     return [{"id": f"ful_{number}", **shared, **part} for number, part in enumerate(parts, start=1)]
 
 

@@ -25,12 +25,12 @@ def seller_of(shop: Shop) -> dict[str, Any]:
     """Return the settings that sessions show, as JSON that a checkout can keep."""
     configs = {
         name: {
-            "merchant_id": found.gateway_merchant_id or found.account_id or found.network_id,
-            "network_id": found.network_id,
-            "environment": "production" if found.is_live else "sandbox",
+            "merchant_id": psp.gateway_merchant_id or psp.account_id or psp.network_id,
+            "network_id": psp.network_id,
+            "environment": "production" if psp.is_live else "sandbox",
         }
         for name in DELEGATED
-        if (found := shop.handlers.get(name))
+        if (psp := shop.handlers.get(name))
     }
     return {"links": dict(shop.links), "configs": configs}
 

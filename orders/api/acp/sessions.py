@@ -23,7 +23,7 @@ NAMESPACE = "acp"
 
 
 def kept_fields(checkout: CheckoutSession, *, actor: str) -> Fields:
-    """Return what earlier ACP requests left in the checkout, unless they were another agent's."""
+    """Return the fields stored by earlier ACP requests, unless another agent sent them."""
     if checkout.belongs_to_other_agent_than(actor):
         return {}
     kept: Fields = (checkout.client_data or {}).get(NAMESPACE, {})
@@ -121,14 +121,14 @@ def _line_item(number: int, line: QuotedLine) -> Fields:
 
 def _totals(quote: Quote, *, has_shipping: bool) -> list[Fields]:
     """Discounts are positive. `subtotal` is after the items' discounts and before the order's."""
-    of_items = sum(line.discount for line in quote.lines)
-    of_order = quote.discount_amount - of_items
+    items_off = sum(line.discount for line in quote.lines)
+    order_off = quote.discount_amount - items_off
     shipping = _total("fulfillment", "Shipping", quote.shipping_amount)
     return [
         _total("items_base_amount", "Items", quote.subtotal),
-        *([_total("items_discount", "Item discounts", of_items)] if of_items else []),
-        _total("subtotal", "Subtotal", quote.subtotal - of_items),
-        *([_total("discount", "Discount", of_order)] if of_order else []),
+        *([_total("items_discount", "Item discounts", items_off)] if items_off else []),
+        _total("subtotal", "Subtotal", quote.subtotal - items_off),
+        *([_total("discount", "Discount", order_off)] if order_off else []),
         *([shipping] if has_shipping or quote.shipping_amount else []),
         _total("tax", "Tax", quote.tax_amount),
         _total("total", "Total", quote.total),

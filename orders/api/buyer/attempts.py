@@ -1,4 +1,4 @@
-"""Turn the buyer's attempt to pay into an ordinary completion, which decides everything else."""
+"""Turn the buyer's payment attempt into an ordinary checkout completion."""
 
 from __future__ import annotations
 
@@ -60,9 +60,7 @@ class AttemptInput(Members):
     repeat_of = Text(required=False, max_length=100)  # from a page whose button said "Buy again"
     form_token = Text(required=False, max_length=120)
     default_address = Truth(required=False)
-    budget = Text(
-        required=False, max_length=30, allow_blank=True
-    )  # a monthly limit, as it was typed
+    budget = Text(required=False, max_length=30, allow_blank=True)  # a monthly limit, as typed
     replaces = Text(required=False, max_length=40)  # as in `Consent.replaces`
 
     def validate_risk(self, risk: dict[str, Any]) -> dict[str, Any]:
@@ -206,7 +204,7 @@ def _storage(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> Cl
 
 
 def _confirm_total(purchase: OpenPurchase, attempt: dict[str, Any]) -> Seen:
-    """Fail before a provider is asked. The completion checks again, under its lock."""
+    """Fail before calling a provider. The completion checks again, under its lock."""
     seen = Seen(attempt["total"], attempt["version"])
     refuse_other_total(purchase.checkout, actor=purchase.principal.actor, expected=None, seen=seen)
     if lacks_recipient(purchase.checkout):

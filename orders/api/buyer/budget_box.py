@@ -39,12 +39,12 @@ def budget_context(purchase: OpenPurchase, ticket: Ticket, handler: str) -> dict
         url = sessions.sign_in_url(checkout.merchant_id, next_path=ticket.path)
         return context | {"sign_in_url": url}
     # On a guest's link, the token also names the assistant: the buyer may connect another.
-    named = connection.id if purchase.offered else ""
-    # The limit's field takes the place of a character that no name can contain.
+    token_suffix = connection.id if purchase.offered else ""
+    # NUL marks the position of the limit's field, because no name can contain it.
     before, _, after = wording_of(connection, checkout.merchant, "\0").partition("\0")
     return context | {
         "account_email": connection.buyer.email,
-        "form_token": sessions.form_token(connection.buyer) + named,
+        "form_token": sessions.form_token(connection.buyer) + token_suffix,
         "wording": (before, after),
         **_choices(connection, checkout),
     }
@@ -86,9 +86,9 @@ def _choices(connection: Connection, checkout: CheckoutSession) -> dict[str, Any
     """Return the box's initial values, and the budgets that a new one would follow."""
     currency, owned = checkout.currency, list(owned_by(connection.buyer))
     succession = Succession(connection, owned, currency)
-    kept = _last_consent(connection, checkout)
-    current, replaced = succession.current, succession.replaced(kept.replaces if kept else "")
-    source = kept or current or replaced
+    last = _last_consent(connection, checkout)
+    current, replaced = succession.current, succession.replaced(last.replaces if last else "")
+    source = last or current or replaced
     limit = source.max_per_month if source else None
     counted = succession.predecessors(None) + ([current.id] if current else [])
     time_zone = (current or checkout.merchant).time_zone
@@ -98,7 +98,7 @@ def _choices(connection: Connection, checkout: CheckoutSession) -> dict[str, Any
     return {
         "limit": decimal_text(limit or _suggested(checkout.amount_total), currency),
         "current_limit": current and format_amount(current.max_per_month or 0, currency),
-        "is_ticked": kept is not None,
+        "is_ticked": last is not None,
         "stays_paused": bool(used_up or succession.paused_by_merchant(replaced)),
         "already_used": used and format_amount(used, currency),
         "other_budgets": summaries_of(connection.buyer, succession.others),
@@ -119,8 +119,8 @@ def _last_consent(connection: Connection, checkout: CheckoutSession) -> Consent 
 
 def _can_save(purchase: OpenPurchase, handler: str) -> bool:
     checkout = purchase.checkout
-    is_paid_there = bool(checkout.amount_total) and handler in purchase.forms
-    return is_paid_there and handler_for(handler, checkout.merchant).vault() is not None
+    is_offered = bool(checkout.amount_total) and handler in purchase.forms
+    return is_offered and handler_for(handler, checkout.merchant).vault() is not None
 
 
 def _suggested(total: int) -> int:

@@ -8,7 +8,7 @@ from orders.models import Consent, Mandate, Order
 
 
 def budget_confirmation(order: Order) -> str:
-    """Whoever has the link reads it, so it names no payment method and no reason for a pause."""
+    """Omit the payment method and any reason for a pause: anyone with the link can read this."""
     if not (connection_id_of(order.actor) or is_guest(order.actor)):
         return ""
     consents = Consent.objects.filter(checkout=order.checkout_id)

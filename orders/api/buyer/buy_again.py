@@ -14,7 +14,7 @@ from orders.models import Operation
 
 
 def repeat_context(purchase: OpenPurchase) -> dict[str, Any]:
-    """The agent holds this link too, so only the buyer's session gets the earlier purchase's."""
+    """Link to the earlier purchase only for its signed-in buyer: the agent can open this page."""
     account_id = purchase.account_id
     repeat = _find(purchase)
     if repeat is None:
@@ -30,7 +30,7 @@ def repeat_context(purchase: OpenPurchase) -> dict[str, Any]:
 
 
 def confirm_repeat(purchase: OpenPurchase, attempt: dict[str, Any]) -> None:
-    """Fail before a provider is asked. The completion checks again, under the buyer's lock."""
+    """Fail before calling a provider. The completion checks again, under the buyer's lock."""
     repeat = _find(purchase)
     if repeat and not repeat.is_named_by(attempt.get("repeat_of", "")):
         raise RepeatedPurchase(repeat)

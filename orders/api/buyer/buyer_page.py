@@ -106,13 +106,13 @@ def _purchase_page(link: BuyerLink) -> HttpResponse:
 
 
 def _order_details(order: Order, link: BuyerLink) -> dict[str, Any]:
-    places = destinations(order.checkout.pricing, order.shipping_address)
+    addresses = destinations(order.checkout.pricing, order.shipping_address)
     account = account_path(order.merchant_id) if connection_id_of(order.actor) else ""
     dates = Dates.of(order)
     return {
         **receipt(order).context,
         "granted_budget": budget_confirmation(order),
-        "destinations": places,
+        "destinations": addresses,
         "parcels": parcel_rows(order, dates),
         "removed": removed_names(order),
         "refunds": refund_rows(order, dates),

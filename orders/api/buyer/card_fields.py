@@ -1,4 +1,4 @@
-"""The page's part of a provider's card fields: files to load, and the billing address."""
+"""The template context for a provider's card fields: files to load, and the billing address."""
 
 from __future__ import annotations
 

@@ -36,7 +36,7 @@ def unless_disconnected(view: Callable[..., HttpResponse]) -> Callable[..., Http
 
 
 def ask_for_buyer(request: HttpRequest, actor: str, *, next_path: str) -> HttpResponse | None:
-    """Return the way to sign in, if the actor is disconnected and its buyer is not signed in."""
+    """Return a sign-in response if the actor is disconnected and its buyer is not signed in."""
     if not (connection_id := connection_id_of(actor)):
         return None
     ended = Connection.objects.filter(id=connection_id, revoked_at__isnull=False)

@@ -28,7 +28,7 @@ def with_session(request: HttpRequest, purchase: OpenPurchase) -> OpenPurchase:
 
 
 def account_context(purchase: OpenPurchase, ticket: Ticket) -> dict[str, Any]:
-    """Say who is signed in, or invite a guest to sign in, where the budget box does neither."""
+    """Show who is signed in, or invite a guest to sign in, where the budget box does neither."""
     merchant_id = purchase.checkout.merchant_id
     if purchase.connection:
         return {}

@@ -1,7 +1,7 @@
 """GET /pay/{link} and …/return: send the buyer to the provider's challenge, then back to the agent.
 
 The provider's URL and the return's query can contain a secret that pays, so neither is logged. The
-query is never believed: the outcome comes from a look-up, or from the handler's second request.
+query is never trusted: the outcome comes from a look-up, or from the handler's second request.
 """
 
 from __future__ import annotations

@@ -54,7 +54,7 @@ def payment_page(
 ) -> HttpResponse:
     checkout = purchase.checkout
     messages = [Message(**message) for message in (checkout.pricing or {}).get("messages", ())]
-    # Every attempt to pay names an email.
+    # Every payment attempt includes an email address.
     messages = [message for message in messages if message.code != EMAIL_REQUIRED.code]
     errors = [message for message in messages if message.type == "error"]
     context = {
@@ -73,7 +73,7 @@ def payment_page(
         address_form or needs_recipient or context["needs_address"] or "address" in request.GET
     ):
         context["address_form"] = address_form or AddressForm.of(checkout)
-        # The form is not the only way on: a pickup may need no address.
+        # Keep the pickup options, which may need no address.
         context["options"] = [entry for entry in context["options"] if entry[0].is_pickup]
         messages = [message for message in messages if message != address_required()]
     elif needs_recipient:

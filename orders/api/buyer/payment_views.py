@@ -45,7 +45,7 @@ View = Callable[[HttpRequest, OpenPurchase, Ticket], HttpResponse]
 
 
 class Next(NamedTuple):
-    """Where the browser goes after an attempt, or the error with which it stays."""
+    """The result of an attempt: a URL to redirect to, or an error to show on the page."""
 
     url: str = ""
     error: str = ""
@@ -125,7 +125,7 @@ def returned(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> Ht
 @require_http_methods(["GET", "HEAD", "POST"])
 @_while_open
 def cancel(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> HttpResponse:
-    """Close the buyer's own cart for good."""
+    """Cancel the buyer's own cart."""
     if request.method == "POST" and purchase.is_changeable:
         with suppress(Refusal):  # a payment has begun, and the next page shows it
             cancel_checkout(claim=purchase.claim(request, "cancel_checkout"), now=timezone.now())

@@ -1,4 +1,4 @@
-"""Find the pictures of a checkout's items. A slow store costs the buyer only the pictures."""
+"""Find the pictures of a checkout's items. They are omitted if the store is slow."""
 
 from __future__ import annotations
 
@@ -31,8 +31,8 @@ def pictures_of(checkout: CheckoutSession) -> dict[str, str]:
     def read(key: tuple[int, str]) -> str:
         count_store_call()
         _store_pictures.put(key, "")  # after a failure, the next page does not wait again
-        found = storefront_for(merchant).find_products(sku=key[1], limit=1).products
-        return found[0].image_url if found else ""
+        matches = storefront_for(merchant).find_products(sku=key[1], limit=1).products
+        return matches[0].image_url if matches else ""
 
     pictures = {}
     connection.close()

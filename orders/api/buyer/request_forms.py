@@ -43,8 +43,8 @@ class RequestForm(forms.Form):
             self.initial.update({name: current.get(name) for name in POSTAL_FIELDS})
         if request_type == Type.CANCEL:
             has_shipped = any(line.shipped for line in lines)
-            rest = "uncollected" if is_pickup(order) else "unshipped"
-            self.title = f"Cancel the {rest} items" if has_shipped else "Cancel this order"
+            adjective = "uncollected" if is_pickup(order) else "unshipped"
+            self.title = f"Cancel the {adjective} items" if has_shipped else "Cancel this order"
         for line in lines if request_type == Type.RETURN else ():
             name = f"{QUANTITY}{line.index}"
             if line.returnable or name in self.data:

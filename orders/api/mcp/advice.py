@@ -1,4 +1,4 @@
-"""What a model should do next. Every result and every error has one of these as `next_step`."""
+"""Instructions for the model. Every result and every error has one of these as `next_step`."""
 
 from __future__ import annotations
 

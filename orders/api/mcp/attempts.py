@@ -1,6 +1,6 @@
 """Decide whether a call to complete a checkout is a new attempt to pay, or a retry.
 
-A model's key says little: it may invent one for each retry, or keep one for every card. So only the
+A model's key is unreliable: it may invent one for each retry, or reuse one for every card. Only the
 first attempt is made under the key, which binds it to that checkout. Later calls are compared with
 the earlier attempts by their arguments, as requests without a key are.
 """

@@ -1,4 +1,4 @@
-"""Who calls Sarvex's MCP server: an API key, a buyer's connected assistant, or a guest."""
+"""Authenticate MCP callers: API keys, buyers' connected assistants and guests."""
 
 from __future__ import annotations
 
@@ -31,9 +31,9 @@ def authenticate(request: HttpRequest) -> Principal:
     try:
         principal = _principal(request)
     except Unauthenticated as error:
-        refusal = as_rpc_error(error, request)
-        refusal.headers["WWW-Authenticate"] = challenge(request, _merchant_id(request))
-        raise refusal from error
+        rpc_error = as_rpc_error(error, request)
+        rpc_error.headers["WWW-Authenticate"] = challenge(request, _merchant_id(request))
+        raise rpc_error from error
     refuse_if_disabled(principal)
     return principal
 

@@ -17,8 +17,8 @@ EMPTY: dict[str, Any] = {
 
 
 def given_arguments(tool: str, sent: Arguments) -> Arguments:
-    """Return the arguments that have a value, and what `read_changes` needs besides."""
-    given = _given(sent) or {}
+    """Return the arguments that have a value, plus the empty ones that `read_changes` needs."""
+    given = _drop_blanks(sent) or {}
     if tool == "update_checkout":
         if "remove" in sent:
             return {"remove": []} | given
@@ -54,13 +54,13 @@ def _is_empty(name: str, value: Any) -> bool:
     return name in EMPTY and bool(value == EMPTY[name])
 
 
-def _given(value: Any) -> Any:
+def _drop_blanks(value: Any) -> Any:
     """Return the value without its blank parts, or None if nothing is left. `[]` is a value."""
     if isinstance(value, str):
         return value if value.strip() else None
     if isinstance(value, dict):
-        fields = {name: _given(field) for name, field in value.items()}
+        fields = {name: _drop_blanks(field) for name, field in value.items()}
         return {name: field for name, field in fields.items() if field is not None} or None
     if isinstance(value, list) and value:
-        return [item for item in map(_given, value) if item is not None] or None
+        return [item for item in map(_drop_blanks, value) if item is not None] or None
     return value

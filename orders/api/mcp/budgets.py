@@ -74,23 +74,23 @@ class Budget:
 
 
 def budget_for(caller: Caller, document: dict[str, Any]) -> Budget:
-    """Return what a connected assistant's budget can do for an open checkout."""
+    """Return the budget's payment handler and next step for an open checkout."""
     actor, checkout = caller.principal.actor, access.checkout(caller.principal, document["id"])
     saved = saved_payment.read_saved_payment(checkout, actor)
     values = saved.mandate_id and one_row(_mandate_query, mandate=saved.mandate_id)
     mandate = next_object(Mandate, values) if values else None
     if mandate and (stopped := mandate_rules.why_unusable(mandate, now=caller.now)):
         is_declined = not mandate.is_revoked and pauses_of(mandate) <= DECLINE_PAUSES
-        return Budget(next_step=DECLINED if is_declined else _explained(stopped))
+        return Budget(next_step=DECLINED if is_declined else _advice(stopped))
     approval = saved.approval
     if mandate is None or approval is None or approval.consent.ended_at:
         reason = saved_payment.why_unapproved(
             checkout, saved.payment.consent_id, actor=actor, mandate=mandate, buyer=None
         )
-        return Budget(next_step=_explained(BuyerRequired(reason)))
+        return Budget(next_step=_advice(BuyerRequired(reason)))
     consent = approval.consent
     if (consent.handler, consent.livemode) not in shop_of(checkout.merchant_id).modes.items():
-        return Budget(next_step=_explained(BuyerRequired(saved_payment.CHANGED)))
+        return Budget(next_step=_advice(BuyerRequired(saved_payment.CHANGED)))
     reason = saved_payment.why_undeliverable(checkout, approval, actor=actor, buyer=None)
     usage = read_usage(mandate.id, now=caller.now)
     handler = {
@@ -105,7 +105,7 @@ def budget_for(caller: Caller, document: dict[str, Any]) -> Budget:
         spend = Spend(skus=checkout.skus)
         mandate_rules.refuse_over_limit(mandate, usage, spend, amount=checkout.amount_total)
     except MandateError as error:
-        return Budget(handler=handler, next_step=_explained(error))
+        return Budget(handler=handler, next_step=_advice(error))
     if _was_declined(document["operation"] or {}, mandate):
         return Budget(handler=handler, next_step=f"The saved method could not pay. {FAILED}")
     return Budget(handler=handler, next_step=PAY)
@@ -136,7 +136,7 @@ def _mandate_query() -> QuerySet[Any, Any]:
     return Mandate.objects.filter(id=":mandate")
 
 
-def _explained(error: MandateError) -> str:
+def _advice(error: MandateError) -> str:
     step = step_after(error.code, error.reason) or advice.GIVE_LINK
     return step if step in (NO_BUDGET, PAUSED, REVOKED) else f"{error.reason} {step}"
 

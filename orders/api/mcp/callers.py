@@ -1,4 +1,4 @@
-"""Who may call which of Sarvex's MCP tools, and how a call runs."""
+"""Authorise and run calls to Sarvex's MCP tools."""
 
 from __future__ import annotations
 

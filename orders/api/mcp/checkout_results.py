@@ -1,4 +1,4 @@
-"""A checkout as a tool returns it: with the ways to pay for it, and what to do next."""
+"""Render a checkout as a tool result, with its payment handlers and next step."""
 
 from __future__ import annotations
 

@@ -21,7 +21,7 @@ from orders.models import CheckoutSession, Connection, Order
 
 ID_ARGUMENTS = ("checkout_id", "order_id")
 ID_FIELDS = (*ID_ARGUMENTS, "id", "checkout_session_id")
-# What the secret still allows once its cart is an assistant's, and the id that each tool reads.
+# The tools that the secret still allows once an assistant owns the cart, with their id arguments.
 JOINED_CART_TOOLS = {
     **dict.fromkeys(["get_checkout", "cancel_checkout"], "checkout_id"),
     **dict.fromkeys(
@@ -50,7 +50,7 @@ def enter_cart(caller: Caller, tool: str, arguments: Arguments) -> tuple[Caller,
     plain_id, separator, secret = str(arguments.get(name, "")).partition(SEPARATOR)
     if not (is_guest(actor) or (separator and connection_id_of(actor))):
         return caller, arguments
-    # Chats pick equal keys, and no call that a guest can make charges anything.
+    # Drop the key: separate chats choose identical keys, and no guest call charges anything.
     keyless = {name: value for name, value in arguments.items() if name != "idempotency_key"}
     if not name:
         return replace(caller, guest=actor), keyless

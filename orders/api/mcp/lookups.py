@@ -48,15 +48,15 @@ TOO_LATE = ("refused:checkout_already_completed", "refused:checkout_in_progress"
 
 def find_products(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     fields = validated(ProductQuery, arguments)
-    found = product_page(caller.principal, {name: str(value) for name, value in fields.items()})
+    result = product_page(caller.principal, {name: str(value) for name, value in fields.items()})
     next_step = "To buy, call create_checkout with each product's `sku` and a quantity."
-    if not found["data"] and found["next_cursor"]:  # a connected store is searched in parts
+    if not result["data"] and result["next_cursor"]:  # a connected store is searched in batches
         next_step = "Nothing on this page matches."
-    elif not found["data"]:
+    elif not result["data"]:
         next_step = "Nothing matches. Call find_products with fewer words, or without arguments."
-    if found["next_cursor"]:
+    if result["next_cursor"]:
         next_step += " For more products, repeat this call with `next_cursor` as `cursor`."
-    return found | {"next_step": next_step}
+    return result | {"next_step": next_step}
 
 
 def get_order(caller: Caller, arguments: Arguments) -> dict[str, Any]:

@@ -62,7 +62,7 @@ def request_address_change(caller: Caller, arguments: Arguments) -> dict[str, An
 def _request(
     caller: Caller, arguments: Arguments, request_type: str, form: type[Members]
 ) -> dict[str, Any]:
-    """Return the request as it is now, which a stored response does not show."""
+    """Create the request and return its current state, which a stored response lacks."""
     key = pop_key(arguments)
     fields = validated(form, arguments)
     with unless_lost(caller.call(), fields["order_id"]):

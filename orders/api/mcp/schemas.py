@@ -1,6 +1,6 @@
 """JSON Schemas of the tools. They have no `$ref`, which many clients cannot resolve.
 
-They describe, and the REST API's serializers validate.
+The schemas are only documentation. The REST API's serializers validate the arguments.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""How a guest becomes a buyer's connected assistant, at the same URL."""
+"""Sign a guest in as a buyer's connected assistant, at the same URL."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ def ask_to_sign_in(call: ToolCall, merchant_id: str) -> ToolResult:
 
 
 def account_note(tool: str, result: dict[str, Any], *, sender: Principal) -> str:
-    """Return what a next step must add about signing in."""
+    """Return the sign-in advice to append to a next step."""
     is_open = "payment_handlers" in result and result["next_step"] != NEEDS_REVIEW_ON_PAGE
     if is_guest(sender.actor):
         return CAN_SIGN_IN if is_open and takes_sign_ins(sender.merchant_id) else ""

@@ -1,4 +1,4 @@
-"""What the transport serves: a named list of tools."""
+"""Types that define an MCP server and its tools."""
 
 from __future__ import annotations
 

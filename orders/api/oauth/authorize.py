@@ -83,26 +83,26 @@ def authorize(request: HttpRequest, merchant_id: str = "") -> HttpResponse:
     except (InvalidParameter, oauth2.FatalClientError) as error:
         is_unknown = isinstance(error, oauth2.InvalidClientIdError)
         detail = getattr(error, "description", str(error))
-        return _refuse(UNKNOWN_CLIENT if is_unknown else BAD_REQUEST, detail=detail)
+        return _error_page(UNKNOWN_CLIENT if is_unknown else BAD_REQUEST, detail=detail)
     except Exception as error:  # noqa: BLE001 (logged; a buyer must not get a problem document)
-        return _refuse(FAILED, status=response_for(error, request).status_code)
+        return _error_page(FAILED, status=response_for(error, request).status_code)
 
 
 def _authorize(request: HttpRequest, default_merchant_id: str) -> HttpResponse:
     form, issuer = QueryDict(read_raw(request)), optional_public_url(request)
     if lacks_https(request) or not issuer:
-        return _refuse(NO_HTTPS if issuer else UNKNOWN_SHOP)
+        return _error_page(NO_HTTPS if issuer else UNKNOWN_SHOP)
     parameters = known_parameters(request.GET, PARAMETERS)
     merchant = _merchant(parameters.get("resource", ""), default_merchant_id, issuer=issuer)
     if merchant and not takes_sign_ins(merchant.id):
         reason = "has not turned on buyer accounts" if settings.SENDS_MAIL else "cannot send email"
         message = f"{merchant.name} {reason}, so you cannot sign in to connect an assistant."
-        return _refuse(message, merchant=merchant, status=403)
+        return _error_page(message, merchant=merchant, status=403)
     authorization, error = _validate(request, parameters, issuer=issuer)
     if error or merchant is None:
         code, detail = error or ("invalid_target", "The resource is not the MCP URL of a shop.")
         back = {"url": authorization.error_url(code, detail), "host": authorization.host}
-        return _refuse(BAD_REQUEST if error else UNKNOWN_SHOP, detail=detail, back=back)
+        return _error_page(BAD_REQUEST if error else UNKNOWN_SHOP, detail=detail, back=back)
     sign_in_url = sessions.sign_in_url(merchant.id, next_path=request.get_full_path())
     buyer = sessions.signed_in_buyer(request, merchant.id)
     if buyer is None:
@@ -133,8 +133,8 @@ def _validate(
         )
     except oauth2.FatalClientError:
         raise
-    except oauth2.OAuth2Error as refusal:
-        redirect_uri, error = refusal.redirect_uri, (refusal.error, refusal.description)
+    except oauth2.OAuth2Error as exc:
+        redirect_uri, error = exc.redirect_uri, (exc.error, exc.description)
     else:
         redirect_uri = details["redirect_uri"]
         is_s256 = details["code_challenge_method"] == "S256"
@@ -199,5 +199,5 @@ def _consent_page(
     return response
 
 
-def _refuse(message: str, *, status: int = 400, **context: Any) -> HttpResponse:
+def _error_page(message: str, *, status: int = 400, **context: Any) -> HttpResponse:
     return page("oauth/refused", {"message": message, **context}, status=status)

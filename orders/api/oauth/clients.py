@@ -1,4 +1,4 @@
-"""Adapt what clients say about themselves to the toolkit, and fetch their metadata documents."""
+"""Fetch clients' metadata documents, and adapt their metadata for the toolkit."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def is_allowed_redirect(uri: object) -> bool:
     """Whether codes may be sent there: over HTTPS, or to the buyer's own device."""
     if not isinstance(uri, str) or len(uri) > MAX_REDIRECT_LENGTH:
         return False
-    if not (uri.isascii() and uri.isprintable()) or any(sign in uri for sign in " \\#"):
+    if not (uri.isascii() and uri.isprintable()) or any(char in uri for char in " \\#"):
         return False
     try:
         url = urlsplit(uri)
@@ -106,7 +106,7 @@ def _one_line(name: object) -> str:
 
 
 class WithinRateLimit:
-    """The toolkit asks this before each fetch."""
+    """The permission that the toolkit checks before each fetch."""
 
     def has_permission(self, request: Any, client_id: str) -> bool:
         sender = HttpRequest()

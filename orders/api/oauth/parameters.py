@@ -1,4 +1,4 @@
-"""What the OAuth endpoints require of a request before the toolkit sees it."""
+"""Validate OAuth requests before they reach the toolkit."""
 
 from __future__ import annotations
 

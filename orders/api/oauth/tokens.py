@@ -1,4 +1,4 @@
-"""Access tokens at the MCP endpoints. A token stands for a buyer's connection to an assistant."""
+"""Access tokens at the MCP endpoints. A token identifies a buyer's connection to an assistant."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def has_access_token(request: HttpRequest) -> bool:
 
 
 def principal_of_token(request: HttpRequest, merchant_id: str | None) -> Principal:
-    """Return the agent that the request's access token stands for at this merchant.
+    """Return the agent that the request's access token identifies at this merchant.
 
     Raises:
         Unauthenticated: send `challenge` with the response.

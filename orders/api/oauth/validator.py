@@ -1,6 +1,6 @@
 """Sarvex's additions to the toolkit's rules: live connections, and refreshes that can be retried.
 
-The toolkit answers a repeated refresh from stored plaintext tokens. Sarvex stores only hashes, so
+The toolkit serves a repeated refresh from stored plaintext tokens. Sarvex stores only hashes, so
 it derives the new tokens from the presented one, and a repeat derives the same tokens again.
 """
 

@@ -63,7 +63,7 @@ def query(name: str, description: str, kind: Any = str) -> OpenApiParameter:
 
 
 def sent(example: Any) -> list[OpenApiExample]:
-    """Return the example of a request's body."""
+    """Wrap an example request body."""
     return [OpenApiExample("Request", value=example, request_only=True)]
 
 

@@ -29,7 +29,7 @@ DECLINES = (
     "payment_method_unusable",
     "buyer_required",
 )
-# Excludes a suspension, revocation or rejection: there, a person has told the agent to stop.
+# Excludes a suspension, revocation or rejection: those mean that a user has stopped the agent.
 MANDATE_LIMITS = (
     "mandate_required",
     "mandate_expired",

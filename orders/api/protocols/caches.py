@@ -20,7 +20,7 @@ _caches: list[ExpiringCache[Any, Any]] = []
 
 
 class ExpiringCache(Generic[K, V]):
-    """A thread-safe mapping whose entries expire. When it is full, the oldest entry goes."""
+    """A thread-safe mapping whose entries expire. When it is full, the oldest entry is evicted."""
 
     def __init__(self, *, size: int = 10_000, seconds: float = SECONDS) -> None:
         self._size, self._seconds = size, seconds

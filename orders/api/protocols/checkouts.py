@@ -132,8 +132,8 @@ def _current_session(call: Call, checkout_id: str) -> Session:
 
 def has_late_payment(call: Call, checkout_id: str) -> bool:
     """Whether the caller's failed charge was made after all, and has no order or refund yet."""
-    strays = Operation.stray_charges().filter(checkout_id=checkout_id)
-    return strays.filter(actor=call.principal.actor).exists()
+    late_charges = Operation.stray_charges().filter(checkout_id=checkout_id)
+    return late_charges.filter(actor=call.principal.actor).exists()
 
 
 def translate_late_replay(call: Call, response: Answer) -> Answer:

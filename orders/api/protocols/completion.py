@@ -1,4 +1,4 @@
-"""Complete a checkout for an agent protocol, and sort the core's outcomes for its renderer."""
+"""Complete a checkout for an agent protocol, and map the core's outcomes for its renderer."""
 
 from __future__ import annotations
 

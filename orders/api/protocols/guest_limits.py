@@ -67,7 +67,7 @@ def count_free_order(
 
 @contextmanager
 def limited(request: HttpRequest, principal: Principal) -> Iterator[None]:
-    """Limit the block's calls to a store, and keep it from the last slots for slow requests."""
+    """Limit the block's calls to a store, and give its slow requests low priority."""
     if not (group := _group(principal)):
         yield
         return

@@ -1,4 +1,4 @@
-"""An order as the platform that placed it may see it, in no protocol's vocabulary.
+"""A protocol-neutral view of an order, for the platform that placed it.
 
 It has no reasons, provider references, fraud warnings or inquiries: those are for the merchant.
 """
@@ -97,7 +97,7 @@ class PlacedOrder:
 
     @property
     def is_called_off(self) -> bool:
-        """Whether it ended before all of it was shipped."""
+        """Whether the order was cancelled or refunded before it was fully shipped."""
         return self.order.status in (Order.Status.CANCELLED, Order.Status.REFUNDED)
 
     @property
@@ -234,7 +234,7 @@ def _refunds(operations: list[Operation], assigned: Assigned) -> Iterator[Adjust
 
 
 def _external_movements(order: Order, assigned: Assigned) -> Iterator[Adjustment]:
-    """Yield those that are or were part of the order's amounts."""
+    """Yield the external refunds and disputes that are or were part of the order's amounts."""
     movements = order.external_movements.filter(
         operation=None, currency=order.currency, amount__gt=0, status__in=EXTERNAL_STATUSES
     )

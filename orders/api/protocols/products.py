@@ -40,7 +40,7 @@ def product_page(principal: Principal, parameters: dict[str, str]) -> dict[str, 
                 count_store_call()
                 stack.enter_context(capacity.slow_request(merchant.id))
                 stack.enter_context(time_limit(TIMEOUT))
-            found = storefront_for(merchant).find_products(
+            page = storefront_for(merchant).find_products(
                 query=parameters.get("q", ""),
                 sku=parameters.get("sku", ""),
                 cursor=parameters.get("cursor", ""),
@@ -53,7 +53,7 @@ def product_page(principal: Principal, parameters: dict[str, str]) -> dict[str, 
     return {
         "data": [
             ListedProductDocument.of(product, stock=product.stock)
-            for product in less_held(merchant, found.products, counted_at=counted_at)
+            for product in less_held(merchant, page.products, counted_at=counted_at)
         ],
-        "next_cursor": found.next_cursor,
+        "next_cursor": page.next_cursor,
     }

@@ -1,4 +1,4 @@
-"""A checkout as one caller may see it, in no protocol's vocabulary."""
+"""A protocol-neutral view of a checkout, limited to one caller's access."""
 
 from __future__ import annotations
 

@@ -44,7 +44,7 @@ class DecideAuthorization(APIView):
         """Decides a provider's real-time request against the card's mandate. Any doubt declines."""
         if handler not in settings.CARD_ISSUERS:
             raise Http404
-        began, raw = time.perf_counter(), read_raw(django_request(request))
+        start, raw = time.perf_counter(), read_raw(django_request(request))
         try:
             code = _decide(django_request(request), raw, handler, merchant_id)
         except Http404:
@@ -63,7 +63,7 @@ class DecideAuthorization(APIView):
         is_approved = code == APPROVED
         body, headers = issuer_class(handler).response_to(approved=is_approved)
         result = "approved" if is_approved else "declined"
-        DURATION.labels(result, code).observe(time.perf_counter() - began)
+        DURATION.labels(result, code).observe(time.perf_counter() - start)
         return HttpResponse(body, headers=headers)
 
 

@@ -28,10 +28,10 @@ from orders.search.unindexed import is_index_behind
 def moment_of(name: str, text: str) -> datetime:
     """Parse an RFC 3339 timestamp and convert it to UTC. Raises `Invalid`."""
     try:
-        moment = parse_datetime(text)
-        if moment is not None and moment.tzinfo is not None:
+        parsed = parse_datetime(text)
+        if parsed is not None and parsed.tzinfo is not None:
             # PostgreSQL rejects offsets beyond 16 hours, while RFC 3339 allows up to 24.
-            return moment.astimezone(UTC)
+            return parsed.astimezone(UTC)
     except (ValueError, OverflowError):
         pass
     message = "Must be an RFC 3339 timestamp with an offset, such as 2026-01-31T12:00:00Z."
@@ -46,9 +46,9 @@ def _time_bound(parameters: dict[str, str], name: str, *, last: bool = False) ->
     """
     if name not in parameters:
         return None
-    moment = moment_of(name, parameters[name])
-    first = moment.microsecond // 1000 * 1000
-    return moment.replace(microsecond=first + (999 if last else 0))
+    parsed = moment_of(name, parameters[name])
+    first = parsed.microsecond // 1000 * 1000
+    return parsed.replace(microsecond=first + (999 if last else 0))
 
 
 def one_of(name: str, text: str, choices: list[str]) -> str:

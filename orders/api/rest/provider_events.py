@@ -55,13 +55,13 @@ class ReceiveProviderEvent(APIView):
                 address=client_address(django_request(request)),
             )
             raise Invalid(str(error)) from error
-        with providers_event(merchant.id) as has_room:
+        with providers_event(merchant.id) as has_slot:
             effect = receive_events(
                 merchant=merchant,
                 handler=handler,
                 notices=notices,
                 request_id=request_id_of(django_request(request)),
                 now=now,
-                has_room=has_room,
+                has_room=has_slot,
             )
         return Response(ProviderEventReceivedDocument.of(None, effect=effect))

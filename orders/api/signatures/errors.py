@@ -1,4 +1,4 @@
-"""Why a request's signature was rejected: one error for each part that can fail."""
+"""Signature errors, one for each check that can fail."""
 
 from __future__ import annotations
 

@@ -83,8 +83,8 @@ def _bases(request: HttpRequest, host_only: bool) -> Iterator[tuple[str, str]]:
                 components=["@authority"],
             ) from None
     if public_url:
-        scheme, _, rest = public_url.rstrip("/").partition("://")
-        authority, slash, prefix = rest.partition("/")
+        scheme, _, location = public_url.rstrip("/").partition("://")
+        authority, slash, prefix = location.partition("/")
         yield f"{scheme}://{authority}", slash + prefix
 
 

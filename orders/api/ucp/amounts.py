@@ -11,7 +11,7 @@ from orders.stores.quotes import Quote
 
 
 def remembered(checkout: CheckoutSession) -> dict[str, Any]:
-    """Return what the last UCP request sent beyond the native fields. Any key can be missing."""
+    """Return the last UCP request's fields that have no native equivalent. Any can be missing."""
     fields: dict[str, Any] = (checkout.client_data or {}).get("ucp", {})
     return fields
 
@@ -73,9 +73,9 @@ def applied_discounts(quote: Quote) -> list[dict[str, Any]]:
         {"code": discount.code, "title": f"Code {discount.code}", "amount": discount.amount}
         for discount in quote.discounts
     ]
-    rest = quote.discount_amount - sum(discount.amount for discount in quote.discounts)
-    if rest > 0:
-        applied.append({"title": "Discount", "amount": rest, "automatic": True})
+    remainder = quote.discount_amount - sum(discount.amount for discount in quote.discounts)
+    if remainder > 0:
+        applied.append({"title": "Discount", "amount": remainder, "automatic": True})
     if _items_discount(quote):
         applied[0]["allocations"] = [
             {"path": f"$.line_items[{index}]", "amount": line.discount}

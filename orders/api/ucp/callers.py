@@ -129,7 +129,7 @@ def _key_holder(request: HttpRequest, profile_url: str) -> Principal:
 
 
 def _registered_platform(request: HttpRequest, profile_url: str) -> tuple[Principal, bool]:
-    """Return the principal of a request without an API key, and whether a signature must hold."""
+    """Return the principal of a request without an API key, and whether it must be signed."""
     merchant_id = merchant_of_host(request)
     platform = platforms.platform_with_profile(merchant_id, profile_url) if merchant_id else None
     if platform is None and is_signed(request):

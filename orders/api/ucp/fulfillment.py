@@ -20,7 +20,7 @@ OPTION = f"{METHOD}.groups[0].selected_option_id"
 DEFAULT_OPTION = "store_default"
 # A pickup is chosen by its location, which has only this option.
 PICKUP_OPTION = "store_pickup"
-# Stands for the location until one is selected. No store has it, so the checkout cannot be paid.
+# A placeholder location until one is selected. No store has it, so the checkout cannot be paid.
 NO_LOCATION = "no_location_selected"
 MAX_DESTINATIONS = 20
 

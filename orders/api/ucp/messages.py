@@ -69,7 +69,7 @@ def json_path(native_field: str, shipping: Shipping) -> str:
 def session_messages(
     session: Session, shipping: Shipping, shop: Shop | None = None
 ) -> list[dict[str, Any]]:
-    """Return what the platform must know about the checkout's current state."""
+    """Return the messages that describe the checkout's current state."""
     needs_address = any(message.code == "address_required" for message in session.messages)
     if shipping.pickup_id and session.status == Status.OPEN and not session.quote.is_pickup:
         others = [message for message in session.messages if not _is_about_delivery(message)]
@@ -104,7 +104,7 @@ def session_messages(
 
 
 def refusal_messages(refusal: Refusal, session: Session | None = None) -> list[dict[str, Any]]:
-    """Return an error for each field that a refusal names, unless the session already has it."""
+    """Return an error for each field that was rejected, unless the session already has it."""
     code, by_field = CODES.get(refusal.code, refusal.code), refusal.members.get("errors", {})
     if code == "payment_failed" or any(field.startswith("payment") for field in by_field):
         return [error(code, refusal.detail, INSTRUMENTS)]

@@ -1,6 +1,6 @@
 """UCP's operations, for any transport.
 
-Each returns a business outcome: a checkout, an order, or an error envelope. Whatever one raises is
+Each returns a business outcome: a checkout, an order, or an error envelope. Any exception is
 a protocol error; see `errors.protocol_error`. `key` is the idempotency key as sent, and `content` a
 digest of the request under the transport's rule for "the same request".
 """
@@ -43,7 +43,7 @@ Operation = Callable[Concatenate[Caller, Arguments], Answer]
 
 KEY_WINDOW = timedelta(hours=48)
 CHECKOUT_LIFETIME = 6 * 3600  # seconds
-# Refusals that are protocol errors. So are those that ask for a retry of the same request.
+# These codes are protocol errors, as are those that ask for a retry of the same request.
 PROTOCOL_CODES = frozenset(
     {
         "idempotency_key_reused",
@@ -120,7 +120,7 @@ def update(caller: Caller, checkout_id: str, checkout: Any, *, key: str, content
         raise _invalid(error, cart.shipping) from error
     except Refusal as error:
         # The checkout is not what the platform asked for, so it must not look ready.
-        return _refused(caller, call, checkout_id, error, is_incomplete=current.pricing is not None)
+        return _reject(caller, call, checkout_id, error, is_incomplete=current.pricing is not None)
 
 
 @_operation(CHECKOUT)
@@ -132,7 +132,7 @@ def complete(caller: Caller, checkout_id: str, checkout: Any, *, key: str, conte
         earlier = completion.earlier_fields(call, checkout_id)
         if earlier is None:
             notify_if_missing(caller.shop.id, error.handler)
-            return _refused(caller, call, checkout_id, error)
+            return _reject(caller, call, checkout_id, error)
         fields = earlier  # the handler was offered when this key was first used
     except ProtocolError as error:
         if ".credential" in error.path:
@@ -155,7 +155,7 @@ def complete(caller: Caller, checkout_id: str, checkout: Any, *, key: str, conte
         raise invalid from error
     except Refusal as error:
         is_incomplete = error.code in NOT_READY_CODES
-        return _refused(caller, call, checkout_id, error, is_incomplete=is_incomplete)
+        return _reject(caller, call, checkout_id, error, is_incomplete=is_incomplete)
 
 
 @_operation(CHECKOUT)
@@ -164,7 +164,7 @@ def cancel(caller: Caller, checkout_id: str, *, key: str) -> Answer:
     try:
         return checkouts.cancel(call, checkout_id)
     except Refusal as error:
-        return _refused(caller, call, checkout_id, error)
+        return _reject(caller, call, checkout_id, error)
 
 
 @_operation(ORDER)
@@ -178,7 +178,7 @@ def get_order(caller: Caller, order_id: str) -> Answer:
 
 
 def _client_data(caller: Caller, cart: CartRequest) -> dict[str, Any]:
-    """Keep the offered handlers, which a completed checkout goes on showing."""
+    """Keep the offered handlers, which a completed checkout continues to show."""
     return {"ucp": cart.client_data["ucp"] | {"handlers": payment_handlers(caller.shop)}}
 
 
@@ -214,21 +214,21 @@ def _render_unless_sold_out(
     return render(session)
 
 
-def _is_protocol_error(refusal: Refusal) -> bool:
-    is_transient = refusal.kind.retryable and refusal.code not in WAITING_CODES
-    return is_transient or refusal.code in PROTOCOL_CODES
+def _is_protocol_error(error: Refusal) -> bool:
+    is_transient = error.kind.retryable and error.code not in WAITING_CODES
+    return is_transient or error.code in PROTOCOL_CODES
 
 
-def _refused(
-    caller: Caller, call: Call, checkout_id: str, refusal: Refusal, *, is_incomplete: bool = False
+def _reject(
+    caller: Caller, call: Call, checkout_id: str, error: Refusal, *, is_incomplete: bool = False
 ) -> Answer:
     """Return the unchanged checkout with the reason. The key is not used up."""
-    if isinstance(refusal, NotFound) or _is_protocol_error(refusal):
-        raise refusal
+    if isinstance(error, NotFound) or _is_protocol_error(error):
+        raise error
     session = replace(checkouts.read(call, checkout_id), payment_error="")
-    errors = messages.refusal_messages(refusal, session)
+    errors = messages.refusal_messages(error, session)
     if errors:
-        cause = cause_of(refusal.code, refusal.members.get("errors", ()))
+        cause = cause_of(error.code, error.members.get("errors", ()))
         errors[0]["content"] += _buyer_advice(caller, checkout_id, cause)
     document = render_checkout(
         session,

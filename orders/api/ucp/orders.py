@@ -23,7 +23,6 @@ CAPTURE_FAILED = {
 
 
 def render_order(order: Order, *, version: str, base_url: str, reader: str = "") -> dict[str, Any]:
-    """Return the whole order as it is now."""
     placed = placed_order(order.id, base_url=base_url, reader=reader)
     lines = line_items(placed.order.checkout, placed.quote)
     document = {

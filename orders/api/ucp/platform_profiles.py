@@ -152,7 +152,7 @@ def _is_due(profile: PlatformProfile, *, refresh: bool) -> bool:
 
 
 def _fetch_once(key: Key, *, fallback: PlatformProfile | None, refresh: bool) -> PlatformProfile:
-    """Let one thread fetch. The others use the stored profile, or wait if it will not do."""
+    """Let one thread fetch. The others use the stored profile, or wait if it is unusable."""
     _raise_recent_failure(key)
     with _fetch_locks_guard:
         lock = _fetch_locks.setdefault(key, Lock())

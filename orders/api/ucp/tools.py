@@ -105,30 +105,30 @@ class _Arguments:
 Action = Callable[[Caller, _Arguments], Answer]
 
 
-def _create(caller: Caller, given: _Arguments) -> Answer:
-    return operations.create(caller, given.checkout, key=given.key(), content=given.content)
+def _create(caller: Caller, args: _Arguments) -> Answer:
+    return operations.create(caller, args.checkout, key=args.key(), content=args.content)
 
 
-def _update(caller: Caller, given: _Arguments) -> Answer:
-    key = given.key()
-    return operations.update(caller, given.id, given.checkout, key=key, content=given.content)
+def _update(caller: Caller, args: _Arguments) -> Answer:
+    key = args.key()
+    return operations.update(caller, args.id, args.checkout, key=key, content=args.content)
 
 
-def _complete(caller: Caller, given: _Arguments) -> Answer:
-    key = given.key(required=True)
-    return operations.complete(caller, given.id, given.checkout, key=key, content=given.content)
+def _complete(caller: Caller, args: _Arguments) -> Answer:
+    key = args.key(required=True)
+    return operations.complete(caller, args.id, args.checkout, key=key, content=args.content)
 
 
-def _cancel(caller: Caller, given: _Arguments) -> Answer:
-    return operations.cancel(caller, given.id, key=given.key(required=True))
+def _cancel(caller: Caller, args: _Arguments) -> Answer:
+    return operations.cancel(caller, args.id, key=args.key(required=True))
 
 
-def _get(caller: Caller, given: _Arguments) -> Answer:
-    return operations.get(caller, given.id)
+def _get(caller: Caller, args: _Arguments) -> Answer:
+    return operations.get(caller, args.id)
 
 
-def _get_order(caller: Caller, given: _Arguments) -> Answer:
-    return operations.get_order(caller, given.id)
+def _get_order(caller: Caller, args: _Arguments) -> Answer:
+    return operations.get_order(caller, args.id)
 
 
 def _run(action: Action, call: ToolCall) -> ToolResult:

@@ -103,7 +103,7 @@ def _caller(request: HttpRequest) -> Caller:
 
 
 def _body(request: HttpRequest) -> tuple[Any, str]:
-    """Return the JSON body and the digest of its bytes, which decides what is a retry."""
+    """Return the JSON body and the digest of its bytes, which identifies a retry."""
     raw = read_raw(request)
     if (digest := request.META.get("HTTP_CONTENT_DIGEST")) and not is_signed(request):
         try:

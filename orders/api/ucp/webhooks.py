@@ -1,4 +1,4 @@
-"""UCP order webhooks: subscribe the URL in a platform's profile, and sign what is sent to it."""
+"""UCP order webhooks: subscribe the URL in a platform's profile, and sign its deliveries."""
 
 from __future__ import annotations
 
@@ -55,13 +55,13 @@ def subscribe(
         return
     try:
         platform_endpoints.subscribe(subscription, actor=actor, now=call.now)
-    except Invalid as refusal:
+    except Invalid as error:
         log.warning(
             "platform_webhook_refused",
             merchant=merchant_id,
             actor=actor,
             platform=call.platform,
-            reason=refusal.detail,
+            reason=error.detail,
         )
     _subscribed.put(audience, subscription)
 

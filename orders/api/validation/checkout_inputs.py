@@ -120,7 +120,7 @@ class LineItem(Members):
     )
 
     def to_internal_value(self, data: Any) -> Any:
-        """Ignore what an order adds to its lines, so that a client can send them again."""
+        """Ignore the order-only fields, so that a client can send an order's lines again."""
         if isinstance(data, dict) and data.keys() >= ORDER_LINE_FIELDS:
             added = {*ORDER_LINE_FIELDS, "quantity_released", "quantity_returned"}
             data = {name: value for name, value in data.items() if name not in added}

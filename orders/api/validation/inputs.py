@@ -193,9 +193,9 @@ class Time(Text):
         if text is None:
             return None
         try:
-            moment: datetime | None = parse_datetime(text.upper())
-            if moment and moment.tzinfo:
-                return moment.astimezone(UTC)
+            parsed: datetime | None = parse_datetime(text.upper())
+            if parsed and parsed.tzinfo:
+                return parsed.astimezone(UTC)
         except (ValueError, OverflowError):
             pass
         raise serializers.ValidationError(

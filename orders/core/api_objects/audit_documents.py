@@ -45,6 +45,5 @@ class MutationDocument(Document):
 
 @renamed(line="entry")
 def mutation_document(entry: MutationAttempt) -> dict[str, Any]:
-    """Serialise an audit log entry for the API."""
     preconditions = entry.preconditions or getattr(entry, "checked_when_asked", None) or []
     return MutationDocument.of(entry, preconditions=preconditions)

@@ -63,7 +63,6 @@ class MandateDocument(Document):
 
 
 def mandate_document(mandate: Mandate, usage: Usage) -> dict[str, Any]:
-    """Serialise a mandate for the API."""
     return MandateDocument.of(
         mandate,
         status=status_of(mandate, usage),
@@ -126,6 +125,5 @@ class ReservationDocument(Document):
 
 
 def reservation_document(reservation: Reservation, *, for_merchant: bool) -> dict[str, Any]:
-    """Serialise a reservation for the API."""
     operation = operation_document(reservation.operation, for_merchant=for_merchant)
     return ReservationDocument.of(reservation, operation=operation)

@@ -1,4 +1,4 @@
-"""How far an order's items have come: shipped, delivered or refunded."""
+"""An order's fulfilment progress: its shipped, delivered and refunded units."""
 
 from __future__ import annotations
 
@@ -64,7 +64,7 @@ def progress_of(order: Order) -> Progress:
     """Makes no query if the order's checkout is loaded."""
     lines = units_of(order)
     if order.status == Order.Status.SHIPPED:
-        for line in lines:  # what is left needs no parcel, such as a download
+        for line in lines:  # the remaining units, such as downloads, need no parcel
             line.ordered -= line.unpacked
     return Progress(
         ordered=sum(line.ordered for line in lines),

@@ -20,7 +20,7 @@ from dataclasses import dataclass, replace
 from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
-from orders.core.purchase_status import labels as words
+from orders.core.purchase_status import labels
 from orders.core.purchase_status.flags import NOTHING_TAKEN, PurchaseFacts, Sign
 from orders.core.purchase_status.labels import Words
 from orders.core.purchase_status.warnings import may_be_paid_twice, warnings_of
@@ -61,38 +61,38 @@ class Telling(NamedTuple):
 
 
 STATES: dict[Sign, Telling] = {
-    Sign.CHARGED_TWICE: Telling("bad", "dot", words.charged_twice),
-    Sign.CHARGED_WITHOUT_ORDER: Telling("bad", "dot", words.charged_without_order),
-    Sign.DISPUTED: Telling("bad", "dot", words.disputed),
-    Sign.DISPUTE_LOST: Telling("bad", "cross", words.dispute_lost),
-    Sign.BEING_CHECKED: Telling("warn", "dot", words.being_checked),
-    Sign.DIFFERS_AT_PROVIDER: Telling("bad", "dot", words.differs),
-    Sign.REFUND_FAILED: Telling("bad", "back", words.refund_failed),
-    Sign.RESTORING: Telling("warn", "dot", words.restoring),
-    Sign.REFUND_TO_APPROVE: Telling("warn", "back", words.to_approve),
-    Sign.INQUIRY: Telling("warn", "dot", words.inquiry),
-    Sign.WAITING_FOR_BUYER: Telling("busy", "ring", words.waiting_for_buyer),
-    Sign.WAITING_FOR_PROVIDER: Telling("busy", "half", words.waiting_for_provider),
-    Sign.UNDER_WAY: Telling("busy", "half", words.under_way),
-    Sign.REFUND_PENDING: Telling("warn", "back", words.refund_pending),
-    Sign.REFUNDED: Telling("idle", "back", words.refunded),
-    Sign.CANCELLED: Telling("idle", "cross", words.cancelled),
-    Sign.ITEMS_REFUNDED: Telling("idle", "back", words.items_refunded),
-    Sign.FRAUD_WARNING: Telling("bad", "dot", words.fraud_warning),
-    Sign.AUTHORISED: Telling("warn", "ring", words.authorised),
-    Sign.OUT_OF_STOCK: Telling("warn", "ring", words.out_of_stock),
-    Sign.TO_CONFIRM: Telling("busy", "ring", words.to_confirm),
-    Sign.TO_SHIP: Telling("busy", "half", words.to_ship),
-    Sign.PARTIALLY_REFUNDED: Telling("good", "half", words.partially_refunded),
-    Sign.SHIPPED: Telling("good", "check", words.shipped),
-    Sign.RELEASED_UNCONFIRMED: Telling("warn", "dot", words.released_unconfirmed),
-    Sign.LAPSED: Telling("idle", "cross", words.lapsed),
-    Sign.NOT_CHARGED: Telling("idle", "cross", words.not_charged),
-    Sign.REFUSED: Telling("bad", "cross", words.refused),
-    Sign.NOT_SENT: Telling("warn", "cross", words.not_sent),
-    Sign.CANCELED: Telling("idle", "cross", words.canceled),
-    Sign.EXPIRED: Telling("idle", "cross", words.expired),
-    Sign.UNPAID: Telling("idle", "ring", words.unpaid),
+    Sign.CHARGED_TWICE: Telling("bad", "dot", labels.charged_twice),
+    Sign.CHARGED_WITHOUT_ORDER: Telling("bad", "dot", labels.charged_without_order),
+    Sign.DISPUTED: Telling("bad", "dot", labels.disputed),
+    Sign.DISPUTE_LOST: Telling("bad", "cross", labels.dispute_lost),
+    Sign.BEING_CHECKED: Telling("warn", "dot", labels.being_checked),
+    Sign.DIFFERS_AT_PROVIDER: Telling("bad", "dot", labels.differs),
+    Sign.REFUND_FAILED: Telling("bad", "back", labels.refund_failed),
+    Sign.RESTORING: Telling("warn", "dot", labels.restoring),
+    Sign.REFUND_TO_APPROVE: Telling("warn", "back", labels.to_approve),
+    Sign.INQUIRY: Telling("warn", "dot", labels.inquiry),
+    Sign.WAITING_FOR_BUYER: Telling("busy", "ring", labels.waiting_for_buyer),
+    Sign.WAITING_FOR_PROVIDER: Telling("busy", "half", labels.waiting_for_provider),
+    Sign.UNDER_WAY: Telling("busy", "half", labels.under_way),
+    Sign.REFUND_PENDING: Telling("warn", "back", labels.refund_pending),
+    Sign.REFUNDED: Telling("idle", "back", labels.refunded),
+    Sign.CANCELLED: Telling("idle", "cross", labels.cancelled),
+    Sign.ITEMS_REFUNDED: Telling("idle", "back", labels.items_refunded),
+    Sign.FRAUD_WARNING: Telling("bad", "dot", labels.fraud_warning),
+    Sign.AUTHORISED: Telling("warn", "ring", labels.authorised),
+    Sign.OUT_OF_STOCK: Telling("warn", "ring", labels.out_of_stock),
+    Sign.TO_CONFIRM: Telling("busy", "ring", labels.to_confirm),
+    Sign.TO_SHIP: Telling("busy", "half", labels.to_ship),
+    Sign.PARTIALLY_REFUNDED: Telling("good", "half", labels.partially_refunded),
+    Sign.SHIPPED: Telling("good", "check", labels.shipped),
+    Sign.RELEASED_UNCONFIRMED: Telling("warn", "dot", labels.released_unconfirmed),
+    Sign.LAPSED: Telling("idle", "cross", labels.lapsed),
+    Sign.NOT_CHARGED: Telling("idle", "cross", labels.not_charged),
+    Sign.REFUSED: Telling("bad", "cross", labels.refused),
+    Sign.NOT_SENT: Telling("warn", "cross", labels.not_sent),
+    Sign.CANCELED: Telling("idle", "cross", labels.canceled),
+    Sign.EXPIRED: Telling("idle", "cross", labels.expired),
+    Sign.UNPAID: Telling("idle", "ring", labels.unpaid),
 }
 
 
@@ -122,7 +122,7 @@ def state_of(facts: PurchaseFacts, *, zone: ZoneInfo = UTC) -> PurchaseState:
     charge = facts.error_charge
     if charge is not None and flag in IN_ERROR:
         tone = "warn" if flag == Sign.BEING_CHECKED else "idle"
-        display = Telling(tone if charge.is_returned else "bad", "back", words.charged_in_error)
+        display = Telling(tone if charge.is_returned else "bad", "back", labels.charged_in_error)
     text = display.say(facts, zone)
     if facts.duplicate and flag in DUPLICATE_ADVICE:
         display = display._replace(tone="warn")
@@ -139,7 +139,7 @@ def state_of(facts: PurchaseFacts, *, zone: ZoneInfo = UTC) -> PurchaseState:
     if facts.is_excluded and facts.is_unshipped:
         # The second payment of an order that was charged twice may be real.
         kept = text.advice if flag == Sign.CHARGED_TWICE else ""
-        text = text._replace(advice=f"{words.EXCLUDED} {kept}")
+        text = text._replace(advice=f"{labels.EXCLUDED} {kept}")
         if flag in (Sign.TO_CONFIRM, Sign.TO_SHIP):
             text, display = (
                 text._replace(word="Do not ship"),
@@ -157,13 +157,13 @@ def state_of(facts: PurchaseFacts, *, zone: ZoneInfo = UTC) -> PurchaseState:
         is_nothing_taken=flag in NOTHING_TAKEN and charge is None,
         is_likely_duplicate=bool(facts.duplicate),
         holds=facts.holds,
-        export_word=_plain_word(facts) if facts.holds or facts.progress.is_pickup else text.word,
+        export_word=_plain_label(facts) if facts.holds or facts.progress.is_pickup else text.word,
         is_test=facts.is_test,
         is_excluded=facts.is_excluded,
     )
 
 
-def _plain_word(facts: PurchaseFacts) -> str:
+def _plain_label(facts: PurchaseFacts) -> str:
     progress = replace(facts.progress, is_pickup=False)
     return state_of(replace(facts, holds=(), progress=progress)).word
 
@@ -177,7 +177,7 @@ def _with_holds(text: Words, flag: Sign, facts: PurchaseFacts) -> Words:
         explained.add(Code.LIKELY_DUPLICATE)
     reasons = [str(hold) for hold in facts.holds if hold.code not in explained]
     if flag == Sign.TO_SHIP:
-        text = Words(words.ON_HOLD, text.headline, text.advice if facts.duplicate else "")
+        text = Words(labels.ON_HOLD, text.headline, text.advice if facts.duplicate else "")
         if reasons:
             text = text._replace(headline=f"{text.headline} The order is on hold.")
     return text._replace(advice=" ".join([*reasons, text.advice]).strip())

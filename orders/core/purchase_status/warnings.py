@@ -23,7 +23,7 @@ def order_names(orders: Sequence[Order]) -> str:
 
 def duplicate_warning(twins: Sequence[Order]) -> str:
     """Return the warning for an order with these likely duplicates."""
-    shipped = [twin for twin in twins if parcels_of(twin)]
+    shipped = [order for order in twins if parcels_of(order)]
     if not shipped:
         return f"Possible duplicate of {order_names(twins)}."
     verb = "has" if len(shipped) == 1 else "have"

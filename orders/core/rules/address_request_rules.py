@@ -1,4 +1,4 @@
-"""Which orders can go to another address, and when that needs the buyer."""
+"""Rules for changing an order's address, and for when the buyer must confirm the change."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def address_obstacle(order: Order, address: Mapping[str, str] | None = None) -> 
 
 
 def needs_buyer(request: OrderRequest) -> bool:
-    """Whether it would send the order to a place or person that the buyer has not approved."""
+    """Whether the request has an address or recipient that the buyer has not approved."""
     if request.type != OrderRequest.Type.ADDRESS or request.confirmed_at:
         return False
     order, new, old = request.order, request.shipping_address, request.order.shipping_address

@@ -28,7 +28,7 @@ HAS_SHIPPED = "Items of the order have shipped. Refund them by item instead."
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ItemChoice:
-    """What a refund is for. Without `quantities` and `shipping`, it is for all that is left.
+    """The items to refund. Without `quantities` and `shipping`, it selects all that remain.
 
     `quantities` maps a line's index to its units. Unshipped units are taken first, except for
     those in `returned`. `shipping` includes its tax, unless `adds_shipping_tax`. A refund is
@@ -70,7 +70,7 @@ class ItemChoice:
         )
 
     def describe(self, order: Order) -> str:
-        """Return the choice for people, with names and quantities."""
+        """Return the choice as display text, with names and quantities."""
         if self.is_everything:
             return "everything that is left"
         names = [
@@ -140,8 +140,8 @@ def plan_item_refund(order: Order, choice: ItemChoice, *, is_made: bool = False)
             amount = _price(left[units.index], quantity, units.refundable, step)
             lines.append(_line(units, quantity, amount, choice))
     if choice.shipping > left[-1] and not is_made:
-        most, wanted_text = (format_amount(n, order.currency) for n in (left[-1], choice.shipping))
-        raise _exceeds(order, f"{most} of the shipping can be refunded, not {wanted_text}.")
+        limit, wanted_text = (format_amount(n, order.currency) for n in (left[-1], choice.shipping))
+        raise _exceeds(order, f"{limit} of the shipping can be refunded, not {wanted_text}.")
     return ItemRefund(
         id=secrets.token_hex(8),
         status=PENDING,
@@ -153,7 +153,7 @@ def plan_item_refund(order: Order, choice: ItemChoice, *, is_made: bool = False)
 
 
 def amounts_left(order: Order) -> list[int]:
-    """Return what no refund by item covers: of each line, and then of the shipping."""
+    """Return the amounts not yet refunded by item: for each line, and then for the shipping."""
     return account_of(order).left
 
 
@@ -166,30 +166,30 @@ def are_free(order: Order, choice: ItemChoice) -> bool:
 
 
 def released_by(order: Order, captured: ItemChoice) -> ItemChoice:
-    """Return what a capture of these items leaves out. Raises `Invalid` if the order lacks them."""
+    """Return the items that this capture omits. Raises `Invalid` if it exceeds the order."""
     require_lines(order, captured.quantities)
-    rest = {}
+    omitted = {}
     for index, item in enumerate(order.line_items):
         wanted = captured.quantities.get(index, 0)
         if wanted > item["quantity"]:
             message = f"{item['quantity']} of {line_name(item)} can be captured, not {wanted}."
             raise Invalid(message, errors={"line_items": [message]})
         if wanted < item["quantity"]:
-            rest[index] = item["quantity"] - wanted
+            omitted[index] = item["quantity"] - wanted
     paid, step = paid_amounts(order.checkout).shipping, currencies.row_of(order.currency).step
     shipping = paid.total - _shipping(captured, paid, paid.total, step)
     return ItemChoice(
-        quantities=rest, shipping=shipping, restock=captured.restock, is_goodwill=True
+        quantities=omitted, shipping=shipping, restock=captured.restock, is_goodwill=True
     )
 
 
 def amount_to_capture(order: Order, items: ItemChoice, amount: int | None) -> int:
     """Return the price of the items, or a lower `amount`. Raises `Invalid`."""
-    rest, paid = released_by(order, items), paid_amounts(order.checkout).lines
+    omitted, paid = released_by(order, items), paid_amounts(order.checkout).lines
     step = currencies.row_of(order.currency).step
-    released = rest.shipping + sum(
+    released = omitted.shipping + sum(
         _price(paid[index].total, quantity, order.line_items[index]["quantity"], step)
-        for index, quantity in rest.quantities.items()
+        for index, quantity in omitted.quantities.items()
     )
     provider_step = amounts_of(order.payment_handler).step(order.currency)
     price = order.amount_total - portion(released, 1, 1, provider_step)
@@ -216,8 +216,8 @@ def amount_for_items(order: Order, choice: ItemChoice, amount: int | None) -> in
     """Return the amount to refund for the items; None for all that is left.
 
     Earlier refunds by amount count towards the last items. A lower `amount` keeps a part, such as
-    a restocking fee. Raises `Invalid` if `amount` does not fit the choice, and what
-    `plan_item_refund` raises.
+    a restocking fee. Raises `Invalid` if `amount` does not fit the choice, and the errors of
+    `plan_item_refund`.
     """
     refundable, refund = order.amount_refundable, plan_item_refund(order, choice)
     if choice.is_everything:

@@ -158,7 +158,7 @@ def refuse_out_of_scope(mandate: Mandate, spend: Spend, *, currency: str, handle
 
 
 def room_after(mandate: Mandate, usage: Usage, spend: Spend, *, amount: int) -> dict[str, int]:
-    """Return what the spend would leave of each limit. It exceeds those that are negative."""
+    """Return each limit's remainder after the spend. A negative value means it is exceeded."""
     return {
         limit.type: limit.left - _needed(limit, spend, amount)
         for limit in limits_of(mandate, usage)

@@ -1,4 +1,4 @@
-"""What a buyer may ask of an order, and when a request no longer applies."""
+"""Rules for when a buyer can make a request, and when it no longer applies."""
 
 from __future__ import annotations
 

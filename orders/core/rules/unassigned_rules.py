@@ -1,4 +1,4 @@
-"""Stop a refund by item when money that names no units may already have been for them."""
+"""Block a refund by item when an unassigned amount may already have covered those items."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from orders.models import Order
 
 
 class PerhapsPaid(InvalidTransition):
-    """The buyer may already have the price of the items."""
+    """The buyer may already have been refunded for the items."""
 
 
 def describe_unassigned(refund: SplitRefund, currency: str) -> str:
@@ -44,7 +44,7 @@ def refuse_if_perhaps_paid(order: Order, choice: ItemChoice, *, is_strict: bool)
 
 
 def doubt_about(order: Order, choice: ItemChoice, *, is_strict: bool) -> str:
-    """Return why the buyer may already have the price of these items, or ""."""
+    """Return why the buyer may already have been refunded for these items, or ""."""
     if not account_of(order).amount_unassigned:
         return ""
     account, items = read_account(order), plan_item_refund(order, choice)
@@ -80,10 +80,10 @@ def doubt_about(order: Order, choice: ItemChoice, *, is_strict: bool) -> str:
 def _fits(amount: int, items: ItemRefund, account: Account) -> bool:
     """Whether it is the price of the items or of units of one line, with or without shipping."""
     prices = {price_of(items), price_of(items) - items["shipping_amount"]}
-    amounts = {rest for rest in (amount, amount - account.ordered[-1].total) if rest > 0}
+    amounts = {value for value in (amount, amount - account.ordered[-1].total) if value > 0}
     for line in items["lines"]:
         total, ordered = account.ordered[line["index"]].total, account.lines[line["index"]].ordered
-        counts = (min(portion(rest, ordered, total), ordered) for rest in amounts)
+        counts = (min(portion(value, ordered, total), ordered) for value in amounts)
         prices |= {portion(total, count, ordered) for count in counts}
     return bool(amounts & prices)
 

@@ -33,7 +33,7 @@ class OrderRow:
 def order_page(buyer: Buyer, merchant: Merchant, cursor: str) -> tuple[list[OrderRow], str]:
     """Return the orders, newest first, and the next page's cursor. Raises `Invalid`."""
     names = {connection.actor: connection.client_name for connection in buyer.connections.all()}
-    orders, place = paging.page_of(
+    orders, position = paging.page_of(
         orders_of_buyer(buyer.id).filter(merchant=merchant),
         order=("-created_at", "-id"),
         size=PAGE_SIZE,
@@ -53,4 +53,4 @@ def order_page(buyer: Buyer, merchant: Merchant, cursor: str) -> tuple[list[Orde
         )
         for order in orders
     ]
-    return rows, paging.spell_cursor(LIST_NAME, place) if place else ""
+    return rows, paging.spell_cursor(LIST_NAME, position) if position else ""

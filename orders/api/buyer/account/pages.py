@@ -44,5 +44,5 @@ def account_page(
 
 
 def is_from_other_origin(request: HttpRequest) -> bool:
-    """Whether the browser says so. A sibling domain can set our cookies, but not this header."""
+    """Check `Sec-Fetch-Site`. A sibling domain can set our cookies, but not this header."""
     return request.headers.get("Sec-Fetch-Site") in ("same-site", "cross-site")

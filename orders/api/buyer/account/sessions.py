@@ -40,7 +40,7 @@ def start_session(response: HttpResponse, buyer: Buyer) -> None:
 
 
 def end_sessions(response: HttpResponse, buyer: Buyer) -> None:
-    """Sign the buyer out of every browser, so that a copy of the cookie ends too."""
+    """Sign the buyer out of every browser, which also invalidates a copied cookie."""
     Buyer.objects.filter(id=buyer.id).update(session_key=new_session_key())
     log_revocation(Kind.SIGN_OUT_BUYER, buyer.merchant_id, buyer=buyer.id)
     response.delete_cookie(cookie_name(buyer.merchant_id), samesite="Lax")
