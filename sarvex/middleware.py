@@ -129,8 +129,11 @@ class _UiOnly:
 
     def __init__(self, get_response: GetResponse) -> None:
         super().__init__(get_response)  # type: ignore[call-arg]
-        # Django's wrapper has the next middleware's attributes, so the API skips them all at once.
-        self.after_ui = getattr(get_response, "after_ui", get_response)
+        # An API request skips consecutive ones in one step.
+        following = getattr(get_response, "__wrapped__", None)
+        self.after_ui: GetResponse = (
+            following.after_ui if isinstance(following, _UiOnly) else get_response
+        )
 
     def __call__(self, request: HttpRequest) -> Any:
         if request.path_info.startswith(PEOPLE):
