@@ -31,6 +31,7 @@ from orders.core.shipping_holds import HOLDS, Code
 from orders.fulfilment.overrides import refuse_if_held
 from orders.models import CheckoutSession, Merchant, Order
 from orders.models.compiled import fetch
+from orders.payments.retries.keys import cached_answer
 from orders.stores.base import StoreUnavailable, UnknownProducts
 from orders.stores.quotes import Cart
 from orders.stores.registry import storefront_for
@@ -65,8 +66,12 @@ def payment_handlers(merchant_id: str) -> list[dict[str, Any]]:
 
 
 def complete_once(claim: Claim, complete: Callable[[Claim], Answer], *, now: datetime) -> Answer:
+    if not claim.key:
+        return complete(claim)
     request: Any = SimpleNamespace(pay=complete, now=now)
-    return retry_or_start(request, claim, read_checkout_and_attempts(claim)[1])
+    return cached_answer(claim, now=now) or retry_or_start(
+        request, claim, read_checkout_and_attempts(claim)[1]
+    )
 
 
 def complete_free_checkout(claim: Claim, **fields: Any) -> Answer:
