@@ -108,8 +108,8 @@ class RequestContext:
 
 
 def _new_request_id() -> str:
-    """Return an id without a system call. It need not be secret: callers may choose their own."""
-    return f"req_{_random.getrandbits(128):032x}"
+    """Return a time-ordered id, which is cheaper to index. It need not be secret."""
+    return f"req_{time.time_ns() // 1_000_000:012x}{_random.getrandbits(80):020x}"
 
 
 def _set_content_length(response: HttpResponseBase) -> None:

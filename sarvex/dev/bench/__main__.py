@@ -49,7 +49,7 @@ def main() -> None:
         "--seconds", type=float, metavar="S", help="the length of each row in each round"
     )
     for name, subject in phases.PARTS.items():
-        parser.add_argument(f"--{name}", action="store_true", help=f"only {subject}")
+        parser.add_argument(name, action="store_true", help=f"only {subject}")
     parser.add_argument(
         "--pages", type=int, metavar="N", help="only the web UIs, with N seeded purchases"
     )
@@ -93,7 +93,7 @@ def _measure(running: Stack, size: Size, arguments: argparse.Namespace) -> phase
     if arguments.pages:
         return phases.Figures(waits=people.measure(running, size, only=arguments.only.pattern))
     for name in phases.PARTS:
-        if getattr(arguments, name):
+        if getattr(arguments, name.removeprefix("--")):
             return phases.measure_part(running, size, name)
     if arguments.targets is not None or arguments.quick:
         return phases.measure_targets(running, size, arguments.targets or phases.TARGETS)

@@ -43,12 +43,12 @@ TARGETS = (*HEADLINE, "throughput", "duplicates", "scale", "memory", "search", "
 WHOLE_STACK = {"cpu", "latency", "idle-memory"}
 # Each has its own option. A full run measures them in this order.
 PARTS = {
-    "redis": "latency while Redis is stopped or hung",
-    "outbox": "the outbox",
-    "webhooks": "webhook delivery",
-    "stores": "stores and the catalogue",
-    "protocols": "the agent protocols",
-    "spending": "mandates and cards",
+    "--redis": "latency while Redis is stopped or hung",
+    "--outbox": "the outbox",
+    "--webhooks": "webhook delivery",
+    "--stores": "stores and the catalogue",
+    "--protocols": "the agent protocols",
+    "--spending": "mandates and cards",
 }
 Service = tuple[Goods, Server, Server]  # with the web server and the sandbox
 
@@ -165,12 +165,12 @@ def _targets(
 
 def measure_part(stack: Stack, size: Size, name: str) -> Figures:
     """Measure only one of the `PARTS`."""
-    if name == "webhooks":  # needs no web server
+    if name == "--webhooks":  # needs no web server
         with progress(f"measuring {PARTS[name]}"):
             return Figures(webhooks=webhooks.measure(stack, Goods(stack), size))
     figures = Figures()
     with _service(stack) as (goods, web, sandbox):
-        if name == "redis":  # needs purchases to replay
+        if name == "--redis":  # needs purchases to replay
             goods.stock(1_000)
             pour(web.port, islice(goods.fresh(), 1_000))
         _part(figures, name, stack, (goods, web, sandbox), size)
@@ -181,17 +181,17 @@ def _part(figures: Figures, name: str, stack: Stack, service: Service, size: Siz
     goods, web, sandbox = service
     with progress(f"measuring {PARTS[name]}"):
         match name:
-            case "redis":
+            case "--redis":
                 figures.without_redis = redis_away.measure(stack, goods, web, size)
-            case "outbox":
+            case "--outbox":
                 figures.deliveries = outbox.measure(stack, goods, web, size)
-            case "webhooks":
+            case "--webhooks":
                 figures.webhooks = webhooks.measure(stack, goods, size)
-            case "stores":
+            case "--stores":
                 figures.stores = _stores(stack, goods, web, sandbox, size)
-            case "protocols":
+            case "--protocols":
                 figures.protocols = protocols.measure(stack, goods, web, size)
-            case "spending":
+            case "--spending":
                 figures.spending = spending.measure(stack, goods, web, sandbox, size)
 
 
