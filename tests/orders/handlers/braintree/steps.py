@@ -5,14 +5,13 @@ from __future__ import annotations
 import json
 from datetime import UTC, datetime, timedelta
 
-from orders.reconciliation.discrepancies import Comparison
-
 from orders.clock import database_now
 from orders.handlers.base import ChargeRequest
 from orders.handlers.registry import handler_for
 from orders.merchants.credentials import save_credentials
 from orders.models import Merchant
 from orders.payments import look_up
+from orders.reconciliation.differences import Comparison
 from orders.reconciliation.reconcile_provider import reconcile_provider
 from tests.threads import at_once
 
