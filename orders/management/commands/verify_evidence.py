@@ -40,7 +40,7 @@ class Command(BaseCommand):
                 f"{options['file']} is not a valid evidence archive: {error}"
             ) from error
         if options["key"] and options["key"] != signed.key:
-            raise CommandError(f"it is signed with a different key, {signed.key}")
+            raise CommandError(f"The archive is signed with a different key, {signed.key}")
         evidence = orjson.loads(signed.members["evidence.json"])
         if errors := list(problems(evidence["trail"])):
             raise CommandError("; ".join(errors))
