@@ -66,8 +66,8 @@ def encryption_keys_are_keys(app_configs: AppConfigs, **_: Any) -> list[CheckMes
 def providers_are_reached_by_http(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
     """Find a SOCKS proxy, which provider requests cannot use."""
     # NO_PROXY can exempt any host, so Stripe's stands for the providers without a simulator.
-    addresses = {api_base(name) or "https://api.stripe.com" for name in settings.API_BASE_SETTINGS}
-    if any(proxy_to(address).lower().startswith("socks") for address in addresses):
+    base_urls = {api_base(name) or "https://api.stripe.com" for name in settings.API_BASE_SETTINGS}
+    if any(proxy_to(url).lower().startswith("socks") for url in base_urls):
         message = "HTTPS_PROXY or ALL_PROXY is a SOCKS proxy: use an HTTP proxy"
         return [Error(message, id="sarvex.E007")]
     return []

@@ -110,18 +110,18 @@ class Keys(Looking):
 
     def context_of(self, request: HttpRequest, row: IdempotencyRecord) -> dict[str, Any]:
         """Return the key's logged requests."""
-        arrivals = Arrival.objects.filter(merchant=row.merchant, key=row.key).order_by("id")
+        logged_requests = Arrival.objects.filter(merchant=row.merchant, key=row.key).order_by("id")
         return {
             "arrivals": [
                 {
-                    "at": moment(arrival.arrived_at),
-                    "actor": actor_of(arrival.actor),
-                    "request_id": code(arrival.request_id),
-                    "sent_key": code(arrival.sent_key) if arrival.sent_key else "",
-                    "platform": arrival.platform,
-                    "words": wording.outcome(arrival.outcome),
+                    "at": moment(logged.arrived_at),
+                    "actor": actor_of(logged.actor),
+                    "request_id": code(logged.request_id),
+                    "sent_key": code(logged.sent_key) if logged.sent_key else "",
+                    "platform": logged.platform,
+                    "words": wording.outcome(logged.outcome),
                 }
-                for arrival in arrivals[:200]
+                for logged in logged_requests[:200]
             ],
         }
 

@@ -91,11 +91,11 @@ class OrderAdmin(PurchaseList):
         ]
 
 
-def _redirect_to_action(verb: str) -> Callable[..., HttpResponse]:
+def _redirect_to_action(url_name: str) -> Callable[..., HttpResponse]:
     """Return a view that redirects an action's legacy URL to its current one."""
 
     def view(request: HttpRequest, object_id: str) -> HttpResponse:
-        url = reverse(f"admin:{verb}", kwargs={"order_id": object_id})
+        url = reverse(f"admin:{url_name}", kwargs={"order_id": object_id})
         query = request.GET.urlencode()
         return HttpResponseRedirect(f"{url}?{query}" if query else url, preserve_request=True)
 

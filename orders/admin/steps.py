@@ -62,11 +62,11 @@ def step_paths(admin: Looking, steps: Steps) -> list[URLPattern]:
     """Return a route for each action. The keys of `steps` are the last path segments."""
     return [
         path(
-            f"<str:object_id>/{verb}/",
-            admin.admin_site.admin_view(RowStepView(step, admin)),
-            name=f"{admin.opts.app_label}_{admin.opts.model_name}_{verb}",
+            f"<str:object_id>/{slug}/",
+            admin.admin_site.admin_view(RowStepView(action_class, admin)),
+            name=f"{admin.opts.app_label}_{admin.opts.model_name}_{slug}",
         )
-        for verb, step in steps.items()
+        for slug, action_class in steps.items()
     ]
 
 
@@ -74,16 +74,16 @@ def offers(request: HttpRequest, row: Any, steps: Steps) -> list[Offer]:
     """Return the actions available to the user. The first is the primary action."""
     viewer, name = viewer_of(request), f"{row._meta.app_label}_{row._meta.model_name}"
     available = [
-        (verb, action)
-        for verb, action_class in steps.items()
+        (slug, action)
+        for slug, action_class in steps.items()
         if (action := action_class(viewer, row)).is_offered()
     ]
     return [
         Offer(
             words=action.title,
-            address=reverse(f"admin:{name}_{verb}", args=[row.pk]),
+            address=reverse(f"admin:{name}_{slug}", args=[row.pk]),
             is_main=index == 0,
             is_grave=action.is_grave,
         )
-        for index, (verb, action) in enumerate(available)
+        for index, (slug, action) in enumerate(available)
     ]

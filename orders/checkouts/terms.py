@@ -178,9 +178,9 @@ def refuse_other_total(
         )
 
 
-def _refuse_unread_buyer_change(checkout: CheckoutSession, seen: Seen | None) -> None:
+def _refuse_unread_buyer_change(checkout: CheckoutSession, snapshot: Seen | None) -> None:
     """Anyone with the link can change the address, so naming the total is not enough."""
-    if seen and seen.version < (checkout.pricing or {}).get("buyer_version", 0):
+    if snapshot and snapshot.version < (checkout.pricing or {}).get("buyer_version", 0):
         raise TotalNotSeen(
             "The checkout was changed on the buyer's page. Nothing was charged. Read it again, and"
             " check its address and total before you pay.",

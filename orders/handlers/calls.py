@@ -37,13 +37,13 @@ class ProviderCall:
 def provider_call(operation: Operation, *, is_look_up: bool = False) -> Iterator[ProviderCall]:
     """Time and trace a provider call."""
     call, started_at = ProviderCall(), time.perf_counter()
-    verb = f"look_up_{operation.type}" if is_look_up else operation.type
-    name = f"{operation.handler} {verb}"
+    call_name = f"look_up_{operation.type}" if is_look_up else operation.type
+    name = f"{operation.handler} {call_name}"
     with span(name, SpanKind.CLIENT, traceparent=operation.traceparent) as call_span:
         try:
             yield call
         finally:
-            CALLS.labels(operation.handler, verb, call.result).observe(
+            CALLS.labels(operation.handler, call_name, call.result).observe(
                 time.perf_counter() - started_at
             )
             call_span.set_attribute("sarvex.operation", operation.id)

@@ -23,7 +23,7 @@ def queue_invitation(invitation: Invitation, *, url: str, inviter: str) -> str:
     """Queue the email in the caller's transaction and return its ID."""
     merchant = invitation.merchant
     days = (invitation.expires_at - invitation.created_at).days
-    letter = notice_letter(
+    content = notice_letter(
         Mail.Kind.INVITATION,
         f"You are invited to join {merchant.name} on Sarvex",
         f"{inviter} invited you to join {merchant.name} on Sarvex as a {invitation.role}.",
@@ -34,13 +34,13 @@ def queue_invitation(invitation: Invitation, *, url: str, inviter: str) -> str:
         url=url,
         label="Accept invitation",
     )
-    return _queue(letter, invitation.email, merchant, actor=invitation.invited_by)
+    return _queue(content, invitation.email, merchant, actor=invitation.invited_by)
 
 
 def queue_password_reset(user: User, merchant: Merchant | None, *, url: str, actor: str) -> None:
     """Queue the email in the caller's transaction."""
     account = f"at {merchant.name}" if merchant else "in the back office"
-    letter = notice_letter(
+    content = notice_letter(
         Mail.Kind.PASSWORD_RESET,
         "Reset your Sarvex password",
         f"We received a request to reset the password for {user.username} {account}.",
@@ -51,20 +51,20 @@ def queue_password_reset(user: User, merchant: Merchant | None, *, url: str, act
         url=url,
         label="Reset password",
     )
-    _queue(letter, user.email, merchant, actor=actor)
+    _queue(content, user.email, merchant, actor=actor)
 
 
 def queue_sign_in_code(
     merchant: Merchant, email: str, *, code: str, valid_for: timedelta, actor: str
 ) -> None:
     """Queue the email in the caller's transaction. The subject is stored in plain text."""
-    letter = Letter(
+    content = Letter(
         kind=Mail.Kind.SIGN_IN_CODE,
         subject=f"Your sign-in code for {merchant.name}",
         template="sign_in_code",
         context={"code": f"{code[:4]} {code[4:]}", "minutes": valid_for // timedelta(minutes=1)},
     )
-    _queue(letter, email, merchant, actor=actor)
+    _queue(content, email, merchant, actor=actor)
 
 
 def queue_onboarding_renewal(
@@ -72,7 +72,7 @@ def queue_onboarding_renewal(
 ) -> None:
     """Queue the email in the caller's transaction."""
     merchant, minutes = beneficiary.merchant, valid_for // timedelta(minutes=1)
-    letter = notice_letter(
+    content = notice_letter(
         Mail.Kind.INVITATION,
         f"Continue your payout setup for {merchant.name}",
         f"Use this link to set up payouts from {merchant.name} to {beneficiary.name}.",
@@ -83,11 +83,11 @@ def queue_onboarding_renewal(
         url=url,
         label="Continue payout setup",
     )
-    _queue(letter, email, merchant, actor=actor)
+    _queue(content, email, merchant, actor=actor)
 
 
-def _queue(letter: Letter, recipient: str, merchant: Merchant | None, *, actor: str) -> str:
-    rows = write_mail(letter, recipients=[recipient], merchant=merchant, requested_by=actor)
+def _queue(content: Letter, recipient: str, merchant: Merchant | None, *, actor: str) -> str:
+    rows = write_mail(content, recipients=[recipient], merchant=merchant, requested_by=actor)
     [mail] = (row for row in rows if isinstance(row, Mail))
     mail.text, mail.html, mail.is_encrypted = encrypt(mail.text), encrypt(mail.html), True
     write(rows)

@@ -66,20 +66,20 @@ def _order_mail(event: OutboxEvent, order: Order, *, skips_written: bool = True)
     kind = event.payload["kind"]
     needs_buyer = "needs_buyer" in event.payload
     if kind in Mail.TO_BUYERS:
-        letter, cause = buyer_mail(event.payload, order) or (None, "")
+        content, cause = buyer_mail(event.payload, order) or (None, "")
         recipients = [confirmation_email(order) if needs_buyer else order.buyer.get("email", "")]
     else:
-        letter, cause = _notice(event.payload, order), event.event_id
+        content, cause = _notice(event.payload, order), event.event_id
         recipients = manager_emails(order.merchant_id)
         if kind in (Kind.NEW_ORDER, Kind.ORDER_REQUEST):
             cause = f"{kind}:{event.payload.get('request_id', order.id)}"
             cause += ":unconfirmed" if needs_buyer else ""
-    if letter is None:
+    if content is None:
         return []
     if kind in (*Mail.TO_BUYERS, Kind.NEW_ORDER) and awaits_number(order):
         return mail_events.postponed(event, NUMBER_POLL)
     return write_mail(
-        replace(letter, is_urgent=True) if URGENT in event.payload else letter,
+        replace(content, is_urgent=True) if URGENT in event.payload else content,
         recipients=[email for email in recipients if 0 < len(email) <= MAX_EMAIL_LENGTH],
         merchant=order.merchant,
         checkout_id=order.checkout_id,
@@ -100,19 +100,19 @@ def _write_budget_notice(event: OutboxEvent) -> None:
     consent = Consent.objects.get(id=consent_id)
     if event.payload["kind"] == Mail.Kind.BUDGET_PURCHASE:
         order = locks.order(event.payload["order_id"])
-        letter = budget_notices.purchase(order, consent)
+        content = budget_notices.purchase(order, consent)
         checkout_id, cause = order.checkout_id, order.id
     else:
-        letter = budget_notices.granted(consent)
+        content = budget_notices.granted(consent)
         checkout_id, cause = consent.checkout_id, consent.id
     rows = write_mail(
-        letter,
+        content,
         recipients=[buyer.email],
         merchant=buyer.merchant,
         checkout_id=checkout_id,
         requested_by=ACTOR,
         traceparent=event.traceparent,
-        once_for=f"{letter.kind}:{cause}",
+        once_for=f"{content.kind}:{cause}",
     )
     write(rows)
 

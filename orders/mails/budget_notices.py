@@ -44,14 +44,14 @@ def granted(consent: Consent) -> Letter:
 def purchase(order: Order, consent: Consent) -> Letter:
     """Return the order's receipt with the assistant, the address and the state of the budget."""
     assert consent.mandate is not None, "only a consent with a budget can pay"
-    letter, merchant = receipt(order), order.merchant
+    content, merchant = receipt(order), order.merchant
     return replace(
-        letter,
+        content,
         kind=Mail.Kind.BUDGET_PURCHASE,
-        subject=f"Your assistant placed an order of {letter.context['total']} at {merchant.name}",
+        subject=f"Your assistant placed an order of {content.context['total']} at {merchant.name}",
         template="budget_purchase",
         context={
-            **letter.context,
+            **content.context,
             "assistant": consent.connection.label,
             "is_only_authorised": order.payment_status == Order.Payment.AUTHORIZED,
             "method": saved_method_name(consent.payment_method),

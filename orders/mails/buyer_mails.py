@@ -31,9 +31,9 @@ def buyer_mail(payload: dict[str, Any], order: Order) -> Due | None:
     due = _due(payload, order)
     if due is None:
         return None
-    letter, cause = due
+    content, cause = due
     url = link(buyer_url(order.checkout_id, actor=order.actor, base_url=""))
-    return replace(letter, context={**letter.context, "order_url": url}), cause
+    return replace(content, context={**content.context, "order_url": url}), cause
 
 
 def _due(payload: dict[str, Any], order: Order) -> Due | None:
@@ -63,8 +63,8 @@ def _due(payload: dict[str, Any], order: Order) -> Due | None:
 def _request(order: Order, payload: dict[str, Any]) -> Due | None:
     request = order.requests.get(id=payload["request_id"])
     if "needs_buyer" in payload:
-        letter = request_updates.address_to_confirm(request)
-        return (letter, f"confirmation:{request.id}") if letter else None
+        content = request_updates.address_to_confirm(request)
+        return (content, f"confirmation:{request.id}") if content else None
     stage = "approval" if request_rules.is_open(request) else "decision"
     return request_updates.decided(request), f"{stage}:{request.id}"
 
@@ -105,8 +105,8 @@ def _refund(order: Order, refund: Operation) -> Due | None:
     if refund.reversed_at or refund.takes_up_a_lost_one:
         return None
     items = _items_of(order, refund.root_id)
-    letter = order_updates.refunded(order, refund.amount, refund.currency, items)
-    return letter, _refund_cause(order, refund.reference or refund.root_id)
+    content = order_updates.refunded(order, refund.amount, refund.currency, items)
+    return content, _refund_cause(order, refund.reference or refund.root_id)
 
 
 def _dashboard_refund(order: Order, refund: ExternalMovement) -> Due | None:
@@ -114,8 +114,8 @@ def _dashboard_refund(order: Order, refund: ExternalMovement) -> Due | None:
     if is_ours or refund.status != ExternalMovement.Status.SUCCEEDED:
         return None
     items = _items_of(order, refund.reference)
-    letter = order_updates.refunded(order, refund.amount, refund.currency, items)
-    return letter, _refund_cause(order, refund.reference)
+    content = order_updates.refunded(order, refund.amount, refund.currency, items)
+    return content, _refund_cause(order, refund.reference)
 
 
 def _reversal(payload: dict[str, Any], order: Order) -> Due | None:

@@ -48,7 +48,7 @@ def _daily(merchant: Merchant, cause: str, subject: str, paragraphs: list[str]) 
     """Return an email for each manager who has had none for this cause today, in UTC."""
     cause = f"{cause}:{database_now():%F}"
     locks.named(cause)
-    letter = notice_letter(
+    content = notice_letter(
         Mail.Kind.MISSING_CREDENTIALS,
         f"{subject} ({merchant.name})",
         *filter(None, paragraphs),
@@ -57,7 +57,7 @@ def _daily(merchant: Merchant, cause: str, subject: str, paragraphs: list[str]) 
     )
     recipients = manager_emails(merchant.id)
     return write_mail(
-        letter, recipients=recipients, merchant=merchant, requested_by=ACTOR, once_for=cause
+        content, recipients=recipients, merchant=merchant, requested_by=ACTOR, once_for=cause
     )
 
 

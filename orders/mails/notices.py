@@ -30,7 +30,7 @@ def refund_requested(request: RefundRequest, *, traceparent: str) -> Rows:
     others = approvers.filter(is_staff=True).exclude(username=_username(request.asked_by))
     money = format_amount(request.amount, request.currency)
     username, order_label = _username(request.asked_by), _order_of(request)
-    letter = notice_letter(
+    content = notice_letter(
         Mail.Kind.REFUND_REQUESTED,
         f"Refund of {money} needs approval",
         f"{username} requested a refund of {money} for {order_label}.",
@@ -39,7 +39,7 @@ def refund_requested(request: RefundRequest, *, traceparent: str) -> Rows:
         url=_request_page(request),
         label="Review request",
     )
-    return _request_mail(request, letter, others, by=request.asked_by, traceparent=traceparent)
+    return _request_mail(request, content, others, by=request.asked_by, traceparent=traceparent)
 
 
 def refund_decided(request: RefundRequest, *, traceparent: str) -> Rows:
@@ -52,7 +52,7 @@ def refund_decided(request: RefundRequest, *, traceparent: str) -> Rows:
         decision, result = "approved", [SENT_TO_PROVIDER]
     else:
         decision, result = "rejected", [f"Reason: {request.note}", "Nothing was refunded."]
-    letter = notice_letter(
+    content = notice_letter(
         Mail.Kind.REFUND_DECIDED,
         f"Your refund request for {money} was {decision}",
         f"{username} {decision} your request to refund {money} for {order_label}.",
@@ -61,14 +61,14 @@ def refund_decided(request: RefundRequest, *, traceparent: str) -> Rows:
         label="View request",
     )
     author = User.objects.filter(username=_username(request.asked_by), is_active=True)
-    return _request_mail(request, letter, author, by=request.decided_by, traceparent=traceparent)
+    return _request_mail(request, content, author, by=request.decided_by, traceparent=traceparent)
 
 
 def webhook_disabled(endpoint: WebhookEndpoint, *, by: str) -> Rows:
     """Notify a merchant's managers that a webhook endpoint was disabled."""
     is_gone = endpoint.disabled_reason == WebhookEndpoint.DisabledReason.GONE
     reason = "It returned 410 Gone." if is_gone else "Every delivery has failed for about a day."
-    letter = notice_letter(
+    content = notice_letter(
         Mail.Kind.WEBHOOK_DISABLED,
         f"{endpoint.merchant.name}: a webhook endpoint was disabled",
         f"Sarvex stopped sending events to {endpoint.url}. {reason}",
@@ -77,7 +77,7 @@ def webhook_disabled(endpoint: WebhookEndpoint, *, by: str) -> Rows:
         label="View endpoint",
     )
     recipients = manager_emails(endpoint.merchant_id)
-    return write_mail(letter, recipients=recipients, merchant=endpoint.merchant, requested_by=by)
+    return write_mail(content, recipients=recipients, merchant=endpoint.merchant, requested_by=by)
 
 
 def manager_emails(merchant_id: str) -> list[str]:
@@ -93,10 +93,10 @@ def name_of(order: Order) -> str:
 
 
 def _request_mail(
-    request: RefundRequest, letter: Letter, users: Iterable[User], *, by: str, traceparent: str
+    request: RefundRequest, content: Letter, users: Iterable[User], *, by: str, traceparent: str
 ) -> Rows:
     return write_mail(
-        replace(letter, is_test=request.order.livemode is False),
+        replace(content, is_test=request.order.livemode is False),
         recipients=_addresses(users),
         merchant=request.merchant,
         checkout_id=request.order.checkout_id,

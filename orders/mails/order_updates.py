@@ -17,13 +17,13 @@ from orders.models import Mail, Order
 
 def placed(order: Order) -> Letter:
     """Return the confirmation of an order whose payment is only authorised."""
-    letter = receipt(order)
+    content = receipt(order)
     return replace(
-        letter,
+        content,
         kind=Mail.Kind.ORDER_PLACED,
         subject=f"Your order {order.name} from {order.merchant.name}",
         template="order_placed",
-        context={**letter.context, "paid": [], "card": ""},
+        context={**content.context, "paid": [], "card": ""},
     )
 
 

@@ -55,7 +55,7 @@ def granted_after_dispute(consent: Consent, budget: Mandate) -> Rows:
 
 def _to_managers(budget: Mandate, paragraphs: list[str], *, is_test: bool) -> Rows:
     merchant = budget.merchant
-    letter = notice_letter(
+    content = notice_letter(
         Mail.Kind.DISPUTE,
         f"A buyer's budget was paused after a dispute ({merchant.name})",
         *paragraphs,
@@ -64,12 +64,12 @@ def _to_managers(budget: Mandate, paragraphs: list[str], *, is_test: bool) -> Ro
         is_test=is_test,
     )
     managers = manager_emails(merchant.id)
-    return write_mail(letter, recipients=managers, merchant=merchant, requested_by=ACTOR)
+    return write_mail(content, recipients=managers, merchant=merchant, requested_by=ACTOR)
 
 
 def _to_buyer(consent: Consent, paragraphs: list[str], *, checkout_id: str) -> Rows:
     buyer = consent.connection.buyer
-    letter = Letter(
+    content = Letter(
         kind=Mail.Kind.BUDGET_PAUSED,
         subject=f"Your assistant's budget at {buyer.merchant.name} is paused",
         template="budget_paused",
@@ -77,7 +77,7 @@ def _to_buyer(consent: Consent, paragraphs: list[str], *, checkout_id: str) -> R
         context={"paragraphs": paragraphs, "account_url": link(account_path(buyer.merchant_id))},
     )
     return write_mail(
-        letter,
+        content,
         recipients=[buyer.email],
         merchant=buyer.merchant,
         checkout_id=checkout_id,

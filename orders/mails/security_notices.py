@@ -41,7 +41,7 @@ def security_notice(
     name, zone = (merchant.name, merchant.time_zone) if merchant else ("Sarvex", "UTC")
     summary = " ".join(f"{_actor_label(actor)} {change}".split())
     time = f"{now.astimezone(ZoneInfo(zone)):%d %b %Y, %H:%M:%S} ({zone})"
-    letter = Letter(
+    content = Letter(
         kind=Mail.Kind.SECURITY,
         subject=f"Security notice for {name}: {summary}",
         context={
@@ -54,7 +54,7 @@ def security_notice(
         email.lower(): email for email in [*manager_emails(merchant_id), copy_to] if email
     }
     return write_mail(
-        letter, recipients=[*recipients.values()], merchant=merchant, requested_by=actor
+        content, recipients=[*recipients.values()], merchant=merchant, requested_by=actor
     )
 
 

@@ -200,13 +200,13 @@ class _Accept:
         if self.action == VOID:
             amount, rows = all_reserved(order, earlier, verb="void")
         else:
-            seen = self.decision.seen
+            snapshot = self.decision.seen
             amount, rows = hold_refund(
                 order,
                 earlier,
                 amount=planned,
-                expected=seen.refunded if seen else None,
-                expected_pending=seen.pending if seen else None,
+                expected=snapshot.refunded if snapshot else None,
+                expected_pending=snapshot.pending if snapshot else None,
                 items=items,
                 now=self.now,
             )

@@ -84,8 +84,10 @@ def _key(viewer: Viewer, prefix: str) -> ApiKey:
     return first_or_404(keys, "No such key.")
 
 
-def _action(route: str, step: type[Step[Row]], find: Callable[..., Row], name: str) -> URLPattern:
-    return path(route, for_viewers(StepView(step, find)), name=name)
+def _action(
+    route: str, action_class: type[Step[Row]], find: Callable[..., Row], name: str
+) -> URLPattern:
+    return path(route, for_viewers(StepView(action_class, find)), name=name)
 
 
 KEY, MEMBER = "keys/<key-prefix:prefix>", "team/<int:member_id>"

@@ -221,8 +221,8 @@ def _count(queries: list[QuerySet[Any]], *, at_most: int) -> Count:
     return _capped(number, at_most)
 
 
-def _capped(number: int, at_most: int) -> Count:
-    return Count(min(number, at_most), number <= at_most)
+def _capped(number: int, limit: int) -> Count:
+    return Count(min(number, limit), number <= limit)
 
 
 def _resolved(filters: PurchaseFilters) -> PurchaseFilters:

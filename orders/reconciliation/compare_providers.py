@@ -30,8 +30,8 @@ def compare_what_is_due(*, actor: str, now: datetime, at_most: timedelta) -> Non
     """Reconcile batch after batch until none is due or the time is up."""
     _create_missing_cursors(now)
     due = schedule.lease_due(ProviderComparison, lease=LEASE, now=now, at_most=at_most)
-    for comparison, leased_at in due:
-        _reconcile_batch(comparison, actor=actor, now=leased_at)
+    for progress, leased_at in due:
+        _reconcile_batch(progress, actor=actor, now=leased_at)
 
 
 def _create_missing_cursors(now: datetime) -> None:
@@ -45,22 +45,20 @@ def _create_missing_cursors(now: datetime) -> None:
     ProviderComparison.objects.bulk_create(cursors, ignore_conflicts=True)
 
 
-def _reconcile_batch(comparison: ProviderComparison, *, actor: str, now: datetime) -> None:
+def _reconcile_batch(progress: ProviderComparison, *, actor: str, now: datetime) -> None:
     """Reconcile the next batch and advance the cursor, or schedule a retry."""
     current_period, began = (
-        schedule.period_start(_listed_until(comparison, now=now)),
+        schedule.period_start(_listed_until(progress, now=now)),
         time.monotonic(),
     )
-    end = min(comparison.compared_until + comparison.step, current_period)
-    if end <= comparison.compared_until:  # the provider's lists are late, or our clock is ahead
-        _try_later(comparison, now=now)
+    end = min(progress.compared_until + progress.step, current_period)
+    if end <= progress.compared_until:  # the provider's lists are late, or our clock is ahead
+        _try_later(progress, now=now)
         return
-    merchant, counts, seen_before = comparison.merchant, Comparison(), database_now()
-    scope: Any = {"merchant": merchant, "handler": comparison.handler, "actor": actor}
+    merchant, counts, seen_before = progress.merchant, Comparison(), database_now()
+    scope: Any = {"merchant": merchant, "handler": progress.handler, "actor": actor}
     try:
-        for _ in record_comparison(
-            **scope, begin=comparison.compared_until, end=end, counts=counts
-        ):
+        for _ in record_comparison(**scope, begin=progress.compared_until, end=end, counts=counts):
             pass  # each discrepancy is already recorded and logged
         if end >= current_period:
             look_again(**scope, seen_before=seen_before)
@@ -72,15 +70,15 @@ def _reconcile_batch(comparison: ProviderComparison, *, actor: str, now: datetim
             log.warning("provider_not_reconciled", merchant=merchant.id, error=str(error))
         else:
             log.exception("provider_not_reconciled", merchant=merchant.id)
-        _try_later(comparison, now=now)
+        _try_later(progress, now=now)
         return
     if now - end < PATIENCE and counts.not_compared:
-        _try_later(comparison, now=now)
+        _try_later(progress, now=now)
         return
     took = timedelta(seconds=time.monotonic() - began)
-    comparison.compared_until, comparison.step = end, schedule.next_step(comparison.step, took=took)
-    comparison.due_at = schedule.period_due_at(current_period) if end >= current_period else now
-    comparison.save(update_fields=["compared_until", "step", "due_at"])
+    progress.compared_until, progress.step = end, schedule.next_step(progress.step, took=took)
+    progress.due_at = schedule.period_due_at(current_period) if end >= current_period else now
+    progress.save(update_fields=["compared_until", "step", "due_at"])
     log.info(
         "provider_reconciled",
         merchant=merchant.id,
@@ -92,18 +90,18 @@ def _reconcile_batch(comparison: ProviderComparison, *, actor: str, now: datetim
     )
 
 
-def _try_later(comparison: ProviderComparison, *, now: datetime) -> None:
-    comparison.due_at = now + schedule.RETRY_DELAY
-    comparison.save(update_fields=["due_at"])
+def _try_later(progress: ProviderComparison, *, now: datetime) -> None:
+    progress.due_at = now + schedule.RETRY_DELAY
+    progress.save(update_fields=["due_at"])
 
 
-def _listed_until(comparison: ProviderComparison, *, now: datetime) -> datetime:
+def _listed_until(progress: ProviderComparison, *, now: datetime) -> datetime:
     """Return the end of the provider's complete lists, by its clock; the cursor if unknown."""
-    provider = handler_for(comparison.handler, comparison.merchant)
+    provider = handler_for(progress.handler, progress.merchant)
     if provider.clock.is_worth_asking:
         provider.ask_time()
     try:
         return provider.listed_until(provider.clock.now() or now)
     except ProviderUnreadable as error:
-        log.warning("provider_not_reconciled", merchant=comparison.merchant_id, error=str(error))
-        return comparison.compared_until
+        log.warning("provider_not_reconciled", merchant=progress.merchant_id, error=str(error))
+        return progress.compared_until

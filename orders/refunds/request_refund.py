@@ -61,7 +61,7 @@ def _request(
     amount: int | None,
     items: ItemChoice | None,
     reason: str,
-    seen: Seen,
+    snapshot: Seen,
     *,
     now: datetime,
 ) -> RefundRequest:
@@ -71,8 +71,8 @@ def _request(
     ).first()
     if earlier is not None:
         return _repeated(earlier, claim, amount, items)
-    refuse_other_refunded(order, seen.refunded, expected_pending=seen.pending)
-    refuse_unseen_offline_refund(order, seen)
+    refuse_other_refunded(order, snapshot.refunded, expected_pending=snapshot.pending)
+    refuse_unseen_offline_refund(order, snapshot)
     requested_amount = amount_to_refund(
         order, amount_for_items(order, items, amount) if items else amount
     )

@@ -53,7 +53,7 @@ async def serve(host: HostedSimulator, http_request: web.BaseRequest) -> web.Res
 
 
 async def _logged(host: HostedSimulator, request: Request) -> Response:
-    arrival = RecordedArrival(
+    logged = RecordedArrival(
         host.world.clock.time(),
         request.method,
         request.path,
@@ -67,31 +67,31 @@ async def _logged(host: HostedSimulator, request: Request) -> Response:
         },
         body=request.body.decode(errors="replace"),
     )
-    host.world.arrivals.newest.append(arrival)
+    host.world.arrivals.newest.append(logged)
     try:
-        response = await _pipeline(host, request, arrival).respond()
+        response = await _pipeline(host, request, logged).respond()
     except Rejected as rejected:
         response = rejected.response
     except Dropped:
-        arrival.state = "dropped"
+        logged.state = "dropped"
         raise
-    arrival.state, arrival.status = "answered", response.status
-    arrival.response = response.body.decode(errors="replace")
+    logged.state, logged.status = "answered", response.status
+    logged.response = response.body.decode(errors="replace")
     return response
 
 
-def _pipeline(host: HostedSimulator, request: Request, arrival: Arrival) -> Pipeline:
+def _pipeline(host: HostedSimulator, request: Request, logged: Arrival) -> Pipeline:
     name = host.simulator.authenticate(request)
     if name is None or not ACCOUNT_NAME.fullmatch(name):
         raise Rejected(host.simulator.error(request, 401))
     account = host.account(name)
     account.requests += 1
-    arrival.account = name
+    logged.account = name
     classification = host.simulator.classify(account, request)
-    arrival.kind, arrival.token = classification.kind, classification.token
-    arrival.idempotency_key = request.key = classification.key
-    faults = host.world.faults.meeting(arrival)
-    return SimulatorPipeline(host, account, request, arrival, faults)
+    logged.kind, logged.token = classification.kind, classification.token
+    logged.idempotency_key = request.key = classification.key
+    faults = host.world.faults.meeting(logged)
+    return SimulatorPipeline(host, account, request, logged, faults)
 
 
 class SimulatorPipeline(Pipeline):
@@ -122,15 +122,15 @@ class SimulatorPipeline(Pipeline):
             self.account.keys_in_flight.discard(self.request.key)
 
     def execute(self) -> Response:
-        arrival = self.arrival
-        if arrival.kind == "charge" and self.account["_drop_after"].pop(arrival.token or "", None):
+        logged = self.arrival
+        if logged.kind == "charge" and self.account["_drop_after"].pop(logged.token or "", None):
             self.faults.append(Fault("drop_after"))
         try:
             return self.host.simulator.handle(self.account, self.request)
         except Rejected as rejected:
             return rejected.response
         except Exception:
-            log.exception("%s failed on %s %s", self.host.name, arrival.method, arrival.path)
+            log.exception("%s failed on %s %s", self.host.name, logged.method, logged.path)
             return self.host.simulator.error(self.request, 500)
 
     def commit(self, response: Response, stored_error: Response | None) -> None:

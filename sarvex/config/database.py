@@ -60,10 +60,10 @@ def _parse(url: str) -> dict[str, Any]:
         if parts is None:
             return env.db_url_config(url)
         start, hosts, end = parts.groups()
-        address = conninfo_to_dict(f"postgresql://{hosts}")
-        if not re.fullmatch(r"[\d,]*", ports := str(address.get("port", ""))):
+        conninfo = conninfo_to_dict(f"postgresql://{hosts}")
+        if not re.fullmatch(r"[\d,]*", ports := str(conninfo.get("port", ""))):
             raise ValueError  # noqa: TRY301
-        return env.db_url_config(f"{start}host{end}") | {"HOST": address["host"], "PORT": ports}
+        return env.db_url_config(f"{start}host{end}") | {"HOST": conninfo["host"], "PORT": ports}
     except (ValueError, KeyError, ProgrammingError):
         # The unreadable part may belong to the password.
         raise _invalid(

@@ -19,7 +19,7 @@ STRIPE_SETTINGS = {
 
 
 def seed_agent_settings(*, simulates_stripe: bool) -> None:
-    """Set them once, so that a developer's changes survive a restart."""
+    """Seed the demo's agent settings once, so that a developer's changes survive a restart."""
     is_new = not AgentSettings.objects.filter(merchant=MERCHANT).exists()
     links = {name: f"https://shop.example/{name}" for name in LINKS}
     values = links | (STRIPE_SETTINGS if simulates_stripe else {})

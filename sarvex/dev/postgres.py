@@ -95,18 +95,18 @@ def url(places: Places, server: RunningPostgres) -> str:
     return f"postgresql://{ROLE}:{password}@127.0.0.1:{server.port}/{DATABASE}"
 
 
-def _initialise(places: Places, programs: Path) -> None:
+def _initialise(paths: Places, programs: Path) -> None:
     """Run initdb in a temporary folder and rename it, so that the data is never incomplete."""
-    for leftover in places.root.glob("postgres.new-*"):
+    for leftover in paths.root.glob("postgres.new-*"):
         shutil.rmtree(leftover)  # from an interrupted start; the lock rules out a current one
-    draft = places.root / f"postgres.new-{secrets.token_hex(4)}"
+    draft = paths.root / f"postgres.new-{secrets.token_hex(4)}"
     draft.mkdir(mode=0o700)
     passwords = {OWNER: secrets.token_urlsafe(24), ROLE: secrets.token_urlsafe(24)}
     password_file = draft.with_suffix(".password")
     password_file.touch(mode=0o600)
     password_file.write_text(passwords[OWNER], encoding="ascii")
     for path in (draft, password_file):
-        places.account.own(path)
+        paths.account.own(path)
     command: list[str | Path] = [
         programs / "initdb",
         f"--pgdata={draft}",
@@ -119,41 +119,41 @@ def _initialise(places: Places, programs: Path) -> None:
         "--builtin-locale=C.UTF-8",
     ]
     try:
-        spawning.run(command, places.account, _log(places), failure="initdb failed")
+        spawning.run(command, paths.account, _log(paths), failure="initdb failed")
     finally:
         password_file.unlink()
     passwords_path = draft / "sarvex-passwords.json"
     passwords_path.touch(mode=0o600)
     passwords_path.write_text(json.dumps(passwords), encoding="ascii")
-    draft.rename(places.postgres_data)
+    draft.rename(paths.postgres_data)
 
 
-def _start_postmaster(places: Places, programs: Path, *, tethered: bool) -> RunningPostgres:
+def _start_postmaster(paths: Places, programs: Path, *, tethered: bool) -> RunningPostgres:
     """Start a postmaster, retrying while the previous one is still shutting down."""
     deadline = time.monotonic() + START_PATIENCE
     while True:
-        _clear_stale_pid_file(places, deadline)
-        port = port_for(places.home, "postgres")
-        settings = SETTINGS | {"port": str(port), "unix_socket_directories": str(places.sockets)}
-        command: list[str | Path] = [programs / "postgres", "-D", places.postgres_data]
+        _clear_stale_pid_file(paths, deadline)
+        port = port_for(paths.home, "postgres")
+        settings = SETTINGS | {"port": str(port), "unix_socket_directories": str(paths.sockets)}
+        command: list[str | Path] = [programs / "postgres", "-D", paths.postgres_data]
         command += [f"--{name}={value}" for name, value in settings.items()]
-        log_size = _size(_log(places))
+        log_size = _size(_log(paths))
         child = spawning.start(
             command,
-            places.account,
-            _log(places),
+            paths.account,
+            _log(paths),
             dies_with_us=signal.SIGINT if tethered else None,
         )
         server = RunningPostgres(child.pid, port)
         while child.poll() is None:
-            if _is_ready(places, programs, server) and running(places) == server:
+            if _is_ready(paths, programs, server) and running(paths) == server:
                 return server
             if time.monotonic() > deadline:
-                raise Refused(f"PostgreSQL did not become ready: see {_log(places)}")
+                raise Refused(f"PostgreSQL did not become ready: see {_log(paths)}")
             time.sleep(0.02)
-        log_text = _log(places).read_bytes()[log_size:].decode("utf-8", "replace")
+        log_text = _log(paths).read_bytes()[log_size:].decode("utf-8", "replace")
         if not _is_transient(log_text) or time.monotonic() > deadline:
-            raise Refused(f"PostgreSQL failed to start: {_reason(log_text)} (see {_log(places)})")
+            raise Refused(f"PostgreSQL failed to start: {_reason(log_text)} (see {_log(paths)})")
         time.sleep(0.2)
 
 
@@ -163,50 +163,50 @@ def _is_transient(log_text: str) -> bool:
     return any(phrase in log_text for phrase in phrases)
 
 
-def _clear_stale_pid_file(places: Places, deadline: float) -> None:
+def _clear_stale_pid_file(paths: Places, deadline: float) -> None:
     """Remove a pid file whose process has exited, even if its id has been reused.
 
     PostgreSQL trusts any process with that id, for example after a reboot. Wait until no process
     uses the data folder, because backends can outlive a killed postmaster.
     """
-    if not _pid_file(places):
+    if not _pid_file(paths):
         return
-    while left := liveness.workers_of(places.postgres_data):
+    while left := liveness.workers_of(paths.postgres_data):
         if time.monotonic() > deadline:
             raise Refused(
                 f"processes {left} of an earlier PostgreSQL are still running: stop them manually"
             )
         time.sleep(0.1)
-    (places.postgres_data / "postmaster.pid").unlink(missing_ok=True)
+    (paths.postgres_data / "postmaster.pid").unlink(missing_ok=True)
 
 
-def _pid_file(places: Places) -> list[str]:
+def _pid_file(paths: Places) -> list[str]:
     try:
-        return (places.postgres_data / "postmaster.pid").read_text("utf-8").splitlines()
+        return (paths.postgres_data / "postmaster.pid").read_text("utf-8").splitlines()
     except FileNotFoundError:
         return []
 
 
-def _is_ready(places: Places, programs: Path, server: RunningPostgres) -> bool:
+def _is_ready(paths: Places, programs: Path, server: RunningPostgres) -> bool:
     """Check over this home's Unix socket, since another server could have taken the port."""
     result = subprocess.run(
         [
             programs / "pg_isready",
-            *("--quiet", "--timeout=2", f"--host={places.sockets}", f"--port={server.port}"),
+            *("--quiet", "--timeout=2", f"--host={paths.sockets}", f"--port={server.port}"),
         ],
         env=spawning.environment(),
         stdin=subprocess.DEVNULL,
         check=False,
-        **places.account.spawn_arguments(),
+        **paths.account.spawn_arguments(),
     )
     return result.returncode == 0
 
 
-def _make_role_and_database(places: Places, server: RunningPostgres) -> None:
+def _make_role_and_database(paths: Places, server: RunningPostgres) -> None:
     """Create the application's unprivileged role and its database, if they are missing."""
-    passwords = _passwords(places)
+    passwords = _passwords(paths)
     with psycopg.connect(
-        host=str(places.sockets),
+        host=str(paths.sockets),
         port=server.port,
         user=OWNER,
         password=passwords[OWNER],
@@ -224,14 +224,14 @@ def _make_role_and_database(places: Places, server: RunningPostgres) -> None:
             connection.execute(statement.format(sql.Identifier(DATABASE), sql.Identifier(ROLE)))
 
 
-def _passwords(places: Places) -> dict[str, str]:
-    passwords_path = places.postgres_data / "sarvex-passwords.json"
+def _passwords(paths: Places) -> dict[str, str]:
+    passwords_path = paths.postgres_data / "sarvex-passwords.json"
     passwords: dict[str, str] = json.loads(passwords_path.read_text("ascii"))
     return passwords
 
 
-def _log(places: Places) -> Path:
-    return places.logs / "postgres.log"
+def _log(paths: Places) -> Path:
+    return paths.logs / "postgres.log"
 
 
 def _size(path: Path) -> int:

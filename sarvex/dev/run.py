@@ -200,18 +200,18 @@ class Stack:
             return
         wanted = {"PostgreSQL": self.wants_database, "Valkey": self.wants_redis}
         names = " and ".join(name for name, is_wanted in wanted.items() if is_wanted)
-        places = places_of(self.home)
-        say(f"starting {names}{f' in {places.root}' if places.is_far else ''}, then Sarvex")
-        if line := servers.where_the_data_lies(places):
+        paths = places_of(self.home)
+        say(f"starting {names}{f' in {paths.root}' if paths.is_far else ''}, then Sarvex")
+        if line := servers.where_the_data_lies(paths):
             self._say_detail(line)
         with progress(f"starting {names}", announce=False):
-            addresses = servers.start(
+            services = servers.start(
                 self.home, kept=False, database=self.wants_database, redis=self.wants_redis
             )
         if self.wants_database:
-            self.environment["DATABASE_URL"] = addresses.database_url
+            self.environment["DATABASE_URL"] = services.database_url
         if self.wants_redis:
-            self.environment["REDIS_URL"] = addresses.redis_url
+            self.environment["REDIS_URL"] = services.redis_url
 
     def _start_listeners(self) -> None:
         """Start the processes that can load while the database is migrated."""
@@ -349,9 +349,9 @@ class Stack:
 
     def _restart_servers(self) -> None:
         """Restart an embedded server that has exited. Its clients reconnect by themselves."""
-        addresses = endpoints.read(self.home)
-        pids = {"PostgreSQL": self.wants_database and addresses and addresses.postgres_pid}
-        pids["Valkey"] = self.wants_redis and addresses and addresses.valkey_pid
+        services = endpoints.read(self.home)
+        pids = {"PostgreSQL": self.wants_database and services and services.postgres_pid}
+        pids["Valkey"] = self.wants_redis and services and services.valkey_pid
         for name, pid in pids.items():
             if pid and not liveness.lives(pid):
                 say(f"{name} ended; starting it again")
@@ -375,8 +375,8 @@ class Stack:
         """Stop the processes, then the servers, unless those were started to keep running."""
         endpoints.forget_sandbox(self.home)
         self.supervisor.stop(self.impatient)
-        addresses = endpoints.read(self.home)
-        if addresses and not addresses.kept and (self.wants_database or self.wants_redis):
+        services = endpoints.read(self.home)
+        if services and not services.kept and (self.wants_database or self.wants_redis):
             servers.stop(self.home)
         if self.reservation is not None:
             self.reservation.close()

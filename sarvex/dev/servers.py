@@ -31,37 +31,37 @@ def start(home: Path, *, kept: bool, database: bool = True, redis: bool = True) 
     Raises:
         Refused: one of them cannot be started.
     """
-    places = places_of(home)
+    paths = places_of(home)
     with _locked(home):
-        addresses = endpoints.read(home) or Endpoints()
+        services = endpoints.read(home) or Endpoints()
         if database:
-            server = postgres.start(places, tethered=not kept)
+            server = postgres.start(paths, tethered=not kept)
             # A running server that was started as `kept` stays so.
-            kept = kept or (addresses.kept and addresses.postgres_pid == server.pid)
-            address = postgres.url(places, server)
-            addresses = replace(addresses, database_url=address, postgres_pid=server.pid)
+            kept = kept or (services.kept and services.postgres_pid == server.pid)
+            url = postgres.url(paths, server)
+            services = replace(services, database_url=url, postgres_pid=server.pid)
         if redis:
-            cache = valkey.start(places, tethered=not kept)
-            kept = kept or (addresses.kept and addresses.valkey_pid == cache.pid)
-            addresses = replace(addresses, redis_url=valkey.url(cache), valkey_pid=cache.pid)
-        addresses = replace(addresses, kept=kept)
-        endpoints.write(home, addresses)
-    return addresses
+            cache = valkey.start(paths, tethered=not kept)
+            kept = kept or (services.kept and services.valkey_pid == cache.pid)
+            services = replace(services, redis_url=valkey.url(cache), valkey_pid=cache.pid)
+        services = replace(services, kept=kept)
+        endpoints.write(home, services)
+    return services
 
 
 def stop(home: Path) -> None:
     """Stop both servers of this home, even if another process started them."""
-    places = places_of(home)
+    paths = places_of(home)
     with _locked(home):
-        valkey.stop(places)
-        postgres.stop(places)
+        valkey.stop(paths)
+        postgres.stop(paths)
         endpoints.forget(home)
     spawning.forget_ended()
 
 
 def are_up(home: Path) -> bool:
-    places = places_of(home)
-    return postgres.running(places) is not None and valkey.running(places) is not None
+    paths = places_of(home)
+    return postgres.running(paths) is not None and valkey.running(paths) is not None
 
 
 def where_the_data_lies(places: Places) -> str | None:
@@ -99,10 +99,10 @@ def main() -> None:
     home = arguments.home.absolute()
     try:
         if arguments.verb == "start":
-            addresses = start(home, kept=True)
+            services = start(home, kept=True)
             if line := where_the_data_lies(places_of(home)):
                 print(line)
-            print(f"DATABASE_URL={addresses.database_url}\nREDIS_URL={addresses.redis_url}")
+            print(f"DATABASE_URL={services.database_url}\nREDIS_URL={services.redis_url}")
         elif arguments.verb == "stop":
             stop(home)
             print(f"the servers of {home} are stopped")

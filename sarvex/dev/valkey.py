@@ -80,11 +80,11 @@ def url(server: RunningValkey) -> str:
     return f"redis://:{server.password}@127.0.0.1:{server.port}/0"
 
 
-def _configuration(places: Places, port: int, password: str) -> Path:
+def _configuration(paths: Places, port: int, password: str) -> Path:
     """Write a private configuration file. A command line would expose the password."""
-    path = places.valkey_data / "valkey.conf"
+    path = paths.valkey_data / "valkey.conf"
     settings = {
-        "dir": json.dumps(str(places.valkey_data), ensure_ascii=False),  # quoted, for spaces
+        "dir": json.dumps(str(paths.valkey_data), ensure_ascii=False),  # quoted, for spaces
         "bind": "127.0.0.1",
         "port": str(port),
         "requirepass": password,
@@ -99,14 +99,14 @@ def _configuration(places: Places, port: int, password: str) -> Path:
     path.touch(mode=0o600)
     lines = (f"{name} {value}\n" for name, value in settings.items())
     path.write_text("".join(lines), encoding="utf-8")
-    places.account.own(path)
+    paths.account.own(path)
     return path
 
 
-def _settings(places: Places) -> dict[str, str]:
+def _settings(paths: Places) -> dict[str, str]:
     """Read the configuration file of the last start."""
     try:
-        lines = (places.valkey_data / "valkey.conf").read_text("utf-8").splitlines()
+        lines = (paths.valkey_data / "valkey.conf").read_text("utf-8").splitlines()
     except FileNotFoundError:
         return {}
     return dict(line.split(" ", 1) for line in lines)
@@ -123,5 +123,5 @@ def _responds(server: RunningValkey) -> bool:
         return False
 
 
-def _log(places: Places) -> Path:
-    return places.logs / "valkey.log"
+def _log(paths: Places) -> Path:
+    return paths.logs / "valkey.log"

@@ -153,8 +153,8 @@ def test_every_state(acme, version):
     ucp.headers.clear()
     order_id = check(ucp.complete(checkout_id), "completed")["order"]["id"]
     check(ucp.get(checkout_id), "completed")
-    for verb, body in (("ship", {"tracking_number": "1Z"}), ("refund", {"amount": 500})):
-        assert acme.order_action(order_id, verb, body).status == 200
+    for action_name, body in (("ship", {"tracking_number": "1Z"}), ("refund", {"amount": 500})):
+        assert acme.order_action(order_id, action_name, body).status == 200
         order = ucp.order(order_id).json()
         validator(version, "shopping/order.json").validate(order)
         Order.model_validate(order)

@@ -167,12 +167,12 @@ class TestWaiter:
     def test_checks_once_more_before_timing_out(self, clock: SetClock, milliseconds: int) -> None:
         claim = a_claim()
         owned = claimed(claim)
-        at_most = timedelta(milliseconds=milliseconds)
+        timeout = timedelta(milliseconds=milliseconds)
         first_clock = clock(lambda _: None)
-        assert wait_for_owner(claim, at_most=at_most) is None
+        assert wait_for_owner(claim, at_most=timeout) is None
         clock(after(len(first_clock.sleeps), lambda: finish(owned)))
 
-        assert isinstance(wait_for_owner(claim, at_most=at_most), ClaimedKey)
+        assert isinstance(wait_for_owner(claim, at_most=timeout), ClaimedKey)
 
     def test_does_not_wait_with_a_zero_timeout(self, clock: SetClock) -> None:
         claim = a_claim()

@@ -113,7 +113,7 @@ class TestAmbiguousKeyHeader:
 
 class TestSlowAndIdleConnections:
     def test_do_not_stop_other_requests(self, shop: Shop, stripe: SandboxControl) -> None:
-        address = urlsplit(shop.url)
+        url = urlsplit(shop.url)
         heads = [
             b"",
             b"POST /checkout HT",
@@ -132,7 +132,7 @@ class TestSlowAndIdleConnections:
         ]
         with ExitStack() as held:
             connections = [
-                held.enter_context(socket.create_connection((address.hostname, address.port), 60))
+                held.enter_context(socket.create_connection((url.hostname, url.port), 60))
                 for _ in range(200)
             ]
             for slow, head in zip(connections, cycle(heads), strict=False):

@@ -126,11 +126,11 @@ class Client:
         }
 
         page = self.request("GET", f"{issuer['authorization_endpoint']}?{urlencode(query)}")
-        seen = len(mails.received)
+        mail_count = len(mails.received)
         page = self.submit(page, "Email me a code", {"email": email})
 
         def codes():
-            texts = [text_of(mail) for mail in mails.received[seen:] if mail["To"] == email]
+            texts = [text_of(mail) for mail in mails.received[mail_count:] if mail["To"] == email]
             return re.findall(r"\d{4} \d{4}", "".join(texts))
 
         eventually(codes)

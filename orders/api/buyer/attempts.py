@@ -205,11 +205,13 @@ def _storage(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> Cl
 
 def _confirm_total(purchase: OpenPurchase, attempt: dict[str, Any]) -> Seen:
     """Fail before calling a provider. The completion checks again, under its lock."""
-    seen = Seen(attempt["total"], attempt["version"])
-    refuse_other_total(purchase.checkout, actor=purchase.principal.actor, expected=None, seen=seen)
+    snapshot = Seen(attempt["total"], attempt["version"])
+    refuse_other_total(
+        purchase.checkout, actor=purchase.principal.actor, expected=None, seen=snapshot
+    )
     if lacks_recipient(purchase.checkout):
         raise CheckoutNotReady("A parcel needs a recipient and an address.")
-    return seen
+    return snapshot
 
 
 def _browser(request: HttpRequest, purchase: OpenPurchase) -> Browser:

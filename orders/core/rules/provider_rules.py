@@ -21,7 +21,7 @@ class ProviderNotOffered(Invalid):
 
 
 def has_other_mode(operation: Operation, livemode: bool | None) -> bool:
-    """Whether sending it in `livemode` would turn test money into real money, or the reverse."""
+    """Return whether a new operation was accepted in a different mode from `livemode`."""
     is_new = operation.type in NEW_BUSINESS and not operation.reference
     return is_new and {operation.livemode, livemode} == {True, False}
 

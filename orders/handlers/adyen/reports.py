@@ -169,11 +169,11 @@ class Reports:
         if "report_api_key" not in self._secrets:
             raise ProviderUnreadable("The Adyen credentials have no report_api_key.")
         announced_url = announcement.reason if announcement else ""
-        address = self._api_base or report_host(announced_url, self._secrets)
+        base_url = self._api_base or report_host(announced_url, self._secrets)
         path = f"/reports/download/MerchantAccount/{self._secrets['merchant_account']}/{name}"
         try:
-            return transport.session_at(address).get(
-                f"{address}{path}", headers={"X-API-Key": self._secrets["report_api_key"]}
+            return transport.session_at(base_url).get(
+                f"{base_url}{path}", headers={"X-API-Key": self._secrets["report_api_key"]}
             )
         except OSError as error:
             raise ProviderUnreadable(f"Adyen's {name} could not be downloaded.") from error

@@ -73,12 +73,12 @@ def client_for(
 
 @lru_cache(maxsize=1024)
 def cached_client(secret_key: str, address: str, timeout: timedelta) -> stripe.StripeClient:
-    addresses: dict[str, str] = {"api": address}
+    base_urls: dict[str, str] = {"api": address}
     return stripe.StripeClient(
         secret_key,
         http_client=_HttpClient(address, timeout),
         max_network_retries=0,
-        base_addresses=addresses,  # type: ignore[arg-type]
+        base_addresses=base_urls,  # type: ignore[arg-type]
     )
 
 
@@ -98,5 +98,5 @@ def ask_time(address: str) -> None:
 
 
 @lru_cache(maxsize=16)
-def _pools(address: str) -> urllib3.PoolManager:
-    return punctual_pools(address, ca_bundle=stripe.ca_bundle_path)
+def _pools(base_url: str) -> urllib3.PoolManager:
+    return punctual_pools(base_url, ca_bundle=stripe.ca_bundle_path)

@@ -27,24 +27,24 @@ async def serve(world: World, accounts: Accounts, request: web.BaseRequest) -> w
     """Raises: Dropped."""
     path = request.path.rstrip("/")
     request_id = new_id("req")
-    arrival = Arrival(world.clock.time(), request.method, path, request_id)
-    world.arrivals.newest.append(arrival)
+    logged = Arrival(world.clock.time(), request.method, path, request_id)
+    world.arrivals.newest.append(logged)
     try:
-        exchange = await _exchange(world, accounts, request, arrival)
+        exchange = await _exchange(world, accounts, request, logged)
         reply = await exchange.answer()
     except Dropped:
-        arrival.state = "dropped"
+        logged.state = "dropped"
         raise
     except Refused as api_error:
         reply = refusal(api_error)
-        if reply.status == 409 and arrival.account is not None:
-            accounts.of(arrival.account).conflicts += 1
-    arrival.state, arrival.status = "answered", reply.status
+        if reply.status == 409 and logged.account is not None:
+            accounts.of(logged.account).conflicts += 1
+    logged.state, logged.status = "answered", reply.status
     return _response(request, request_id, reply, world.clock.now())
 
 
 async def _exchange(
-    world: World, accounts: Accounts, request: web.BaseRequest, arrival: Arrival
+    world: World, accounts: Accounts, request: web.BaseRequest, logged: Arrival
 ) -> Exchange:
     """Authenticate and parse a request; find its endpoint and the faults that apply to it.
 
@@ -52,50 +52,50 @@ async def _exchange(
     """
     headers = request.headers
     if request.method == "POST":
-        arrival.idempotency_key = headers.get("Idempotency-Key") or None
+        logged.idempotency_key = headers.get("Idempotency-Key") or None
     key = headers.get("Authorization", "").removeprefix("Bearer ")
     if key.startswith("pk_") and (request.method, request.path) == ("POST", "/v1/payment_methods"):
         account, restricted_key = account_of(world, key), None
     else:
         account, restricted_key = identify(accounts, headers.get("Authorization"))
-    arrival.version = headers.get("Stripe-Version", API_VERSION)
-    arrival.account = account.key
+    logged.version = headers.get("Stripe-Version", API_VERSION)
+    logged.account = account.key
     account.requests += 1
     encoded_form = request.rel_url.raw_query_string
     if request.method == "POST":
         encoded_form = _text(await request.read())
-    arrival.params, pairs = parse(encoded_form)
-    arrival.kind, arrival.token = _kind(arrival), payment_token(arrival)
-    endpoint, object_id = find(API, arrival.method, arrival.path)
+    logged.params, pairs = parse(encoded_form)
+    logged.kind, logged.token = _kind(logged), payment_token(logged)
+    endpoint, object_id = find(API, logged.method, logged.path)
     if restricted_key is not None:
-        access = "read" if arrival.method == "GET" else "write"
+        access = "read" if logged.method == "GET" else "write"
         check_permission(account, restricted_key, endpoint.returns, access)
-        for kind in endpoint.expanded(arrival.params):
+        for kind in endpoint.expanded(logged.params):
             check_permission(account, restricted_key, kind, "read")
-    exchange = Exchange(world, account, arrival, endpoint, object_id, pairs)
+    exchange = Exchange(world, account, logged, endpoint, object_id, pairs)
     exchange.origin = f"http://{request.host}"
     if world.faults.set:
-        metadata = _metadata(account, arrival, object_id)
-        card = _card_name(account, arrival, object_id)
-        exchange.faults = world.faults.meeting(arrival, metadata, card)
-    if arrival.kind == "charge" and arrival.idempotency_key not in account.keys.kept:
+        metadata = _metadata(account, logged, object_id)
+        card = _card_name(account, logged, object_id)
+        exchange.faults = world.faults.meeting(logged, metadata, card)
+    if logged.kind == "charge" and logged.idempotency_key not in account.keys.kept:
         # A test payment method triggers its fault only until the key has a stored result.
-        exchange.faults += rehearsed(_card_name(account, arrival, object_id))
+        exchange.faults += rehearsed(_card_name(account, logged, object_id))
     return exchange
 
 
-def _kind(arrival: Arrival) -> str:
-    if arrival.method == "GET":
+def _kind(logged: Arrival) -> str:
+    if logged.method == "GET":
         return "read"
-    if arrival.path == "/v1/refunds":
+    if logged.path == "/v1/refunds":
         return "refund"
-    if arrival.path == "/v1/transfers":
+    if logged.path == "/v1/transfers":
         return "payout"
-    if not arrival.path.startswith("/v1/payment_intents"):
+    if not logged.path.startswith("/v1/payment_intents"):
         return "other"
-    if arrival.params.get("confirm") == "true":
+    if logged.params.get("confirm") == "true":
         return "charge"
-    return KINDS.get(arrival.path.rpartition("/")[2], "other")
+    return KINDS.get(logged.path.rpartition("/")[2], "other")
 
 
 def _text(body: bytes) -> str:
@@ -105,18 +105,18 @@ def _text(body: bytes) -> str:
         raise invalid("The request is not valid UTF-8.") from None
 
 
-def _card_name(account: Account, arrival: Arrival, object_id: str) -> str:
+def _card_name(account: Account, logged: Arrival, object_id: str) -> str:
     """Return the name of the test card behind a request or its payment intent."""
-    intent = account.intents.get(object_id or str(arrival.params.get("payment_intent")))
-    token = arrival.token or (intent.payment_method if intent else None) or ""
+    intent = account.intents.get(object_id or str(logged.params.get("payment_intent")))
+    token = logged.token or (intent.payment_method if intent else None) or ""
     stored = account.payment_methods.get(token) or account.shared_tokens.get(token)
     return stored.card if stored else token
 
 
-def _metadata(account: Account, arrival: Arrival, object_id: str) -> dict[str, str]:
+def _metadata(account: Account, logged: Arrival, object_id: str) -> dict[str, str]:
     """Return the metadata of the request, and of the payment intent that it is about."""
-    request_metadata = arrival.params.get("metadata")
-    intent = account.intents.get(object_id or str(arrival.params.get("payment_intent")))
+    request_metadata = logged.params.get("metadata")
+    intent = account.intents.get(object_id or str(logged.params.get("payment_intent")))
     return {
         **(intent.metadata if intent else {}),
         **(request_metadata if isinstance(request_metadata, dict) else {}),

@@ -61,14 +61,14 @@ class Exchange(Pipeline):
         )
 
     def reserve_key(self) -> Reply | None:
-        arrival, account = self.arrival, self.account
-        key = arrival.idempotency_key
+        logged, account = self.arrival, self.account
+        key = logged.idempotency_key
         if key is None:
             return None
-        self._digest = fingerprint(arrival.method, arrival.path, self.pairs)
+        self._digest = fingerprint(logged.method, logged.path, self.pairs)
         keep_for = self.world.settings.idempotency_keep_s
         result = account.keys.begin(key, self._digest, now=account.clock.now(), keep_for=keep_for)
-        self._original = arrival.request_id if result is None else result.request_id
+        self._original = logged.request_id if result is None else result.request_id
         if result is None:
             return None
         account.replays += 1
@@ -97,28 +97,28 @@ class Exchange(Pipeline):
         return spoiled(fault)
 
     def _defer(self) -> None:
-        arrival = self.arrival
+        logged = self.arrival
         request = DeferredRequest(
-            id=arrival.request_id,
+            id=logged.request_id,
             created=self.account.clock.now(),
-            path=arrival.path,
-            form=arrival.params,
-            key=arrival.idempotency_key,
-            version=arrival.version,
+            path=logged.path,
+            form=logged.params,
+            key=logged.idempotency_key,
+            version=logged.version,
             origin=self.origin,
         )
         self.account.save(request)
 
     async def prepare(self) -> None:
-        arrival = self.arrival
+        logged = self.arrival
         self._call = Call(
             self.account,
             self.object_id,
-            arrival.params,
-            arrival.request_id,
-            arrival.idempotency_key,
+            logged.params,
+            logged.request_id,
+            logged.idempotency_key,
             self.has_fault("wrong_amount"),
-            arrival.version,
+            logged.version,
             self.origin,
         )
         try:
@@ -127,7 +127,7 @@ class Exchange(Pipeline):
             self._refused = refused
 
     def execute(self) -> Reply:
-        arrival = self.arrival
+        logged = self.arrival
         if self._refused is not None:
             return refusal(self._refused)
         try:
@@ -135,10 +135,10 @@ class Exchange(Pipeline):
         except Refused as refused:
             return refusal(refused)
         except Exception:
-            log.exception("the Stripe simulator failed on %s %s", arrival.method, arrival.path)
+            log.exception("the Stripe simulator failed on %s %s", logged.method, logged.path)
             return refusal(server_error())
         finally:
-            arrival.acted = bool(self.account.changed)
+            logged.acted = bool(self.account.changed)
 
 
 def spoiled(fault: Fault, reply: Reply | None = None) -> Reply:

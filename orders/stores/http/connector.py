@@ -190,12 +190,12 @@ class HttpStore:
         parse = partial(copies.parse_lookup, order_id=order_id)
         return self._client.call("order.get", {"order_id": order_id}, parse)
 
-    def _write(self, verb: str, order: OrderSnapshot, parameters: dict[str, Any]) -> StoredOrder:
+    def _write(self, action: str, order: OrderSnapshot, parameters: dict[str, Any]) -> StoredOrder:
         return self._client.call(
-            f"order.{verb}",
+            f"order.{action}",
             {"order_id": order.order_id, **parameters},
             partial(copies.parse_copy, order_id=order.order_id),
-            idempotency_key=_key(order.order_id, verb),
+            idempotency_key=_key(order.order_id, action),
         )
 
     def _accepts_wrong_signature(self) -> bool:

@@ -180,11 +180,11 @@ class Client:
         if auth == BASIC and last.code == BAD_CREDENTIALS:
             return []
         link = API_LINK.search(first.headers.get("Link", ""))
-        address = (link[1] if link else self._root).partition("://")[2]
+        root = (link[1] if link else self._root).partition("://")[2]
         if "/index.php/" not in self._root:
-            address = address.replace("/index.php/", "/")  # The requested path is what counts.
+            root = root.replace("/index.php/", "/")  # The requested path is what counts.
         schemes = ("https", "http") if self.is_encrypted else ("http",)
-        return [f"{scheme}://{address}" for scheme in schemes]
+        return [f"{scheme}://{root}" for scheme in schemes]
 
     def _credentials(
         self, auth: str, method: str, path: str, params: dict[str, str]

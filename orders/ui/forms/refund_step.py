@@ -194,7 +194,7 @@ class Refund(OrderStep):
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer | str:
         """Send the refund, or create a refund request if it needs approval."""
-        seen = Seen(
+        snapshot = Seen(
             refunded=form_data["seen_refunded"],
             pending=form_data["seen_pending"],
             offline=form_data.get("seen_offline", 0),
@@ -205,7 +205,7 @@ class Refund(OrderStep):
                 amount=form_data.get("amount"),
                 items=self.items(form_data),
                 reason=form_data["reason"],
-                seen=seen,
+                seen=snapshot,
                 limited=not self.viewer.may(WITHOUT_LIMIT),
                 now=timezone.now(),
             )
@@ -215,7 +215,7 @@ class Refund(OrderStep):
                 amount=form_data.get("amount"),
                 items=self.items(form_data),
                 reason=form_data["reason"],
-                seen=seen,
+                seen=snapshot,
                 now=timezone.now(),
             )
         return (

@@ -164,14 +164,14 @@ class Ship(OrderStep):
             order, despite_refund=order.is_being_refunded, with_owed=is_only_owed(order)
         )
         quantities = {QUANTITY.format(i): left.get(i, 0) for i in range(len(order.line_items))}
-        seen = {"seen_disputed": order.amount_disputed, "seen_units": units_version(order)}
-        return quantities | seen
+        snapshot = {"seen_disputed": order.amount_disputed, "seen_units": units_version(order)}
+        return quantities | snapshot
 
     def notice(self) -> str:
         return fit_advice(" ".join(map(str, self.holds)), self.viewer)
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
-        seen = form_data["seen_units"]
+        shown_version = form_data["seen_units"]
         del self.holds  # an error shows the form again, with fresh holds
         return ship_order(
             claim=claim,
@@ -179,7 +179,7 @@ class Ship(OrderStep):
             tracking_number=form_data["tracking_number"] or None,
             tracking_url=form_data["tracking_url"] or None,
             quantities=self._quantities(form_data),
-            is_as_seen=lambda order: seen in ("", units_version(order)),
+            is_as_seen=lambda order: shown_version in ("", units_version(order)),
             expected_amount_disputed=form_data["seen_disputed"],
             despite_holds=[code for code, name in CHECKBOXES.items() if form_data.get(name)],
             is_by_user=True,

@@ -211,74 +211,76 @@ def serve(request: HttpRequest, step: Step[Any]) -> HttpResponse:
     return _render_form(request, step, initial={**typed, "intent": intent}, earlier=earlier)
 
 
-def _submit(request: HttpRequest, step: Step[Any]) -> HttpResponse:
+def _submit(request: HttpRequest, action: Step[Any]) -> HttpResponse:
     """Validate the form, perform the action and report its result."""
-    form = step.form_class(request.POST, step=step)
+    form = action.form_class(request.POST, step=action)
     if not form.is_valid():
-        return _render_form(request, step, form=form, status=UNPROCESSABLE)
+        return _render_form(request, action, form=form, status=UNPROCESSABLE)
     intent = form.cleaned_data["intent"]
-    button = step.button(form)
+    button = action.button(form)
     is_label_stale = not button.is_described_by(request.POST.get("says", ""))
-    if is_label_stale and earlier_request(step.viewer, step.merchant_id, intent) is None:
-        return _render_form(request, step, form=form, is_changed=True)
-    needs_password = step.needs_password and not step.only_restricts(form.cleaned_data)
+    if is_label_stale and earlier_request(action.viewer, action.merchant_id, intent) is None:
+        return _render_form(request, action, form=form, is_changed=True)
+    needs_password = action.needs_password and not action.only_restricts(form.cleaned_data)
     if needs_password and not is_confirmed(request, form):
-        return _render_form(request, step, form=form, button=button, status=UNPROCESSABLE)
+        return _render_form(request, action, form=form, button=button, status=UNPROCESSABLE)
     claim = claim_of(
         request,
-        step.viewer,
-        merchant_id=step.merchant_id,
-        route=step.route,
-        subject=str(step.row.pk),
+        action.viewer,
+        merchant_id=action.merchant_id,
+        route=action.route,
+        subject=str(action.row.pk),
         intent=intent,
         body=form.body(),
     )
     try:
-        response = step.do(form.cleaned_data, claim)
+        response = action.do(form.cleaned_data, claim)
     except Invalid as error:
         # Keep the input so that the user can correct it.
-        return _render_form(request, step, form=form.marked(error), status=UNPROCESSABLE)
+        return _render_form(request, action, form=form.marked(error), status=UNPROCESSABLE)
     except Refusal as error:
-        return _render_error(request, step, form, error)
+        return _render_error(request, action, form, error)
     if isinstance(response, str):
         result = Result(messages.SUCCESS, response)
     elif was_not_sent(response):
         # Nothing was started, so the same form can safely be resubmitted.
         status = response.status if response.status == CONFLICT else UNAVAILABLE
-        return _render_form(request, step, form=form, problem=why_not_sent(response), status=status)
+        return _render_form(
+            request, action, form=form, problem=why_not_sent(response), status=status
+        )
     else:
         result = result_of(
             response,
-            done=step.done(form.cleaned_data),
-            on_its_way=step.on_its_way(form.cleaned_data),
-            unknown=step.unknown(form.cleaned_data),
+            done=action.done(form.cleaned_data),
+            on_its_way=action.on_its_way(form.cleaned_data),
+            unknown=action.unknown(form.cleaned_data),
         )
     messages.add_message(request, result.level, result.sentence)
-    return HttpResponseRedirect(step.next_url(response, claim), status=SEE_OTHER)
+    return HttpResponseRedirect(action.next_url(response, claim), status=SEE_OTHER)
 
 
 def _render_error(
-    request: HttpRequest, step: Step[Any], form: StepForm, error: Refusal
+    request: HttpRequest, action: Step[Any], form: StepForm, error: Refusal
 ) -> HttpResponse:
     """Show the error with the row's current state.
 
     A final error gets a new intent and keeps the input. A retryable error keeps the intent, so that
     a retry finds any operation already started instead of creating another.
     """
-    step.row.refresh_from_db()
+    action.row.refresh_from_db()
     status = error.kind.status
     if isinstance(error, RequestInProgress):
         return _render_form(
-            request, step, form=form, problem=UNDER_WAY, is_open=True, status=status
+            request, action, form=form, problem=UNDER_WAY, is_open=True, status=status
         )
     if error.kind.retryable:
-        return _render_form(request, step, form=form, problem=error.detail, status=status)
-    return _render_form(request, step, initial=form.typed(), problem=error.detail, status=status)
+        return _render_form(request, action, form=form, problem=error.detail, status=status)
+    return _render_form(request, action, initial=form.typed(), problem=error.detail, status=status)
 
 
 def _render_form(
     request: HttpRequest,
-    step: Step[Any],
+    action: Step[Any],
     *,
     form: StepForm | None = None,
     initial: dict[str, Any] | None = None,
@@ -294,17 +296,17 @@ def _render_form(
     Without a `form`, build a new one from `initial`.
     """
     if form is None:
-        defaults = {"intent": new_intent(), **step.initial(), **(initial or {})}
-        form = step.form_class(step=step, initial=defaults)
+        defaults = {"intent": new_intent(), **action.initial(), **(initial or {})}
+        form = action.form_class(step=action, initial=defaults)
     if first_empty := form.to_fill_in():
         form.fields[first_empty].widget.attrs["autofocus"] = True
     context = {
-        "step": step,
-        "title": step.title,
-        "facts": step.facts(),
+        "step": action,
+        "title": action.title,
+        "facts": action.facts(),
         "anew": request.path,
-        "obstacles": [] if is_open else step.obstacles(),
-        "sentences": step.sentences(),
+        "obstacles": [] if is_open else action.obstacles(),
+        "sentences": action.sentences(),
         "form": form,
         "problem": problem,
         "is_open": is_open,
@@ -313,6 +315,8 @@ def _render_form(
         "is_answered": earlier is not None and earlier.answer is not None,
         "is_pending": earlier is not None
         and Operation.objects.filter(IS_WAITING, id=earlier.operation_id).exists(),
-        "button": button or step.button(form),
+        "button": button or action.button(form),
     }
-    return step.viewer.page(request, step.template, context, section=step.section, status=status)
+    return action.viewer.page(
+        request, action.template, context, section=action.section, status=status
+    )

@@ -116,7 +116,7 @@ def _others(result: SearchResult) -> dict[str, str]:
     rows: list[Model] = [*result.merchants, *named.keys, *named.operations]
     rows += [*named.movements, *named.others]
     urls = {f"{_kind(row)} {_name(row)}": _admin_url(row) for row in rows}
-    return {label: address for label, address in urls.items() if address}
+    return {label: url for label, url in urls.items() if url}
 
 
 def _name(row: Model) -> str:

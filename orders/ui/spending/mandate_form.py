@@ -144,8 +144,8 @@ class LimitsForm(StepForm):
         """Include cleared checkboxes. Leave out unedited limits, which may have changed since."""
         if not self.data:
             return {}
-        seen = (self.cleaned_data["seen"] or {}) if self.is_valid() else {}
-        unedited = {name for name, limit in seen.items() if limit == self.cleaned_data[name]}
+        snapshot = (self.cleaned_data["seen"] or {}) if self.is_valid() else {}
+        unedited = {name for name, limit in snapshot.items() if limit == self.cleaned_data[name]}
         return {
             field.name: field.data for field in self.visible_fields() if field.name not in unedited
         }
@@ -207,8 +207,8 @@ def limit_values(mandate: Mandate) -> dict[str, Any]:
         for name in AMOUNTS
         if (limit := getattr(mandate, name)) is not None
     }
-    seen = ",".join("" if limit is None else str(limit) for limit in limits.values())
-    return {**limits, **amounts, "seen": seen}
+    snapshot = ",".join("" if limit is None else str(limit) for limit in limits.values())
+    return {**limits, **amounts, "seen": snapshot}
 
 
 def form_values(mandate: Mandate, viewer: Viewer) -> dict[str, Any]:

@@ -145,8 +145,8 @@ class ChangeLimits(MandateStep):
 
     def only_restricts(self, form_data: dict[str, Any]) -> bool:
         """Compare with the limits shown, which `change_limits` verifies under its lock."""
-        seen = form_data["seen"]
-        return not any(is_wider(form_data[name], than=seen[name]) for name in seen)
+        snapshot = form_data["seen"]
+        return not any(is_wider(form_data[name], than=snapshot[name]) for name in snapshot)
 
     def obstacles(self) -> list[str]:
         reason = why_ended(self.row, now=timezone.now())
@@ -171,9 +171,9 @@ class ChangeLimits(MandateStep):
         return _button(self.button_words, form)
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
-        seen = form_data["seen"]
-        edited = {name: form_data[name] for name in seen if form_data[name] != seen[name]}
-        return change_limits(claim=claim, limits=edited, seen=seen, now=timezone.now())
+        snapshot = form_data["seen"]
+        edited = {name: form_data[name] for name in snapshot if form_data[name] != snapshot[name]}
+        return change_limits(claim=claim, limits=edited, seen=snapshot, now=timezone.now())
 
     def done(self, form_data: dict[str, Any]) -> str:
         return "The limits are saved."

@@ -41,10 +41,10 @@ print(json.dumps([connect_new_buyer({merchant!r}) for _ in range({count})]))
 
 
 class Costs(NamedTuple):
-    """Each is of `create_checkout` and `complete_checkout` together."""
+    """The combined cost of `create_checkout` and `complete_checkout` for each way to pay."""
 
     budget: Cost
-    token: Cost  # of the same assistants
+    token: Cost  # the same assistants, paying with a token
     api_key: Cost  # with a token, and without a buyer's account
 
 

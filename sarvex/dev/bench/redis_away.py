@@ -49,7 +49,7 @@ class Row:
 def measure(stack: Stack, goods: Goods, web: Server, size: Size) -> list[Row]:
     """Alternate the workloads and states, so that all run under the same conditions."""
     rows = [Row(name) for name in (FRESH, WARM, COLD)]
-    places = places_of(stack.home)
+    paths = places_of(stack.home)
     states: dict[str, Callable[[Places], AbstractContextManager[None]]] = {
         HEALTHY: lambda _: nullcontext(),
         STOPPED: stopped,
@@ -62,7 +62,7 @@ def measure(stack: Stack, goods: Goods, web: Server, size: Size) -> list[Row]:
             time.sleep(LEFT_ALONE)
             # Refill the replay cache, and reconnect every process to it.
             pour(web.port, islice(goods.warm(), 2 * min(len(goods.sent), 1000)))
-            with enter_state(places):
+            with enter_state(paths):
                 for row in rows:
                     _run_workload(row, state, goods, web, size)
             fresh = rows[0].results[state].latency(0.5)

@@ -195,11 +195,11 @@ def stack(home: Path, *, keep_as: str = "", tree: Path = servers.CHECKOUT) -> It
                 connection.execute(f"DROP DATABASE IF EXISTS {name} WITH (FORCE)")
             with suppress(psycopg.errors.DuplicateDatabase):
                 connection.execute(f"CREATE DATABASE {name}")
-        address = _url_of(started.database_url, name)
+        url = _url_of(started.database_url, name)
         environment = {
             **os.environ,
             "SARVEX_HOME": str(home),
-            "DATABASE_URL": address,
+            "DATABASE_URL": url,
             "REDIS_URL": started.redis_url,
             "SARVEX_INSECURE_HTTP": "1",
             "SARVEX_GUEST_RATE_LIMIT": "10000",  # one connection sends 100 requests a second
@@ -212,7 +212,7 @@ def stack(home: Path, *, keep_as: str = "", tree: Path = servers.CHECKOUT) -> It
             "Valkey": Process(started.valkey_pid),
         }
         running = Stack(
-            home, environment, started.database_url, address, started.redis_url, processes, tree
+            home, environment, started.database_url, url, started.redis_url, processes, tree
         )
         running.manage("migrate", "--no-input")
         if not keep_as:

@@ -122,7 +122,7 @@ class TestEveryRelease:
         shop.refund_in_dashboard(stripe, order, 700)
         orphan = make_intent(stripe, shop, "op_lost")
 
-        differences = reconcile_provider(
+        discrepancies = reconcile_provider(
             merchant=shop.merchant,
             handler="examplepay",
             begin=now - timedelta(hours=2),
@@ -131,7 +131,7 @@ class TestEveryRelease:
             counts=Comparison(),
         )
 
-        assert sorted(item.kind for item in differences) == ["order_differed", "orphan_charge"]
+        assert sorted(item.kind for item in discrepancies) == ["order_differed", "orphan_charge"]
         assert shop.order(order)["amount_refunded"] == 700
         assert OrphanCharge.objects.get(reference=orphan).is_held
 

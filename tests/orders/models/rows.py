@@ -204,11 +204,11 @@ def a_provider_comparison(**fields: Any) -> ProviderComparison:
     """Insert a merchant's reconciliation cursor."""
     fields.setdefault("merchant", a_merchant())
     now = timezone.now()
-    comparison = ProviderComparison(
+    reconciliation = ProviderComparison(
         **{"handler": "stripe", "compared_until": now, "due_at": now, **fields}
     )
-    comparison.save(force_insert=True)
-    return comparison
+    reconciliation.save(force_insert=True)
+    return reconciliation
 
 
 Row = Order | Operation | CheckoutSession

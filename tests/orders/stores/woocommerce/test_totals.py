@@ -237,8 +237,8 @@ class TestStorePriced:
         [record] = woo.orders()
         assert stored.total == order.total == 3849
         assert (amounts(record, "total"), fees(record)) == ([(3000,)], [("Tax", "3.50")])
-        [difference] = differences(replace(order, kept=order.total), stored)
-        assert "tax is 0.00 USD, but the buyer was charged 3.50 USD" in difference
+        [discrepancy] = differences(replace(order, kept=order.total), stored)
+        assert "tax is 0.00 USD, but the buyer was charged 3.50 USD" in discrepancy
 
     def test_a_tax_rate_that_rose_keeps_the_cent_of_rounding(self, woo, store):
         woo.configure(prices_include_tax=True, round_at_subtotal=True)
