@@ -93,7 +93,7 @@ def _encoded_paths(request: HttpRequest) -> Iterator[str]:
     for unescaped in UNESCAPED:
         yield quote(path, safe=f"/{unescaped}")
     # The last parameter, such as an idempotency key, may contain escaped slashes.
-    parameters = request.resolver_match.captured_kwargs if request.resolver_match else {}
+    parameters = getattr(request.resolver_match, "captured_kwargs", {})
     last = str(next(reversed(parameters.values()), ""))
     if last and (start := path.rfind(f"/{last}") + 1):
         for unescaped in UNESCAPED:
