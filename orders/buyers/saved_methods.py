@@ -23,7 +23,7 @@ from orders.payments.settle import pause_before_look
 log = structlog.get_logger(__name__)
 
 # How long a provider may take to report the method, or the late success of a failed charge.
-PATIENCE = timedelta(days=3)
+ACTIVATION_TIMEOUT = timedelta(days=3)
 # The maximum backoff while a payment's outcome is unknown. That check makes no provider call.
 RECHECK = timedelta(minutes=1)
 
@@ -90,7 +90,7 @@ def _find(consent: Consent, *, now: datetime) -> None:
         soon = now + RECHECK
         Consent.objects.filter(id=consent.id, next_sync_at__gt=soon).update(next_sync_at=soon)
         return
-    if now - ((paid and paid.settled_at) or consent.given_at) > PATIENCE:
+    if now - ((paid and paid.settled_at) or consent.given_at) > ACTIVATION_TIMEOUT:
         unsaved = Consent.objects.filter(id=consent.id, token="")
         unsaved.update(ended_at=consent.ended_at or now, next_sync_at=None)
 

@@ -78,14 +78,14 @@ def create_checkout(*, claim: Claim, basket: Basket, base_url: str = "", now: da
     refuse_unchargeable(claim.merchant, basket.total, basket.currency)
     if not (claim.key and fetch_row(_READ_KEY, [claim.merchant, claim.key])[0]):
         change = _open(claim, basket, base_url=base_url, now=now)
-        if response := insert_at_once(claim, change, now=now):
+        if response := insert_unlocked(claim, change, now=now):
             return response
     return keys.respond_once(
         claim, lambda _: _open(claim, basket, base_url=base_url, now=now), now=now
     )
 
 
-def insert_at_once(claim: Claim, change: Change, *, now: datetime) -> Answer | None:
+def insert_unlocked(claim: Claim, change: Change, *, now: datetime) -> Answer | None:
     """Commit a new checkout, and the response of the claim's unused key, in one statement.
 
     Returns None if another request took the key first. `keys.respond_once` must then decide.

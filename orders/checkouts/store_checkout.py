@@ -18,7 +18,7 @@ from orders.checkouts import pricing
 from orders.checkouts.create_checkout import (
     DEFAULT_LIFETIME,
     KEY_IS_USED,
-    insert_at_once,
+    insert_unlocked,
     open_checkout,
     refuse_unchargeable,
 )
@@ -109,7 +109,7 @@ def create_store_checkout(
         merchant = next_object(Merchant, iter(row), defer=_MERCHANT_DEFERRED)
         quoter = _quoter(load_snapshot(row[-1], currency=merchant.currency))
         with suppress(Refusal):  # a duplicate may have succeeded, so decide again under the key
-            if response := insert_at_once(claim, create(merchant, quoter), now=now):
+            if response := insert_unlocked(claim, create(merchant, quoter), now=now):
                 return response
     quoter = _quoter()
     return keys.respond_once(

@@ -99,7 +99,7 @@ def unreplaced_failures(order: Order) -> list[FailedRefund]:
     return [failure for failure in failed_refunds_of(order) if not failure.is_replaced(order)]
 
 
-def most_repaid(order: Order, entry: ItemRefund, *, retry_of: str = "") -> int | None:
+def max_repaid(order: Order, entry: ItemRefund, *, retry_of: str = "") -> int | None:
     """Return how much of an entry's money may repay failed refunds, or None if all of it may.
 
     The entry must not be on the order yet. Its own earlier attempts do not count.

@@ -3,7 +3,7 @@
 A failed refund adds its amount, and every refund started afterwards subtracts its own, down to
 zero. So a replacement that fails too is owed once, and refunds that were open together add up.
 Of the attempts under one key, only the latest counts. A payment made another way counts
-as a refund. Money that is known to be for something else subtracts nothing (`most_repaid`).
+as a refund. Money that is known to be for something else subtracts nothing (`max_repaid`).
 """
 
 from __future__ import annotations

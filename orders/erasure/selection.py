@@ -52,7 +52,7 @@ def _capital(letter: str) -> str:
 
 
 def by_email(selection: Selection) -> set[str]:
-    """Return the checkouts with the address in their basket, a payment attempt or an order."""
+    """Return the checkouts with the email in their basket, a payment attempt or an order."""
     found: set[str | None] = set()
     for email in selection.emails:
         wanted, merchant = Lower(Value(email)), Q(merchant=selection.merchant_id)

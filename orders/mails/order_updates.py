@@ -46,17 +46,17 @@ def shipped(order: Order, parcel: Parcel) -> Letter:
     if is_pickup(order, parcel):
         state = "has been collected"
     subject = f"{description} {order.name} from {order.merchant.name} {state}"
-    return _parcel_letter(order, parcel, subject, f"{subject}.{note}")
+    return _parcel_email(order, parcel, subject, f"{subject}.{note}")
 
 
 def new_tracking(order: Order, parcel: Parcel) -> Letter:
     shop = order.merchant.name
     subject = f"New tracking details for your order {order.name} from {shop}"
     summary = f"{shop} has updated the tracking details for a parcel of your order {order.name}."
-    return _parcel_letter(order, parcel, subject, summary)
+    return _parcel_email(order, parcel, subject, summary)
 
 
-def _parcel_letter(order: Order, parcel: Parcel, subject: str, summary: str) -> Letter:
+def _parcel_email(order: Order, parcel: Parcel, subject: str, summary: str) -> Letter:
     details = {"Carrier": parcel["carrier"], "Tracking number": parcel["tracking_number"]}
     return _letter(
         Mail.Kind.SHIPMENT,

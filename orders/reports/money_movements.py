@@ -246,7 +246,7 @@ def _payout_cells(row: BalanceTransaction, payout: Payout | None) -> list[str]:
 def _both_payouts(row: BalanceTransaction) -> list[BalanceTransaction]:
     """Return a transfer between two payouts as two lines that cancel out.
 
-    Each payout's lines then sum to what reached the bank, and the file's sum does not change.
+    Each payout's lines then sum to the amount paid out, and the file's sum does not change.
     """
     origin, destination = copy(row), copy(row)
     origin.payout = row.source

@@ -20,7 +20,7 @@ from orders.search_words import plain_words
 POSTCODE = re.compile(r"(?=.*[0-9])[a-z0-9]{5,10}")
 # Keeps names, prices and email addresses out. Dashes may be typographic or full-width.
 WRITTEN = re.compile(r"[\w \u2010-\u2015\u2212\uff0d-]+")
-LONGEST_PART = 5
+MAX_PART_LENGTH = 5
 MAX_POSTCODES = 3  # each costs a search two queries
 
 
@@ -37,7 +37,7 @@ def _candidates(parts: list[str]) -> Iterator[tuple[str, str]]:
                 parts[:start] + parts[start + length :],
             )
             if length > 1 and (
-                max(map(len, candidate)) > LONGEST_PART or (length > 2 and remaining)
+                max(map(len, candidate)) > MAX_PART_LENGTH or (length > 2 and remaining)
             ):
                 continue
             code = "".join(plain_words(" ".join(candidate)))

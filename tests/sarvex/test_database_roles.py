@@ -114,7 +114,7 @@ class TestPrivileges:
             ("REVOKE USAGE ON SCHEMA public FROM {}, PUBLIC", "lacks USAGE on the schema"),
         ],
     )
-    def test_reports_a_difference_until_they_are_granted_again(self, owner, change, problem):
+    def test_reports_changed_privileges_until_they_are_granted_again(self, owner, change, problem):
         role = connection.settings_dict["USER"]
         owner.execute(change.format(role))
         found = self.problems()

@@ -6,7 +6,7 @@ from collections import Counter
 from dataclasses import replace
 
 from orders.base.order_items import BOUNCED, PENDING, RELEASED, SUCCEEDED, ItemRefund, restocked
-from orders.core.failed_refunds import most_repaid, unreplaced_failures
+from orders.core.failed_refunds import max_repaid, unreplaced_failures
 from orders.core.order_account import OFFLINE, uncaptured_reference
 from orders.core.owed_units import keep_owed
 from orders.core.refund_records import read_account
@@ -26,7 +26,7 @@ def hold(order: Order, choice: ItemChoice, paid: int, *, retry_of: str = "") -> 
             for refund in read_account(order).unassigned
             if choice.covers.get(refund.reference)
         }
-    if (repays := most_repaid(order, items, retry_of=retry_of)) is not None:
+    if (repays := max_repaid(order, items, retry_of=retry_of)) is not None:
         items["repays"] = repays
     if choice.replaces and (repays != 0 or retry_of):
         items["replaces"] = choice.replaces

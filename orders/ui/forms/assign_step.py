@@ -10,7 +10,7 @@ from django.utils import timezone
 
 from idempotency.responses import Answer, Claim
 from orders.base.order_items import ItemRefund
-from orders.core.failed_refunds import most_repaid
+from orders.core.failed_refunds import max_repaid
 from orders.core.order_account import OFFLINE, account_of
 from orders.core.refund_records import read_account
 from orders.core.rules.item_rules import plan_item_refund, value_of
@@ -103,7 +103,7 @@ class Assign(OrderStep):
             short = format_amount(price - amount, order.currency)
             explanation += f" The buyer does not get the other {short} of their price back."
         may_have_counted = not (items.skips_bounced or OFFLINE in items.covers)
-        if may_have_counted and most_repaid(order, entry) == 0:
+        if may_have_counted and max_repaid(order, entry) == 0:
             explanation += (
                 " It does not repay the failed refund. If it was meant to, assign that refund's"
                 " items first."

@@ -94,7 +94,7 @@ def test_a_consent_ends_if_tokens_may_not_be_listed(shop, paypal, monkeypatch):
     sync_consents()
     assert not Consent.objects.get(id=consent.id).ended_at
 
-    monkeypatch.setattr(saved_methods, "PATIENCE", timedelta(0))
+    monkeypatch.setattr(saved_methods, "ACTIVATION_TIMEOUT", timedelta(0))
     sync_consents()
 
     assert Consent.objects.get(id=consent.id).ended_at
@@ -104,7 +104,7 @@ def test_a_consent_waits_if_its_order_may_not_be_read(shop, paypal, monkeypatch)
     paypal.configure(vaults_late=True)
     consent = pay_and_save(stocked(shop))
     paypal.fault("error_before", kind="read", status=403, times=None)
-    monkeypatch.setattr(saved_methods, "PATIENCE", timedelta(0))
+    monkeypatch.setattr(saved_methods, "ACTIVATION_TIMEOUT", timedelta(0))
 
     sync_consents()
 
