@@ -16,7 +16,7 @@ from idempotency.responses import Answer, Claim
 from orders.anomalies.current_holds import holds_of
 from orders.api.capacity import slow_request
 from orders.api.mcp import checkout_results
-from orders.api.mcp.attempts import read_checkout_and_attempts, retry_or_start
+from orders.api.mcp.attempts import read_attempts, retry_or_start
 from orders.api.mcp.instructions import END, RETRIES, START
 from orders.api.protocols.calls import Call
 from orders.api.protocols.pay import mandate_of
@@ -69,9 +69,7 @@ def complete_once(claim: Claim, complete: Callable[[Claim], Answer], *, now: dat
     if not claim.key:
         return complete(claim)
     request: Any = SimpleNamespace(pay=complete, now=now)
-    return cached_answer(claim, now=now) or retry_or_start(
-        request, claim, read_checkout_and_attempts(claim)[1]
-    )
+    return cached_answer(claim, now=now) or retry_or_start(request, claim, read_attempts(claim))
 
 
 def complete_free_checkout(claim: Claim, **fields: Any) -> Answer:

@@ -60,6 +60,10 @@ def read_checkout_and_attempts(claim: Claim) -> tuple[CheckoutSession, Attempts]
     return access.visible_checkout(checkout, actor=claim.actor), row[-1] or []
 
 
+def read_attempts(claim: Claim) -> Attempts:
+    return fetch_row(ATTEMPTS, _parameters(claim))[0] or []
+
+
 def retry_or_start(request: PaymentRequest, claim: Claim, attempts: Attempts) -> Answer:
     """Pay under an earlier attempt's key, the caller's, or none for the core to choose one.
 
