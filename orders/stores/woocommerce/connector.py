@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from datetime import timedelta
-from typing import Any, ClassVar
+from typing import ClassVar
 
 from orders.base.order_items import ItemQuantity
-from orders.currencies import is_currency, row_of
-from orders.stores.base import StoreUnavailable, UnknownProducts
+from orders.stores.base import UnknownProducts
 from orders.stores.quotes import Cart, ProductPage, Quote
 from orders.stores.records import Changes, Note, OrderSnapshot, Refund, ShippingUpdate, StoredOrder
-from orders.stores.woocommerce import carts, listing, locations, product_list, products
-from orders.stores.woocommerce.client import ADMIN_API, UNKNOWN_ORDER, Client
+from orders.stores.woocommerce import carts, listing, product_list, products
+from orders.stores.woocommerce.client import Client
+from orders.stores.woocommerce.connection_check import check
 from orders.stores.woocommerce.order_writer import OrderWriter
 from orders.stores.woocommerce.quoting import build_quote
 from orders.stores.woocommerce.responses import expected_shape
@@ -28,26 +28,7 @@ class WooCommerce:
         self._client = Client(url, key=secrets["consumer_key"], secret=secrets["consumer_secret"])
 
     def check(self) -> list[str]:
-        client = self._client
-        client.get_list("orders", {"per_page": 1, "_fields": "id"})
-        # No order has this id, and the key's permissions are checked first.
-        reply = client.request("PUT", "orders/0", {}, {})
-        if reply.code != UNKNOWN_ORDER:
-            raise StoreUnavailable(f"Sarvex cannot update orders. {client.describe(reply)}")
-        warnings = []
-        if not client.is_encrypted:
-            warnings.append("The URL uses HTTP, so buyers' addresses are sent unencrypted.")
-        try:
-            with expected_shape():
-                warnings += _currency_warnings(carts.open_cart(client).contents["totals"])
-        except StoreUnavailable as error:
-            warnings.append(f"The store cannot price checkouts, as its cart API failed. {error}")
-        try:
-            with expected_shape():
-                locations.check_access(client)
-        except StoreUnavailable as error:
-            warnings.append(f"The store cannot price checkouts without its settings. {error}")
-        return warnings + _visibility_warnings(client)
+        return check(self._client)
 
     def find_products(
         self, *, query: str = "", sku: str = "", cursor: str = "", limit: int = 20
@@ -107,32 +88,3 @@ class WooCommerce:
 
     def add_note(self, stored: StoredOrder, note: Note) -> None:
         OrderWriter(self._client).add_note(stored, note)
-
-
-def _visibility_warnings(client: Client) -> list[str]:
-    """The "Coming soon" page hides the store from visitors, but not its cart API."""
-    name = "woocommerce_coming_soon"
-    try:
-        with expected_shape():
-            if client.get(f"{ADMIN_API}options", {"options": name}).body[name] != "yes":
-                return []
-        finding = 'The store is in "Coming soon" mode.'
-    except StoreUnavailable:
-        finding = 'Sarvex could not check whether the store is in "Coming soon" mode.'
-    return [
-        f"{finding} That mode hides it from visitors, but agents can buy while it is connected."
-    ]
-
-
-def _currency_warnings(totals: Mapping[str, Any]) -> list[str]:
-    code, decimals = totals["currency_code"].upper(), int(totals["currency_minor_unit"])
-    if not is_currency(code.lower()):
-        return ["The store cannot price checkouts, as its currency is not in ISO 4217."]
-    expected = row_of(code.lower()).decimals
-    if decimals == expected:
-        return []
-    warning = (
-        f"The store rounds to {decimals} decimals, but {code} has {expected}. Change Number of"
-        " decimals in WooCommerce's general settings, or totals may differ from the payments."
-    )
-    return [warning]
