@@ -103,8 +103,18 @@ class ShopControl:
     def delete(self, order_id: int | str) -> None:
         self._act("delete_order", order=order_id, force=True)
 
-    def refund(self, order_id: int | str, total: str, *, reason: str = "") -> Record:
-        return self._act("refund_order", order=order_id, total=total, reason=reason)
+    def refund(
+        self,
+        order_id: int | str,
+        total: str,
+        *,
+        reason: str = "",
+        line_items: list[Record] | None = None,
+        restock: bool = True,
+    ) -> Record:
+        """Press Refund. `line_items` are those that `POST wc/v3/orders/<id>/refunds` takes."""
+        fields = {"reason": reason, "line_items": line_items or [], "api_restock": restock}
+        return self._act("refund_order", order=order_id, total=total, **fields)
 
     def fault(self, action: str, *, route: str | None = None, **settings: Any) -> str:
         """Set a fault. `route` is a pattern below `wc/v3` or `wc/store/v1`, such as `orders/*`."""

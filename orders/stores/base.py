@@ -168,6 +168,15 @@ class HoldsUpdates(Protocol):
 
 
 @runtime_checkable
+class OrderLines(Protocol):
+    """An optional method of a `Connector` whose store lets staff remove or refund lines."""
+
+    def read_lines(self, order: OrderSnapshot, stored: StoredOrder) -> StoredOrder:
+        """Return the copy with its `quantities` and `edits`."""
+        ...
+
+
+@runtime_checkable
 class OrderNotes(Protocol):
     """Optional methods of a `Connector` whose store shows private notes on an order."""
 

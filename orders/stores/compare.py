@@ -15,6 +15,11 @@ def is_closed(order: OrderSnapshot) -> bool:
     return order.is_cancelled or (order.refunded > 0 and order.kept <= 0)
 
 
+def is_edited(order: OrderSnapshot, stored: StoredOrder) -> bool:
+    """Whether the store's staff have entered a refund or changed the total."""
+    return stored.total != order.total or not all(refund.reference for refund in stored.refunds)
+
+
 def differences(order: OrderSnapshot, stored: StoredOrder | None) -> list[str]:
     """Describe each discrepancy in the store's copy. `stored` is None if it was deleted."""
     if stored is None or stored.status == StoredStatus.DELETED:

@@ -160,6 +160,18 @@ class StoredStatus(StrEnum):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class StaffEdits:
+    """The units that a store's staff removed or refunded, by the index of Sarvex's line.
+
+    `shipping` is the amount that they took off the shipping and fees in either way, with its tax.
+    """
+
+    removed: dict[int, int] = field(default_factory=dict)
+    refunded: dict[int, int] = field(default_factory=dict)
+    shipping: int = 0
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class StoredOrder:
     """A store's copy of the Sarvex order `order_id`.
 
@@ -172,6 +184,8 @@ class StoredOrder:
     `items_reference` is the same for an `ItemsUpdate`, and `holds_reference` for a `HoldsUpdate`.
     `address` has the store's values for `ADDRESS_FIELDS`, if it gives them.
     `adjustments` has the `Progress` of each of the connector's `Adjustments`, by name.
+    `quantities` has the units left of each of Sarvex's lines, after removals and all refunds. It
+    and `edits` are None unless `OrderLines` has read them.
     """
 
     id: str
@@ -192,6 +206,8 @@ class StoredOrder:
     holds_reference: str | None = field(default=None, compare=False)
     address: dict[str, str] = field(default_factory=dict, compare=False, repr=False)
     adjustments: dict[str, str] = field(default_factory=dict, compare=False, repr=False)
+    quantities: dict[int, int] | None = field(default=None, compare=False, repr=False)
+    edits: StaffEdits | None = field(default=None, compare=False, repr=False)
 
     @property
     def refunded(self) -> int:

@@ -24,6 +24,7 @@ from orders.stores.base import (
     Connector,
     HoldsUpdates,
     ItemsUpdates,
+    OrderLines,
     OrderNotes,
     ShippingUpdates,
     StoreError,
@@ -31,7 +32,7 @@ from orders.stores.base import (
     WriteRejected,
     WriteUnconfirmed,
 )
-from orders.stores.compare import unrecorded_refunds
+from orders.stores.compare import is_edited, unrecorded_refunds
 from orders.stores.holds import holds_update
 from orders.stores.leases import Lease
 from orders.stores.notes import holds_note, notes_for, restock_note
@@ -59,6 +60,7 @@ def sync_order(lease: Lease, database: Database) -> None:
     sync = _Sync(lease, database)
     try:
         stored = sync.run(connector_for(lease.row.store))
+        stored = stored and sync.with_lines(stored)
         lacks_note = stored is not None and not sync.leave_notes(stored)
         database(partial(results.record_copy, lease, sync.order, stored, lacks_note=lacks_note))
     except writes.LeaseLost:
@@ -95,6 +97,13 @@ class _Sync:
             return self._write_changes(self._update_holds(stored, update))
         copy = self._write_changes(stored)
         return self._update_holds(copy, update) if copy and update else copy
+
+    def with_lines(self, stored: StoredOrder) -> StoredOrder:
+        """Read the lines of a copy that has shipped, or that the store's staff have edited."""
+        is_needed = stored.status == StoredStatus.SHIPPED or is_edited(self.order, stored)
+        if is_needed and stored.edits is None and isinstance(self._connector, OrderLines):
+            stored = self.stored = self._connector.read_lines(self.order, stored)
+        return stored
 
     def _write_changes(self, stored: StoredOrder) -> StoredOrder | None:
         connector, order = self._connector, self.order

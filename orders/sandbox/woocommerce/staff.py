@@ -209,6 +209,8 @@ class StaffActions:
         self._call(account, orders_api.delete_order, {"force": force}, order)
 
     @action
-    def refund_order(self, account: Account, order: int, total: str, reason: str = "") -> Any:
-        body = {"amount": total, "reason": reason, "api_refund": False}
+    def refund_order(
+        self, account: Account, order: int, total: str, reason: str = "", **fields: Any
+    ) -> Any:
+        body = {"amount": total, "reason": reason, "api_refund": False, **fields}
         return self._call(account, refunds_api.create_refund, body, order)

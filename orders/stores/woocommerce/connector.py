@@ -58,6 +58,9 @@ class WooCommerce:
     def read_order(self, order_id: str, stored_id: str) -> StoredOrder | None:
         return OrderWriter(self._client).read_order(order_id, stored_id)
 
+    def read_lines(self, order: OrderSnapshot, stored: StoredOrder) -> StoredOrder:
+        return OrderWriter(self._client).read_lines(order, stored)
+
     def create_order(self, order: OrderSnapshot) -> StoredOrder:
         return OrderWriter(self._client).create_order(order)
 

@@ -22,7 +22,7 @@ from orders.stores.woocommerce.corrections import (
     corrections_for,
     restore_subtotals,
 )
-from orders.stores.woocommerce.refund_lines import KINDS, refund_lines, stored_line
+from orders.stores.woocommerce.refund_lines import KINDS, refund_lines, stored_line, with_lines
 from orders.stores.woocommerce.responses import expected_shape
 from orders.stores.woocommerce.values import plain_name
 
@@ -41,6 +41,11 @@ class OrderWriter:
     def read_order(self, order_id: str, stored_id: str) -> StoredOrder | None:
         record = self._read(order_id, stored_id, copies.SUMMARY)
         return copies.copy_of(record) if record else None
+
+    def read_lines(self, order: OrderSnapshot, stored: StoredOrder) -> StoredOrder:
+        record = self._read_again(order, stored)
+        with expected_shape():
+            return with_lines(order, stored, record, self._refunds_of(record))
 
     def create_order(self, order: OrderSnapshot) -> StoredOrder:
         record = _confirmed(order, new_orders.create(self._client, order))

@@ -7,7 +7,7 @@ refunded them. WooCommerce does not require them to add up to the refund's amoun
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from decimal import Decimal
 from typing import Any
 
@@ -15,7 +15,8 @@ from orders.base.shares import portion, spread
 from orders.core.order_account import RefundPart
 from orders.currencies import row_of
 from orders.stores.adjustments import restocks
-from orders.stores.records import OrderSnapshot, Refund
+from orders.stores.base import StoreUnavailable
+from orders.stores.records import OrderSnapshot, Refund, StaffEdits, StoredOrder
 from orders.stores.woocommerce import copies
 from orders.stores.woocommerce.lines import FEES, ITEMS, SHIPPING, TAX_FEE, lines_of
 from orders.stores.woocommerce.values import decimal, major, minor
@@ -92,6 +93,27 @@ def stored_line(order: OrderSnapshot, record: Record, index: int) -> Record | No
     """Return the store's line for one of the order's, unless staff have removed it."""
     items = _match_items(order, [line for line in _lines_left(record, ()) if line.kind == ITEMS])
     return items[index].record if index in items else None
+
+
+def with_lines(
+    order: OrderSnapshot, stored: StoredOrder, record: Record, refunds: Sequence[Record]
+) -> StoredOrder:
+    """Return the copy with its `quantities` and `edits`. Raises `StoreUnavailable`."""
+    current = copies.copy_of(record)
+    if current is None or (current.total, current.refunded) != (stored.total, stored.refunded):
+        raise StoreUnavailable(f"Order {stored.number} was changed while Sarvex read it.")
+    items = _match_items(order, [n for n in _lines_left(record, refunds) if n.kind == ITEMS])
+    quantities, removed, refunded = {}, {}, {}
+    for index, item in enumerate(order.line_items):
+        line = items.get(index)
+        quantities[index] = line.units if line else 0
+        removed[index] = max(item["quantity"] - (int(line.record["quantity"]) if line else 0), 0)
+        refunded[index] = line.units_refunded_by_staff if line else 0
+    by_staff = [refund for refund in refunds if not copies.refund_reference(refund)]
+    charged = sum(line.amount + line.tax for line in lines_of(order) if line.kind != ITEMS)
+    left = sum(n.gross(order.currency) for n in _lines_left(record, by_staff) if n.kind != ITEMS)
+    edits = StaffEdits(removed=removed, refunded=refunded, shipping=max(charged - left, 0))
+    return replace(stored, quantities=quantities, edits=edits)
 
 
 def _lines_left(record: Record, refunds: Sequence[Record]) -> list[_Line]:
