@@ -7,6 +7,7 @@ import pytest
 
 from orders.models import Operation
 from tests.buyer import Tab, add_public_keys
+from tests.proof import times
 from tests.protocols.buyers import BUYERS, DECLINED, NativeBuyer
 from tests.shop import new_key
 from tests.stores import add_product, stock_of
@@ -49,7 +50,9 @@ def test_each_race_makes_one_charge(acme, web):
         winners[winner] += 1
         # The page does more before it locks. Follow the delay at which either can win.
         head_start = max(0, head_start + (STEP if winner == "agent" else -STEP))
+        if (races := number + 1) >= times(quick=30, full=RACES) and len(winners) == 2:
+            break
 
-    assert [payment.captured for payment in shop.provider().payments()] == [3000] * RACES
-    assert (len(shop.orders()), stock_of(shop)) == (RACES, (0, 0))
+    assert [payment.captured for payment in shop.provider().payments()] == [3000] * races
+    assert (len(shop.orders()), stock_of(shop)) == (races, (2 * (RACES - races), 0))
     assert winners.keys() == {"buyer", "agent"}

@@ -7,6 +7,7 @@ from django.db import connection
 from orders.models import TaxRate
 from tests.german_shop import buy, open_roastery
 from tests.order_requests import ask_for_address, current, decide, requested
+from tests.upgrades.quick_migrations import quick_migrations
 from tests.vat_shop import units
 
 
@@ -21,8 +22,9 @@ def test_one_request_and_the_standard_rate_survive_migrating_back_and_forth(acme
     requests = [approved, address, requested(acme, order_id)]
     order = acme.order(order_id)
 
-    call_command("migrate", "orders", "0159", verbosity=0)
-    call_command("migrate", verbosity=0)
+    with quick_migrations():
+        call_command("migrate", "orders", "0159", verbosity=0)
+        call_command("migrate", verbosity=0)
     connection.close()
 
     statuses = [current(acme, request)["status"] for request in requests]

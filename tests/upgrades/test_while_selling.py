@@ -17,6 +17,7 @@ from django.conf import settings
 
 from tests.databases import database_url_of
 from tests.processes import free_port, started, wait_until_up
+from tests.proof import times
 from tests.shop import BASKET
 from tests.timeouts import TEST_TIMEOUT
 from tests.upgrades.agent_scenario import PAYMENT
@@ -90,7 +91,7 @@ def installed(release, empty_database):
         yield name
 
 
-@only_releases(lambda release: release in RELEASES[-2:])
+@only_releases(lambda release: release in RELEASES[-times(quick=1, full=2) :])
 def test_no_purchase_fails(release, installed, installation_of, current_version, stripe, tmp_path):
     with installation_of(release).using(installed) as old:
         shop = Scenario(old, stripe)

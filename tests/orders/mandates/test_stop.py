@@ -15,6 +15,7 @@ from orders.payments import look_up, submit
 from orders.payments.retries import keyless
 from tests.mandates import change_mandate, new_mandate, purchase, read_mandate, spent_and_held
 from tests.orders.payments.outcomes.test_hand_offs import PAYMENT
+from tests.proof import times
 from tests.shop import new_key
 from tests.threads import at_once
 from tests.timeouts import TEST_TIMEOUT
@@ -185,7 +186,9 @@ class TestRevocationRace:
             return call(*arguments)
 
         monkeypatch.setattr(locks, "mandate", lock_together)
-        for _ in range(200):
+        for number in range(200):
+            if number >= times(quick=40, full=200) and len(outcomes) == 2:
+                break
             mandate = new_mandate(acme)
             queued = purchase(acme, mandate, headers=ASYNC).json()["id"]
 
