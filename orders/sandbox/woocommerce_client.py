@@ -94,6 +94,34 @@ class ShopControl:
     def complete(self, order_id: int | str) -> None:
         self.edit_order(order_id, status="completed")
 
+    def set_status(self, order_id: int | str, status: str) -> None:
+        """Set any status by its slug, including a custom one such as `shipped`."""
+        self._act("set_order_status", order=order_id, status=status)
+
+    def fulfil(
+        self,
+        order_id: int | str,
+        quantities: dict[int, int] | None = None,
+        *,
+        draft: bool = False,
+        replacing: int = 0,
+        **tracking: str,
+    ) -> int:
+        """Save a fulfilment of these units, by their line's position, or of all. Return its id.
+
+        `tracking` takes `tracking_number`, `tracking_url`, `shipment_provider` and `provider_name`.
+        """
+        meta: Record = {"_shipping_option": "manual-entry" if tracking else "no-info"}
+        meta |= {f"_{name}": value for name, value in tracking.items()}
+        if quantities:
+            lines = self.order(order_id)["line_items"]
+            meta["_items"] = [{"item_id": lines[i]["id"], "qty": n} for i, n in quantities.items()]
+        fields = {"meta": meta, "fulfillment": replacing, "draft": draft}
+        return int(self._act("fulfil_order", order=order_id, **fields)["id"])
+
+    def delete_fulfilment(self, order_id: int | str, fulfilment_id: int) -> None:
+        self._act("delete_fulfillment", order=order_id, fulfillment=fulfilment_id)
+
     def cancel(self, order_id: int | str) -> None:
         self.edit_order(order_id, status="cancelled")
 

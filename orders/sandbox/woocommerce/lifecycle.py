@@ -79,6 +79,8 @@ def _move_stock(shop: Shop, order: Record, *, take: bool) -> None:
 
 
 def _send_email(shop: Shop, order: Record, subject: str) -> None:
+    if subject == "completed" and not shop.options["completed_email"]:
+        return
     if recipient := order["billing"]["email"]:
         shop.add("emails", {"order_id": order["id"], "to": recipient, "type": subject}, "email")
 

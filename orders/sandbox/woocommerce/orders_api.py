@@ -30,9 +30,10 @@ def _order(shop: Shop, order_id: int) -> Record:
 
 
 def list_orders(shop: Shop, params: Params) -> Reply:
-    statuses = params.strings("status", ("any", "trash", *lifecycle.STATUSES)) or ["any"]
+    known = (*lifecycle.STATUSES, *shop.options["custom_statuses"])
+    statuses = params.strings("status", ("any", "trash", *known)) or ["any"]
     if "any" in statuses:
-        statuses = [status for status in lifecycle.STATUSES if status not in HIDDEN]
+        statuses = [status for status in known if status not in HIDDEN]
     sources, search = params.strings("created_via"), params.text("search").lower()
     orders = [
         order

@@ -7,7 +7,15 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from ..messages import Request
-from . import notes_api, orders_api, products_api, refunds_api, settings_api, store_api
+from . import (
+    fulfillments_api,
+    notes_api,
+    orders_api,
+    products_api,
+    refunds_api,
+    settings_api,
+    store_api,
+)
 from .authentication import authenticate
 from .cart import Cart
 from .shop import Record, Shop
@@ -23,6 +31,7 @@ ROUTES: list[tuple[str, str, Callable[..., Reply]]] = [
     ("POST", r"orders/(\d+)/refunds", refunds_api.create_refund),
     ("GET", r"orders/(\d+)/refunds/(\d+)", refunds_api.show_refund),
     ("DELETE", r"orders/(\d+)/refunds/(\d+)", refunds_api.delete_refund),
+    ("GET", r"orders/(\d+)/fulfillments", fulfillments_api.list_fulfillments),
     ("GET", r"orders/(\d+)/notes", notes_api.list_notes),
     ("POST", r"orders/(\d+)/notes", notes_api.create_note),
     ("GET", "products/(categories|brands)", products_api.list_taxonomy),

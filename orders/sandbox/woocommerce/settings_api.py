@@ -26,6 +26,7 @@ GROUPS = {
         "woocommerce_currency": "currency",
         "woocommerce_price_num_decimals": "decimals",
     },
+    "email_customer_completed_order": {"enabled": "completed_email"},
     "tax": {
         "woocommerce_prices_include_tax": "prices_include_tax",
         "woocommerce_tax_based_on": "tax_based_on",
@@ -86,6 +87,7 @@ def show_currency(shop: Shop, params: Params) -> Reply:
 
 def list_statuses(shop: Shop, params: Params) -> Reply:
     slugs = [status for status in STATUSES if status != "auto-draft"]
+    slugs += shop.options["custom_statuses"]
     return Reply([{"slug": slug, "name": slug.replace("-", " ").capitalize()} for slug in slugs])
 
 

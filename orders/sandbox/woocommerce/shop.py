@@ -37,6 +37,9 @@ OPTIONS: Record = {
     "key_permissions": "read_write",
     "gateways": [],  # ids of the payment gateways that can refund
     "rejects_unknown_products": False,  # as the development version after 11.0 does
+    "fulfillments": False,
+    "custom_statuses": [],  # slugs that plugins have registered
+    "completed_email": True,
     "order_number_prefix": "",  # as a plugin for order numbers adds
     "pretty_permalinks": True,  # without them, only `?rest_route=` reaches the API
     "https": False,  # behave as behind a proxy that terminates TLS

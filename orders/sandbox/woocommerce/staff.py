@@ -7,7 +7,7 @@ from collections.abc import Callable, Collection, Sequence
 from typing import Any
 
 from ..simulator import Account, action
-from . import coupons, orders_api, products, refunds_api, taxes
+from . import coupons, fulfillments_api, lifecycle, orders_api, products, refunds_api, taxes
 from .order_rendering import render_order, render_refund
 from .shop import Record, Shop
 from .wire import ApiError, Params, Reply
@@ -203,6 +203,31 @@ class StaffActions:
     @action
     def edit_order(self, account: Account, order: int, **fields: Any) -> Any:
         return self._call(account, orders_api.update_order, fields, order)
+
+    @action
+    def set_order_status(self, account: Account, order: int, status: str) -> None:
+        """Register the status first if it is a custom one."""
+        custom = account.options["custom_statuses"]
+        if status not in (*lifecycle.STATUSES, *custom):
+            account.configure({"custom_statuses": [*custom, status]})
+        lifecycle.set_status(Shop(account, self.origin), account["orders"][str(order)], status)
+
+    @action
+    def fulfil_order(
+        self, account: Account, order: int, meta: Record, fulfillment: int = 0, draft: bool = False
+    ) -> Record:
+        """Turn Fulfillments on, and add or replace one. It has every item by default."""
+        account.configure({"fulfillments": True})
+        shop, record = Shop(account, self.origin), account["orders"][str(order)]
+        items = [{"item_id": line["id"], "qty": line["quantity"]} for line in record["line_items"]]
+        meta = {"_items": items} | meta
+        return {"id": fulfillments_api.save(shop, record, fulfillment, meta, is_draft=draft)}
+
+    @action
+    def delete_fulfillment(self, account: Account, order: int, fulfillment: int) -> None:
+        record = account["orders"][str(order)]
+        del record["fulfillments"][str(fulfillment)]
+        fulfillments_api.update_order(Shop(account, self.origin), record)
 
     @action
     def delete_order(self, account: Account, order: int, force: bool = False) -> None:
