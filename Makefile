@@ -13,7 +13,7 @@ INSTALL_CLUSTER = for needed in "pg_ctl postgresql" "patroni patroni python3-etc
 INSTALL_PATRONI = $(BIN)/python -m pip install -qq --disable-pip-version-check --no-input --require-hashes --no-deps \
 	--only-binary=:all: --upgrade --target $(VENV)/patroni -r requirements/patroni.txt
 .DEFAULT_GOAL := help
-.PHONY: help run test test-slow test-system test-all coverage check lint check-scripts system-packages test-wheel conformance bench proof crash-matrix storms failover screenshots docs lock
+.PHONY: help run test test-slow test-system test-all coverage check lint check-scripts system-packages test-wheel test-shop conformance bench proof crash-matrix storms failover screenshots docs lock
 MAKEFLAGS += --no-print-directory
 # Some containers set it; then each of the hundred processes of a test run compiles Sarvex anew.
 unexport PYTHONDONTWRITEBYTECODE
@@ -72,6 +72,12 @@ system-packages: ## Install the programs that test-system needs
 test-wheel: system-packages ## Run only the packaging and deployment tests of test-system
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
 	@$(BIN)/python -m pytest tests/wheel
+
+test-shop: ## Run the WooCommerce journeys against a disposable shop (TEST_SHOP_URL and its logins, ARGS)
+	@test -n "$(TEST_SHOP_URL)" || { echo "sarvex: set TEST_SHOP_URL; see docs/contributors/contributing.md" >&2; exit 1; }
+	@sh sarvex/dev/venv.sh "$(PYTHON)" test
+	@sh sarvex/dev/chromium.sh
+	@$(BIN)/python -m pytest tests/real_shop $(ARGS)
 
 conformance: ## Validate provider requests and responses against their schemas (SCHEMAS=folder)
 	@test -n "$(SCHEMAS)" || { echo "sarvex: name the folder with the schemas: make conformance SCHEMAS=folder" >&2; exit 1; }

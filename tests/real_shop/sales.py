@@ -1,0 +1,71 @@
+"""A purchase, as Sarvex and the shop each have it."""
+
+from dataclasses import dataclass
+
+from django.core.management import call_command
+from django.db.models.functions import Now
+
+from orders.models import StoreOrder
+from tests.orders.stores.woocommerce.samples import ADDRESS, BUYER
+from tests.real_shop.staff import Staff
+from tests.shop import Shop, new_key
+from tests.stores import items, open_cart
+
+
+@dataclass
+class Sale:
+    merchant: Shop
+    staff: Staff
+    id: str
+
+    @property
+    def row(self):
+        return StoreOrder.objects.get(order_id=self.id)
+
+    @property
+    def route(self):
+        return f"orders/{self.row.stored_id}"
+
+    @property
+    def admin_path(self):
+        """The order's page. WooCommerce redirects from it if orders have their own tables."""
+        return f"/wp-admin/post.php?post={self.row.stored_id}&action=edit"
+
+    def in_sarvex(self):
+        return self.merchant.order(self.id)
+
+    def in_shop(self):
+        return self.staff.rest("GET", self.route)
+
+    def notes(self):
+        return [note["note"] for note in reversed(self.staff.rest("GET", f"{self.route}/notes"))]
+
+    def act(self, action, **body):
+        """Run an order action in Sarvex, and sync."""
+        response = self.merchant.order_action(self.id, action, body)
+        assert response.status == 200, response.content
+        self.sync()
+
+    def edit_in_shop(self, **fields):
+        self.staff.rest("PUT", self.route, fields)
+        self.sync()
+
+    def sync(self):
+        """Do a worker's jobs until the order has no sync due."""
+        for _ in range(4):
+            call_command("deliver_outbox", "--once")
+            call_command("sync_stores", self.merchant.id)
+            if not StoreOrder.objects.filter(order_id=self.id, due_at__lte=Now()).exists():
+                return
+        raise AssertionError(f"the order keeps syncing: {self.row.detail}")
+
+
+def sell(merchant, staff, line_items=None, **fields):
+    """Buy and sync an order, by default three mugs and a tee for 77.00."""
+    fields = {"buyer": BUYER, "shipping_address": ADDRESS, **fields}
+    checkout_id = open_cart(merchant, line_items or items(MUG=3, TEE=1), **fields)
+    response = merchant.complete(checkout_id, new_key())
+    assert response.status == 200, response.content
+    sale = Sale(merchant, staff, response.json()["order_id"])
+    sale.sync()
+    return sale
