@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import re
 from typing import Any
 
 from orders.stores.records import Note, Refund, StoredOrder, StoredStatus
 from orders.stores.woocommerce.addresses import stored_address
+from orders.stores.woocommerce.refund_markers import split_reason
 from orders.stores.woocommerce.values import exact_minor, minor, plain_name
 
 CREATED_VIA = "sarvex"
@@ -31,7 +31,6 @@ STATUSES = {
     "refunded": StoredStatus.REFUNDED,
     "trash": StoredStatus.DELETED,
 }
-REFUND_REASON = re.compile(r"\[Sarvex (.+?)\] ?(.*)", re.DOTALL)
 
 FIELDS = (
     "id,number,status,currency,total,total_tax,date_created_gmt,date_paid_gmt,meta_data,refunds,"
@@ -85,17 +84,6 @@ def note_marker(note: Note) -> str:
     return f"[Sarvex: {note.reference}]"
 
 
-def refund_reason(refund: Refund) -> str:
-    """The reason is the only text that WooCommerce saves in the same step as the refund."""
-    return f"[Sarvex {refund.reference}] {refund.reason}".strip()
-
-
-def refund_reference(record: dict[str, Any]) -> str:
-    """Return an empty string for a refund that the store's staff entered."""
-    match = REFUND_REASON.match(str(record["reason"] or ""))
-    return match[1] if match else ""
-
-
 def _address_problems(record: dict[str, Any]) -> tuple[str, ...]:
     sentence = (
         "The shipping address was corrected in Sarvex, but the store has another one. Compare it"
@@ -123,12 +111,11 @@ def _coupon_problems(record: dict[str, Any]) -> tuple[str, ...]:
 
 
 def _refund(record: dict[str, Any], currency: str) -> Refund:
-    reason = str(record["reason"] or "")
-    match = REFUND_REASON.match(reason)
+    reference, reason = split_reason(record)
     return Refund(
-        reference=match[1] if match else "",
+        reference=reference,
         amount=minor(str(record["total"]).lstrip("-"), currency),
-        reason=plain_name(match[2] if match else reason, most=500),
+        reason=plain_name(reason, most=500),
     )
 
 

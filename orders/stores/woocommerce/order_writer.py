@@ -23,6 +23,7 @@ from orders.stores.woocommerce.corrections import (
     restore_subtotals,
 )
 from orders.stores.woocommerce.refund_lines import KINDS, refund_lines, stored_line, with_lines
+from orders.stores.woocommerce.refund_markers import refund_reason
 from orders.stores.woocommerce.responses import expected_shape
 from orders.stores.woocommerce.values import plain_name
 
@@ -77,7 +78,7 @@ class OrderWriter:
             lines = refund_lines(order, refund, record, self._refunds_of(record))
         body = {
             "amount": decimal_text(refund.amount, order.currency),
-            "reason": copies.refund_reason(refund),
+            "reason": refund_reason(refund),
             # By default, WooCommerce pays the money back again through its own gateway.
             "api_refund": False,
             **lines,

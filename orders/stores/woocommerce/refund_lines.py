@@ -19,6 +19,7 @@ from orders.stores.base import StoreUnavailable
 from orders.stores.records import OrderSnapshot, Refund, StaffEdits, StoredOrder
 from orders.stores.woocommerce import copies
 from orders.stores.woocommerce.lines import FEES, ITEMS, SHIPPING, TAX_FEE, lines_of
+from orders.stores.woocommerce.refund_markers import refund_reference
 from orders.stores.woocommerce.values import decimal, major, minor
 
 KINDS = (ITEMS, SHIPPING, FEES)
@@ -77,7 +78,7 @@ def refund_lines(
     if refund.parts:
         items = _match_items(order, [line for line in lines if line.kind == ITEMS])
         _take_amounts(refund, lines, items, order.currency)
-        _take_units(order, refund, items, {copies.refund_reference(entry) for entry in earlier})
+        _take_units(order, refund, items, {refund_reference(entry) for entry in earlier})
     refundable = decimal(record["total"]) - sum(decimal(entry["amount"]) for entry in earlier)
     if refund.amount and major(refund.amount, order.currency) >= refundable:
         for line in lines:
@@ -109,7 +110,7 @@ def with_lines(
         quantities[index] = line.units if line else 0
         removed[index] = max(item["quantity"] - (int(line.record["quantity"]) if line else 0), 0)
         refunded[index] = line.units_refunded_by_staff if line else 0
-    by_staff = [refund for refund in refunds if not copies.refund_reference(refund)]
+    by_staff = [refund for refund in refunds if not refund_reference(refund)]
     charged = sum(line.amount + line.tax for line in lines_of(order) if line.kind != ITEMS)
     left = sum(n.gross(order.currency) for n in _lines_left(record, by_staff) if n.kind != ITEMS)
     edits = StaffEdits(removed=removed, refunded=refunded, shipping=max(charged - left, 0))
@@ -133,7 +134,7 @@ def _lines_left(record: Record, refunds: Sequence[Record]) -> list[_Line]:
             if line := lines.get(str(copies.meta_value(negative, "_refunded_item_id"))):
                 units = abs(int(negative.get("quantity", 0)))
                 line.units = max(line.units - units, 0)
-                line.units_refunded_by_staff += 0 if copies.refund_reference(refund) else units
+                line.units_refunded_by_staff += 0 if refund_reference(refund) else units
                 line.net += decimal(negative["total"])
                 for tax in negative["taxes"]:
                     line.taxes[tax["id"]] = line.taxes.get(tax["id"], 0) + decimal(
