@@ -177,6 +177,15 @@ class OrderLines(Protocol):
 
 
 @runtime_checkable
+class HoldReleases(Protocol):
+    """An optional method of a `Connector` whose copies have a `hold_status`."""
+
+    def record_release(self, order: OrderSnapshot, stored: StoredOrder) -> StoredOrder:
+        """Clear the `hold_status`, so that Sarvex does not lift a later hold by the staff."""
+        ...
+
+
+@runtime_checkable
 class OrderNotes(Protocol):
     """Optional methods of a `Connector` whose store shows private notes on an order."""
 

@@ -70,6 +70,8 @@ def digest(stored: StoredOrder) -> str:
     # A copy without these keeps the digest that release 0.3.0 stored, and is not synced again.
     tax = [stored.tax] if stored.is_tax_exact and stored.tax is not None else []
     details = (stored.refunded, *parcel, *tax, *stored.problems, *stored.address.values())
+    if stored.hold_status:
+        details = (*details, stored.hold_status.value)
     return sha256(repr((*facts, *details)).encode()).hexdigest()[:32]
 
 

@@ -82,7 +82,9 @@ def holds_note(order: OrderSnapshot, update: HoldsUpdate) -> Note:
         sentences = ["The order can ship without the items whose refund is pending or has failed."]
     else:
         sentences = ["No longer on hold in Sarvex. Leave out items that are refunded or taken off."]
-    return Note(reference=f"holds {update.reference}", text=" ".join(sentences + limits))
+    return Note(
+        reference=f"holds {update.reference}", text=" ".join(sentences + limits), url=order.url
+    )
 
 
 def _replaced_refunds(order: OrderSnapshot, stored: StoredOrder) -> Iterator[Note]:

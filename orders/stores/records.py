@@ -140,6 +140,15 @@ class OrderSnapshot:
     refunded: int = 0
     shipping: ShippingUpdate | None = None
     items: ItemsUpdate | None = None
+    # The order's page in Sarvex, or empty without `SARVEX_URL`.
+    url: str = ""
+    # Whether it was paid in the provider's test mode.
+    is_test: bool = False
+    # Whether it has a shipping hold. Only a sync sets this.
+    is_held: bool = False
+    # These two are set only for `create_order`.
+    assistant: str = ""
+    is_email_verified: bool = False
 
 
 class Progress(StrEnum):
@@ -149,6 +158,13 @@ class Progress(StrEnum):
     DONE = "done"
     SKIPPED = "skipped"  # there was nothing to change
     MANUAL = "manual"  # left to the store's staff
+
+
+class HoldStatus(StrEnum):
+    """The state of a hold that Sarvex applied by changing the copy's status."""
+
+    HELD = "held"
+    RELEASED = "released"  # the store's staff have set another status
 
 
 class StoredStatus(StrEnum):
@@ -204,6 +220,7 @@ class StoredOrder:
     shipping_reference: str | None = field(default=None, compare=False)
     items_reference: str | None = field(default=None, compare=False)
     holds_reference: str | None = field(default=None, compare=False)
+    hold_status: HoldStatus | None = field(default=None, compare=False)
     address: dict[str, str] = field(default_factory=dict, compare=False, repr=False)
     adjustments: dict[str, str] = field(default_factory=dict, compare=False, repr=False)
     quantities: dict[int, int] | None = field(default=None, compare=False, repr=False)
@@ -220,6 +237,8 @@ class Note:
 
     reference: str
     text: str
+    # A page in Sarvex to link to.
+    url: str = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

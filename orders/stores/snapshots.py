@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from datetime import datetime
 
+from django.urls import reverse
+
 from orders.base.erased import ERASED
 from orders.core.order_units import parcels_of
 from orders.core.replacements import last_shipped_at
 from orders.core.shipments import is_pickup
+from orders.mails.write import link
 from orders.models import Order, ShippingCorrection
 from orders.models.orders import is_captured
 from orders.stores.item_updates import refunds_and_items
@@ -51,6 +54,8 @@ def snapshot_of(
         kept=captured - order.amount_refunded,
         refunded=order.amount_refunded + uncaptured,
         shipping=shipping,
+        url=link(reverse("pages:purchase", kwargs={"purchase_id": order.id})),
+        is_test=order.livemode is False,
     )
 
 

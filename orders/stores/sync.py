@@ -19,9 +19,11 @@ import structlog
 
 from audit.masking import error_line
 from orders.stores import adjustments, results, writes
+from orders.stores.attribution import with_attribution
 from orders.stores.base import (
     Adjustments,
     Connector,
+    HoldReleases,
     HoldsUpdates,
     ItemsUpdates,
     OrderLines,
@@ -36,8 +38,17 @@ from orders.stores.compare import is_edited, unrecorded_refunds
 from orders.stores.holds import holds_update
 from orders.stores.leases import Lease
 from orders.stores.notes import holds_note, notes_for, restock_note
-from orders.stores.records import HoldsUpdate, Note, Progress, Refund, StoredOrder, StoredStatus
+from orders.stores.records import (
+    HoldStatus,
+    HoldsUpdate,
+    Note,
+    Progress,
+    Refund,
+    StoredOrder,
+    StoredStatus,
+)
 from orders.stores.registry import connector_for
+from orders.stores.return_notes import return_notes
 from orders.stores.transport import time_limit
 
 log = structlog.get_logger(__name__)
@@ -91,9 +102,12 @@ class _Sync:
         stored = self.stored = self._find_or_create()
         if stored is None or stored.status == StoredStatus.DELETED:
             return stored
+        if stored.hold_status == HoldStatus.RELEASED and isinstance(connector, HoldReleases):
+            stored = self._write("release", partial(connector.record_release, self.order, stored))
         is_open = stored.status == StoredStatus.OPEN
         update = self._database(partial(holds_update, self._lease, stored)) if is_open else None
         if update and update.holds:
+            self.order = replace(self.order, is_held=True)
             return self._write_changes(self._update_holds(stored, update))
         copy = self._write_changes(stored)
         return self._update_holds(copy, update) if copy and update else copy
@@ -177,6 +191,8 @@ class _Sync:
     def leave_notes(self, stored: StoredOrder) -> bool:
         """Return False if a note is unwritten. A note's failure must not hide the sync's result."""
         notes = notes_for(self.order, stored)
+        if stored.status != StoredStatus.DELETED and isinstance(self._connector, OrderNotes):
+            notes += self._database(partial(return_notes, self._lease.row.order, self.order.url))
         return self._has_holds_note and all(self._leave_note(stored, note) for note in notes)
 
     def _leave_note(self, stored: StoredOrder, note: Note) -> bool:
@@ -204,7 +220,8 @@ class _Sync:
             )
             if live := [copy for copy in copies if copy.status != StoredStatus.DELETED]:
                 return connector.read_order(order_id, min(live, key=_preference).id)
-        return self._write(writes.CREATE, partial(connector.create_order, self.order))
+        order = self._database(partial(with_attribution, self.order, row.order))
+        return self._write(writes.CREATE, partial(connector.create_order, order))
 
     def _write(self, name: str, send: Callable[[], Result]) -> Result:
         if self._earlier_write_may_be_running():
@@ -244,6 +261,8 @@ def _visible_writes(stored: StoredOrder) -> set[str]:
     names |= {f"shipping {stored.shipping_reference}", f"items {stored.items_reference}"}
     names.add(f"holds {stored.holds_reference}")
     names |= {name for name, value in stored.adjustments.items() if value != Progress.STARTED}
+    if stored.hold_status is None:
+        names.add("release")
     if stored.is_paid:
         names.add(writes.PAY)
     return names | {"cancel"} if stored.status == StoredStatus.CANCELLED else names

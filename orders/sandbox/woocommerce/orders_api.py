@@ -15,6 +15,10 @@ from .wire import ApiError, Params, Reply, invalid_param, list_posts
 TEXTS = ("currency", "payment_method", "payment_method_title", "transaction_id", "customer_note")
 LINES = ("line_items", "shipping_lines", "fee_lines", "coupon_lines")
 HIDDEN = ("trash", "checkout-draft", "auto-draft")  # `status=any` omits these
+FLAGS = {
+    "_order_stock_reduced": "stock_reduced",
+    "_download_permissions_granted": "downloads_granted",
+}
 INVALID_ID = "woocommerce_rest_shop_order_invalid_id"
 
 
@@ -144,13 +148,17 @@ def _write_fields(shop: Shop, order: Record, params: Params) -> None:
     for kind in ("billing", "shipping"):
         order[kind].update(addresses.posted(params, kind, kind))
     order_lines.write_meta(shop, order, params)
-    # These keys are not meta data: they set an address field, and nothing is recalculated.
-    names = {f"_shipping_{name}": name for name in order["shipping"]}
-    for entry in [entry for entry in order["meta_data"] if entry["key"] in names]:
-        order["shipping"][names[entry["key"]]] = entry["value"]
-        order["meta_data"].remove(entry)
-    for entry in [entry for entry in order["meta_data"] if entry["key"] == "_order_stock_reduced"]:
-        order["stock_reduced"] = entry["value"] == "yes"
+    # These keys are not meta data: they set a field, and nothing is recalculated.
+    for entry in list(order["meta_data"]):
+        key, value = entry["key"], entry["value"]
+        if key in (f"_shipping_{name}" for name in order["shipping"]):
+            order["shipping"][key.removeprefix("_shipping_")] = value
+        elif key in FLAGS:
+            order[FLAGS[key]] = value == "yes"
+        elif key == "_date_paid" and str(value).isdecimal():
+            order["paid"] = int(value)
+        else:
+            continue
         order["meta_data"].remove(entry)
     order_lines.write_lines(shop, order, params)
 

@@ -37,6 +37,9 @@ def order_document(order: OrderSnapshot) -> dict[str, Any]:
         "buyer": order.buyer,
         "shipping_address": address_document(order.shipping_address),
         "metadata": order.metadata,
+        "test": order.is_test,
+        "assistant": order.assistant or None,
+        "email_verified": order.is_email_verified,
         "created_at": f"{order.created_at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}",
     }
 

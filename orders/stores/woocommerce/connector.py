@@ -9,7 +9,15 @@ from typing import ClassVar
 from orders.base.order_items import ItemQuantity
 from orders.stores.base import UnknownProducts
 from orders.stores.quotes import Cart, ProductPage, Quote
-from orders.stores.records import Changes, Note, OrderSnapshot, Refund, ShippingUpdate, StoredOrder
+from orders.stores.records import (
+    Changes,
+    HoldsUpdate,
+    Note,
+    OrderSnapshot,
+    Refund,
+    ShippingUpdate,
+    StoredOrder,
+)
 from orders.stores.woocommerce import carts, listing, product_list, products
 from orders.stores.woocommerce.client import Client
 from orders.stores.woocommerce.connection_check import check
@@ -77,6 +85,14 @@ class WooCommerce:
         self, order: OrderSnapshot, stored: StoredOrder, update: ShippingUpdate
     ) -> StoredOrder:
         return OrderWriter(self._client).record_shipping(order, stored, update)
+
+    def record_holds(
+        self, order: OrderSnapshot, stored: StoredOrder, update: HoldsUpdate
+    ) -> StoredOrder:
+        return OrderWriter(self._client).record_holds(order, stored, update)
+
+    def record_release(self, order: OrderSnapshot, stored: StoredOrder) -> StoredOrder:
+        return OrderWriter(self._client).record_release(order, stored)
 
     def deduct_stock(
         self, order: OrderSnapshot, stored: StoredOrder, name: str, units: ItemQuantity

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from orders.stores.records import Note, Refund, StoredOrder, StoredStatus
+from orders.stores.records import HoldStatus, Note, Refund, StoredOrder, StoredStatus
 from orders.stores.woocommerce.addresses import stored_address
 from orders.stores.woocommerce.refund_markers import split_reason
 from orders.stores.woocommerce.values import exact_minor, minor, plain_name
@@ -18,6 +18,9 @@ EXACT_TAX_KEY = "_sarvex_exact_tax"
 # A custom field with the codes that the store should count, and its reasons for rejecting any.
 CODES_KEY, REJECTION_KEY = "Discount codes", "_sarvex_coupon_error"
 SHIPPING_KEY = "_sarvex_shipping"
+# The reference of the last `HoldsUpdate`, and the status to set when Sarvex's On hold ends.
+HOLDS_KEY, RESUME_KEY = "_sarvex_holds", "_sarvex_resume_status"
+ON_HOLD = "on-hold"
 ADJUSTMENT_PREFIX = "_sarvex_adjustment_"
 # A custom field with a corrected address that Sarvex could not apply to the order.
 UNAPPLIED_ADDRESS_KEY = "Corrected address"
@@ -67,6 +70,9 @@ def copy_of(record: dict[str, Any]) -> StoredOrder | None:
         is_tax_exact=bool(meta_value(record, EXACT_TAX_KEY)),
         problems=(*_coupon_problems(record), *_address_problems(record)),
         shipping_reference=str(meta_value(record, SHIPPING_KEY) or ""),
+        # A note does not confirm packing limits, so a shipped copy has no reference.
+        holds_reference=None if status in STATUSES else str(meta_value(record, HOLDS_KEY) or ""),
+        hold_status=_hold_status(record),
         address=stored_address(record.get("shipping") or {}),
         adjustments={
             entry["key"].removeprefix(ADJUSTMENT_PREFIX): str(entry["value"])
@@ -82,6 +88,12 @@ def counted_codes(record: dict[str, Any]) -> list[str]:
 
 def note_marker(note: Note) -> str:
     return f"[Sarvex: {note.reference}]"
+
+
+def _hold_status(record: dict[str, Any]) -> HoldStatus | None:
+    if not meta_value(record, RESUME_KEY):
+        return None
+    return HoldStatus.HELD if record["status"] == ON_HOLD else HoldStatus.RELEASED
 
 
 def _address_problems(record: dict[str, Any]) -> tuple[str, ...]:

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from orders.base.addresses import normalized
+from orders.base.countries import fold
 from orders.currencies import decimal_text
 from orders.stores.records import OrderSnapshot
 from orders.stores.woocommerce import copies, pickup, products
@@ -17,6 +19,14 @@ from orders.stores.woocommerce.responses import expected_shape
 # WooCommerce 11.0 wants a product on every line, and saves the line without one if the id is
 # unknown. A version that rejects unknown ids takes a line without any.
 NO_PRODUCT = {"product_id": 2**53 - 1}
+# The order's page and the store's emails show the customer's note prominently.
+TEST_FIELDS = {
+    "payment_method_title": "Sarvex (TEST, no money paid)",
+    "customer_note": "TEST ORDER: no real money was paid. Send no goods. Any downloads are withheld"
+    " until the shop regenerates the order's download permissions.",
+}
+# Anyone who can reach a merchant in test mode can pay with a test card, and the files are real.
+NO_DOWNLOADS = {"key": "_download_permissions_granted", "value": "yes"}
 
 
 def create(client: Client, order: OrderSnapshot) -> Any:
@@ -81,7 +91,9 @@ def _address(order: OrderSnapshot, address: Mapping[str, str]) -> dict[str, str]
     fields = address_fields(address)
     if order.quote and order.quote.reference["state"]:
         fields["state"] = order.quote.reference["state"]  # Tax rates match the code, not the name.
-    return fields
+    quoted = order.quote.reference.get("postcode", "") if order.quote else ""
+    postcode = normalized(address).get("postal_code", "")
+    return fields | {"postcode": quoted if quoted and fold(quoted) == fold(postcode) else postcode}
 
 
 def _body(order: OrderSnapshot, lines: list[Line], links: list[dict[str, Any]]) -> dict[str, Any]:
@@ -111,6 +123,7 @@ def _body(order: OrderSnapshot, lines: list[Line], links: list[dict[str, Any]]) 
         SHIPPING: other_lines(SHIPPING, "method_title"),
         FEES: other_lines(FEES, "name"),
         "meta_data": _meta(order),
+        **(TEST_FIELDS if order.is_test else {}),
     }
 
 
@@ -134,7 +147,15 @@ def _item(order: OrderSnapshot, line: Line, link: dict[str, Any]) -> dict[str, A
 
 
 def _meta(order: OrderSnapshot) -> list[dict[str, str]]:
-    meta = [{"key": copies.ORDER_KEY, "value": order.order_id}]
+    # Origin is the only free text among the default columns of the store's order list.
+    origin = f"{'TEST ORDER, ' if order.is_test else ''}{order.assistant or 'Sarvex'}"
+    meta = [
+        {"key": copies.ORDER_KEY, "value": order.order_id},
+        {"key": "_wc_order_attribution_source_type", "value": "utm"},
+        {"key": "_wc_order_attribution_utm_source", "value": origin},
+    ]
+    if order.is_test:
+        meta.append(NO_DOWNLOADS)
     if order.quote and order.quote.discounts:
         codes = ", ".join(discount.code for discount in order.quote.discounts)
         meta.append({"key": copies.CODES_KEY, "value": codes})

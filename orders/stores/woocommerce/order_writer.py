@@ -7,14 +7,25 @@ from contextlib import suppress
 from html import escape
 from itertools import combinations
 from math import ceil
+from time import time
 from typing import Any
 
 from orders.base.order_items import ItemQuantity
 from orders.currencies import decimal_text
 from orders.stores.adjustments import CODES
 from orders.stores.base import StoreError, StoreUnavailable, WriteRejected, WriteUnconfirmed
-from orders.stores.records import Note, OrderSnapshot, Progress, Refund, ShippingUpdate, StoredOrder
-from orders.stores.woocommerce import copies, new_orders, shipping, stock
+from orders.stores.records import (
+    HoldStatus,
+    HoldsUpdate,
+    Note,
+    OrderSnapshot,
+    Progress,
+    Refund,
+    ShippingUpdate,
+    StoredOrder,
+    StoredStatus,
+)
+from orders.stores.woocommerce import copies, hold_status, new_orders, shipping, stock
 from orders.stores.woocommerce.client import UNKNOWN_ORDER, Client, Rejected
 from orders.stores.woocommerce.corrections import (
     Correction,
@@ -97,9 +108,30 @@ class OrderWriter:
                 self._client, order, update.address, address, record
             ):
                 record = self._update(order, record, body)
-            return _copy(
-                self._update(order, record, shipping.final_update(update, address, record))
-            )
+            body = shipping.final_update(update, address, record)
+            if update.is_complete and _copy(record).hold_status == HoldStatus.HELD:
+                body = hold_status.change({copies.RESUME_KEY: ""}, "completed", base=body)
+            return _copy(self._update(order, record, body))
+
+    def record_holds(
+        self, order: OrderSnapshot, stored: StoredOrder, update: HoldsUpdate
+    ) -> StoredOrder:
+        record = self._read_again(order, stored)
+        copy = _copy(record)
+        if copy.status != StoredStatus.OPEN:
+            return copy
+        body = hold_status.holds_change(order, update, copy, record)
+        try:
+            return _copy(self._update(order, record, body))
+        except Rejected as rejection:
+            if update.holds or "status" not in (rejection.error.details.get("params") or ()):
+                raise
+        # The store has removed the custom status that the order had before its hold.
+        return _copy(self._update(order, record, body | {"status": "processing"}))
+
+    def record_release(self, order: OrderSnapshot, stored: StoredOrder) -> StoredOrder:
+        record = self._read_again(order, stored)
+        return _copy(self._update(order, record, hold_status.change({copies.RESUME_KEY: ""})))
 
     def deduct_stock(
         self, order: OrderSnapshot, stored: StoredOrder, name: str, units: ItemQuantity
@@ -152,7 +184,8 @@ class OrderWriter:
             return any(copies.note_marker(note) in entry["note"] for entry in notes)
 
     def add_note(self, stored: StoredOrder, note: Note) -> None:
-        text = f"{escape(note.text, quote=False)} {copies.note_marker(note)}"
+        link = f' <a href="{escape(note.url)}">Open in Sarvex</a>' if note.url else ""
+        text = f"{escape(note.text, quote=False)}{link} {copies.note_marker(note)}"
         body = {"note": text, "customer_note": False}
         result = self._client.write("POST", f"orders/{stored.id}/notes", {}, body)
         if not (isinstance(result, dict) and result.get("id")):
@@ -248,16 +281,21 @@ def _payment(order: OrderSnapshot, record: Record) -> Record:
     """Return the update that marks an order as paid.
 
     `set_paid` ignores a free order. It completes an order in which no known product needs packing,
-    and Sarvex would take that for a shipment.
+    and Sarvex would take that for a shipment. A held order goes straight to On hold, because even
+    a moment in Processing can send it to a warehouse.
     """
     meta = [{"key": copies.EXACT_TAX_KEY, "value": "yes"}] if can_match_tax(order, record) else []
     body: Record = {"transaction_id": order.payment_reference, "meta_data": meta}
     has_unknown_products = not all(line["product_id"] for line in record["line_items"])
     is_free = _copy(record).total == 0
-    if not is_free and (record["needs_processing"] or not has_unknown_products):
+    if not (is_free or order.is_held) and (record["needs_processing"] or not has_unknown_products):
         return body | {"set_paid": True}
     status = "processing" if record["needs_processing"] or has_unknown_products else "completed"
     meta.append({"key": copies.PAID_KEY, "value": "yes"})
+    if order.is_held:
+        # On hold sets no payment date, which the store's reports go by.
+        markers = {copies.RESUME_KEY: status, "_date_paid": str(int(time()))}
+        return hold_status.change(markers, copies.ON_HOLD, base=body)
     return body | {"status": status}
 
 

@@ -114,6 +114,7 @@ def build_quote(cart: Cart, products: Mapping[str, Product], store_cart: StoreCa
             "fees": fees,
             "rounding": rounding,
             "state": plain_name(contents["shipping_address"]["state"]) if cart.address else "",
+            "postcode": plain_name(contents["shipping_address"].get("postcode")),
         },
     )
     return with_taxes(quote, accepted, totals, price)

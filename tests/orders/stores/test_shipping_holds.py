@@ -207,3 +207,56 @@ class TestWooCommerce:
         sync_due()
 
         assert [CANCEL in note for note in notes(woo)] == [True, True]
+
+    def test_is_held_and_lifted_once_despite_lost_responses(self, acme, woo, settings):
+        settings.SARVEX_URL = "https://pay.example"
+        order_id = buy(acme)
+        sync(order_id)
+
+        request = requested(acme, order_id)
+        woo.fault("drop_after", route="orders/*", method="PUT")
+        sync(order_id)
+        assert woo.orders()[0]["status"] == "on-hold"
+        decide(acme, request, "decline")
+        woo.fault("drop_after", route="orders/*", method="PUT")
+        sync(order_id)
+
+        assert (woo.orders()[0]["status"], woo.stock("MUG"), len(notes(woo))) == (
+            "processing",
+            7,
+            2,
+        )
+        assert f'<a href="https://pay.example/orders/{order_id}">' in notes(woo)[0]
+
+    def test_keeps_the_staffs_own_hold_after_they_released_sarvexs(self, acme, woo):
+        order_id = buy(acme)
+        request = requested(acme, order_id)
+        stored_id = sync(order_id).stored_id
+        assert [email["type"] for email in woo.emails()] == ["on-hold"]
+
+        woo.edit_order(stored_id, status="processing")
+        sync(order_id)
+        assert woo.order(stored_id)["status"] == "processing"
+        woo.edit_order(stored_id, status="on-hold")
+        decide(acme, request, "decline")
+        sync(order_id)
+
+        assert woo.order(stored_id)["status"] == "on-hold"
+
+    def test_gets_a_note_but_no_hold_at_each_stage_of_a_return(self, acme, woo):
+        order_id = buy(acme)
+        woo.complete(sync(order_id).stored_id)
+        sync(order_id)
+
+        request = requested(acme, order_id, 1)
+        for decision in ("approve", "accept"):
+            sync_due()
+            assert decide(acme, request, decision, message="Send it back.").status == 200
+        sync(order_id)
+
+        assert [note.partition(".")[0] for note in notes(woo)] == [
+            "The buyer asks to return 1 × Mug",
+            "The return of 1 × Mug is approved",
+            "The return of 1 × Mug was accepted",
+        ]
+        assert woo.orders()[0]["status"] == "completed"

@@ -37,7 +37,11 @@ class TestCreate:
         assert (stored.id, stored.number) == (str(record["id"]), f"WC-{record['id']}")
         assert (stored.status, stored.is_paid, stored.total) == (StoredStatus.OPEN, False, 3500)
         assert (record["status"], record["created_via"]) == ("pending", "sarvex")
-        assert meta_of(record) == {"_sarvex_order": order.order_id}
+        assert meta_of(record) == {
+            "_sarvex_order": order.order_id,
+            "_wc_order_attribution_source_type": "utm",
+            "_wc_order_attribution_utm_source": "Sarvex",
+        }
         billing, shipping = record["billing"], record["shipping"]
         assert (billing["first_name"], billing["last_name"]) == ("Ada King", "Lovelace")
         assert (billing["email"], billing["phone"]) == (BUYER["email"], BUYER["phone"])

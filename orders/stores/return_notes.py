@@ -1,0 +1,32 @@
+"""Private notes that tell a store's staff about a buyer's returns."""
+
+from __future__ import annotations
+
+from orders.core.order_units import parcels_of
+from orders.core.request_results import RequestResult
+from orders.models import Order, OrderRequest
+from orders.stores.records import Note
+
+
+def return_notes(order: Order, url: str) -> list[Note]:
+    """Describe the current stage of each return. An unshipped order costs no query."""
+    if not parcels_of(order):
+        return []
+    requests = order.requests.filter(type=OrderRequest.Type.RETURN).order_by("id")
+    return [_note(RequestResult(request), url) for request in requests]
+
+
+def _note(result: RequestResult, url: str) -> Note:
+    """Leave out the buyer's reason, which an erasure could not remove from the store."""
+    items, stage = ", ".join(result.items), result.status
+    if result.waiting_for == "items":
+        stage = "approved"
+        text = f"The return of {items} is approved. When it arrives, accept it in Sarvex."
+    elif result.waiting_for:
+        text = f"The buyer asks to return {items}. Decide on the request in Sarvex."
+    else:
+        detail = result.closure_message or result.shortfall_message
+        text = f"The return of {items} was {stage}. {detail}".strip()
+        if stage == OrderRequest.Status.ACCEPTED:
+            text += " Enter no refund here: Sarvex records any that it pays."
+    return Note(reference=f"return {result.request.id} {stage}", text=text, url=url)
