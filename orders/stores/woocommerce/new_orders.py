@@ -9,9 +9,9 @@ from orders.base.addresses import normalized
 from orders.base.countries import fold
 from orders.currencies import decimal_text
 from orders.stores.records import OrderSnapshot
-from orders.stores.woocommerce import copies, pickup, products
+from orders.stores.woocommerce import accounts, copies, pickup, products
 from orders.stores.woocommerce.addresses import address_fields, contact_fields
-from orders.stores.woocommerce.client import Client, Rejected
+from orders.stores.woocommerce.client import UNKNOWN_CUSTOMER, Client, Rejected
 from orders.stores.woocommerce.corrections import TAX_EXEMPT
 from orders.stores.woocommerce.lines import FEES, ITEMS, SHIPPING, Line, lines_of
 from orders.stores.woocommerce.responses import expected_shape
@@ -38,7 +38,7 @@ def create(client: Client, order: OrderSnapshot) -> Any:
     items = [line for line in lines if line.kind == ITEMS]
     quote = order.quote
     links = quote.reference["products"] if quote else _find_links(client, items, NO_PRODUCT)
-    body = _body(order, lines, links)
+    body = _body(order, lines, links) | accounts.account_fields(client, order)
     for rate in body[SHIPPING] if quote else ():
         with expected_shape():
             rate["meta_data"] = pickup.with_address(client, rate["meta_data"])
@@ -52,6 +52,8 @@ def create(client: Client, order: OrderSnapshot) -> Any:
             elif rejection.error.code.endswith("invalid_product_id") and not has_checked_links:
                 has_checked_links = True
                 body[ITEMS] = _items(order, items, _find_links(client, items, {}))
+            elif rejection.error.code == UNKNOWN_CUSTOMER and "customer_id" in body:
+                del body["customer_id"]
             else:
                 raise
 
