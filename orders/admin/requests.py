@@ -53,7 +53,7 @@ class RefundRequests(ListWithActions):
     row_steps = REQUEST_STEPS
     joined = ("merchant", "order")
     row_template = "admin/request.html"
-    explanation = "Refunds above the support limit. Nobody can approve their own request."
+    explanation = "Refunds above the support limit, or from a store. Nobody can approve their own."
     facts = (
         "status_word",
         "amount_text",

@@ -45,6 +45,14 @@ def note_request(request: OrderRequest, *, origin: Origin) -> Rows:
     return note_holds(request.order, codes, origin=origin)
 
 
+def note_refund_request(order: Order, *, is_waiting: bool, origin: Origin) -> Rows:
+    """Update the holds for a refund request that is new or has just been decided."""
+    codes = set(order.noted_holds or ()) - {Code.REFUND_TO_APPROVE}
+    if is_waiting and order.status in Order.UNSHIPPED:
+        codes.add(Code.REFUND_TO_APPROVE)
+    return note_holds(order, codes, origin=origin)
+
+
 def note_failed_refund(order: Order, amount: int, *, origin: Origin) -> Rows:
     """Hold the order at once, or the failure's own event would say that everything can ship."""
     if not may_be_for_goods(order, amount):

@@ -17,6 +17,7 @@ from orders.core.order_account import account_of
 from orders.core.order_units import digital_lines, units_of
 from orders.core.owed_units import is_only_owed
 from orders.core.shipments import paid_option
+from orders.core.store_changes import CANCELLED, is_cancelled_in_store
 from orders.models import Order, OrderRequest
 
 
@@ -29,6 +30,7 @@ class Code(StrEnum):
     DISPUTED = "disputed"
     CAPTURE_FAILED = "capture_failed"
     CANCELLATION_ACCEPTED = "cancellation_accepted"
+    CANCELLED_IN_STORE = "cancelled_in_store"
     CHARGED_TWICE = "charged_twice"
     DIFFERS_AT_PROVIDER = "differs_at_provider"
     BEING_CHECKED = "being_checked"
@@ -93,6 +95,11 @@ _TEXTS = {
         "accepted cancellation",
         "The buyer's cancellation was accepted.",
         "Do not ship.",
+    ),
+    Code.CANCELLED_IN_STORE: (
+        "cancellation in the store",
+        CANCELLED,
+        "Refund or void it, or reopen it in the store.",
     ),
     Code.CHARGED_TWICE: (
         "second payment",
@@ -197,6 +204,7 @@ def shipping_holds(
         Code.REFUND_PENDING: order.is_being_refunded,
         Code.DISPUTED: order.amount_disputed,
         Code.CAPTURE_FAILED: order.capture_failed,
+        Code.CANCELLED_IN_STORE: is_cancelled_in_store(order),
         Code.CHARGED_TWICE: order.charged_twice,
         Code.DIFFERS_AT_PROVIDER: order.provider_differs and not order.capture_failed,
         Code.FRAUD_WARNING: order.fraud_warning,

@@ -50,4 +50,4 @@ def _is_payment_hold(hold: Hold, order: Order) -> bool:
     """A dispute counts if it covers, or may cover, the whole remaining payment."""
     if hold.code == Code.DISPUTED:
         return not order.amount_undisputed or hold.is_found
-    return hold.code in PAYMENT_HOLDS
+    return hold.code in PAYMENT_HOLDS or hold.code == Code.CANCELLED_IN_STORE

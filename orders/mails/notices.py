@@ -44,7 +44,7 @@ def refund_requested(request: RefundRequest, *, traceparent: str) -> Rows:
 
 def refund_decided(request: RefundRequest, *, traceparent: str) -> Rows:
     """Notify a refund request's author of another user's decision."""
-    if request.decided_by == request.asked_by:
+    if request.decided_by == request.asked_by or request.is_from_store:
         return []
     money = format_amount(request.amount, request.currency)
     username, order_label = _username(request.decided_by), _order_of(request)

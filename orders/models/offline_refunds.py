@@ -1,4 +1,4 @@
-"""Failed refunds that the merchant paid to the buyer outside Sarvex."""
+"""Refunds that the merchant paid to the buyer outside Sarvex."""
 
 from __future__ import annotations
 

@@ -149,6 +149,8 @@ class Order(QuickTransitions, QuickInit):
     units_to_refund = models.JSONField(null=True)
     # The codes of the shipping holds from other tables, as last announced. Null if none.
     noted_holds = models.JSONField(null=True)
+    # The refunds and cancellation of its store's staff: see `orders.core.store_changes`.
+    store_changes = models.JSONField(null=True)
     # Those of the newest parcel.
     carrier = models.CharField(max_length=100, null=True)  # noqa: DJ001 (null in the API)
     tracking_number = models.CharField(max_length=200, null=True)  # noqa: DJ001 (null in the API)

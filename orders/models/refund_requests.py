@@ -1,4 +1,4 @@
-"""Refund requests: refunds above a user's limit, which need a second user's approval."""
+"""Refund requests: refunds above a user's limit or entered in a store, which need approval."""
 
 from __future__ import annotations
 
@@ -16,6 +16,8 @@ from orders.models.orders import Order
 
 # How long an unsent refund counts as outstanding. By then, a buyer would have asked again.
 LONGEST_WAIT = timedelta(days=14)
+# The actor of everything that a sync finds in a store.
+STORE = "system:store"
 
 
 def new_refund_request_id() -> str:
@@ -93,6 +95,10 @@ class RefundRequest(ConcurrentTransitionMixin, models.Model):
 
     def __str__(self) -> str:
         return self.id
+
+    @property
+    def is_from_store(self) -> bool:
+        return self.asked_by == STORE
 
     @classmethod
     def not_sent(cls) -> QuerySet[RefundRequest]:

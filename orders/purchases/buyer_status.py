@@ -33,6 +33,7 @@ ORDER_TITLES = {
     Sign.TO_SHIP: ("Order confirmed", "good"),
     Sign.SHIPPED: ("Order shipped", "good"),
     Sign.PARTIALLY_REFUNDED: ("Order shipped", "good"),
+    Sign.REFUND_TO_APPROVE: ("Refund not sent yet", "warn"),
     Sign.REFUNDED: ("Order refunded", "idle"),
     Sign.CANCELLED: ("Order cancelled", "idle"),
 }
@@ -123,8 +124,10 @@ def order_status(facts: PurchaseFacts, zone: ZoneInfo) -> BuyerStatus:
     has_failed_capture = facts.differs.startswith(CAPTURE_FAILED)
     if is_restoring and (Sign.CANCELLED in facts.signs or has_failed_capture):
         return CONFIRMING  # the restore may have lost a later payment
+    # The store has already told the buyer about its own refund.
+    hidden = MERCHANT_ONLY - {Sign.REFUND_TO_APPROVE} if facts.store_notice else MERCHANT_ONLY
     # `is_unshipped` only adds "do not ship" to the message.
-    visible = replace(facts, signs=facts.signs - MERCHANT_ONLY, is_unshipped=False)
+    visible = replace(facts, signs=facts.signs - hidden, is_unshipped=False)
     state = state_of(visible, zone=zone)
     flag = Sign(state.code)
     if flag == Sign.DIFFERS_AT_PROVIDER and not has_failed_capture:
@@ -132,6 +135,8 @@ def order_status(facts: PurchaseFacts, zone: ZoneInfo) -> BuyerStatus:
     title, tone = ORDER_TITLES.get(flag, (state.word, state.tone))
     if flag in FULFILLING and facts.progress.label:
         title = f"Order {facts.progress.label.lower()}"
+    if facts.is_cancelled_in_store and flag in ORDER_TITLES and tone != "idle":
+        title, tone = "Order cancelled by the shop", "warn"
     advice = "Contact the shop about this order." if tone == "bad" else ""
     return BuyerStatus(
         title=title,

@@ -47,6 +47,7 @@ from orders.core.purchase_status.warnings import duplicate_warning
 from orders.core.refund_failures import latest_failures
 from orders.core.refunds_owed import amounts_owed
 from orders.core.shipping_holds import Code
+from orders.core.store_changes import is_cancelled_in_store, store_notice
 from orders.core.wording import provider_name
 from orders.handlers.base import AMOUNT_MISMATCH
 from orders.models import (
@@ -178,6 +179,8 @@ def facts_of_orders(orders: Iterable[Order]) -> dict[str, PurchaseFacts]:
             amount_disputed=row.amount_disputed,
             amount_refund_failed=owed.get(row.id, 0),
             amount_to_approve=requests.get(row.id, 0),
+            store_notice=store_notice(row),
+            is_cancelled_in_store=is_cancelled_in_store(row),
             is_unshipped=row.status in Order.UNSHIPPED,
             progress=progress_of(row),
             is_in_stock=row.stock_available,

@@ -1,4 +1,4 @@
-"""Approve another user's refund request and submit the refund."""
+"""Approve another user's or a store's refund request and submit the refund."""
 
 from __future__ import annotations
 
@@ -19,6 +19,7 @@ from orders.payments.accept import move_money
 from orders.payments.modify import Refund
 from orders.refunds.refund_order import hold_refund
 from orders.refunds.refund_request_rules import refuse_decided
+from orders.refunds.store_request_rules import confirm_with_store, refuse_outdated
 
 
 class OwnRequest(OrderRefusal):
@@ -43,6 +44,10 @@ def approve_refund(*, request_id: str, claim: Claim, now: datetime) -> Answer:
     """
     requests = RefundRequest.objects.filter(id=request_id, merchant_id=claim.merchant)
     request = first_or_404(requests, "No such request.")
+    if request.is_from_store and (
+        request.status == RefundRequest.Status.WAITING or RefundRequest.not_sent().contains(request)
+    ):
+        confirm_with_store(request)
     refund = Refund(
         hold=partial(_hold, request_id=request.id, claim=claim, now=now),
         request={"reason": request.reason, "refund_request": request.id},
@@ -82,6 +87,8 @@ def _hold(
     is_waiting = request.status == RefundRequest.Status.WAITING
     if not is_waiting and earlier is None:
         refuse_decided(request)
+    if request.is_from_store and not (earlier and earlier.contradicted_by):
+        refuse_outdated(request, order)
     held_amount, rows = hold_refund(
         order,
         earlier,

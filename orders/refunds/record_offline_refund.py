@@ -1,15 +1,21 @@
-"""Close a failed refund by recording that the buyer was paid another way. Moves no money."""
+"""Close a failed refund or a store's request as paid another way. Moves no money."""
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from dataclasses import replace
 from datetime import datetime
 
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
+from idempotency.rows import Rows
 from orders.clock import database_now
-from orders.core import audit_lines, events
+from orders.core import audit_lines, events, locks
+from orders.core.noted_holds import note_refund_request
+from orders.core.order_account import OFFLINE
 from orders.core.refunds_owed import amounts_owed
 from orders.core.responses import done
+from orders.core.rules.item_rules import ItemChoice
 from orders.core.rules.order_rules import InvalidTransition
 from orders.currencies import format_amount
 from orders.errors import Invalid, Refusal
@@ -19,6 +25,8 @@ from orders.payments.effects.code_uses import return_code_uses
 from orders.payments.modify import order_of
 from orders.payments.retries import keys
 from orders.payments.retries.keys import Change
+from orders.refunds.refund_request_rules import refuse_decided
+from orders.refunds.store_request_rules import refuse_outdated
 
 NOTHING_OWED = "No failed refund is owed to the buyer."
 REQUEST_WAITS = "A refund of this order is awaiting approval. Finance must decide it first."
@@ -43,9 +51,48 @@ def record_offline_refund(
         NotFound, KeyReused, RequestInProgress
     """
 
+    def pay(order: Order) -> tuple[int, Rows]:
+        _check(order, amount, expected_owed)
+        order.amount_refunded_offline += amount
+        refunded_items.paid_another_way(amount, order)
+        return amount, []
+
+    return _record(pay, note, claim, now=now)
+
+
+def record_request_as_paid(*, request_id: str, note: str, claim: Claim, now: datetime) -> Answer:
+    """Close a store's request for the claim's order, and take its items off without a refund.
+
+    Raises:
+        InvalidTransition: the order has changed.
+        AlreadyDecided, NotFound, KeyReused, RequestInProgress
+    """
+
+    def pay(order: Order) -> tuple[int, Rows]:
+        request = locks.refund_request(request_id)
+        refuse_decided(request)
+        refuse_outdated(request, order)
+        request.refuse()
+        request.decided_by, request.decided_at = claim.actor, now
+        request.note = "Paid another way."
+        order.amount_refunded_offline += request.amount
+        if request.items:
+            items = replace(ItemChoice.load(request.items), covers={OFFLINE: request.amount})
+            refunded_items.without_refund(order, items)
+        rows = note_refund_request(
+            order, is_waiting=False, origin=keys.origin(claim, None, now=now)
+        )
+        return request.amount, [request, *rows]
+
+    return _record(pay, note, claim, now=now)
+
+
+def _record(
+    pay: Callable[[Order], tuple[int, Rows]], note: str, claim: Claim, *, now: datetime
+) -> Answer:
     def record(key: ClaimedKey | None) -> Change:
         order = order_of(claim)
-        _check(order, amount, expected_owed)
+        amount, rows = pay(order)
         refund = OfflineRefund(
             order=order,
             amount=amount,
@@ -54,8 +101,6 @@ def record_offline_refund(
             # It must sort after the failures that it covers, which either clock may have dated.
             created_at=max(now, database_now()),
         )
-        order.amount_refunded_offline += amount
-        refunded_items.paid_another_way(amount, order)
         return_code_uses(order)
         order.updated_at = now
         facts = {"amount": amount, "currency": order.currency}
@@ -64,7 +109,7 @@ def record_offline_refund(
         )
         shipping_rows = balance.complete_shipping(order, origin=keys.origin(claim, key, now=now))
         event = events.update_event(order, traceparent=claim.traceparent)
-        rows = [refund, order, entry, *shipping_rows, event]
+        rows += [refund, order, entry, *shipping_rows, event]
         return Change(rows=rows, answer=done(facts), result_id=order.id)
 
     try:

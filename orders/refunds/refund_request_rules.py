@@ -48,9 +48,11 @@ def refuse_decided(request: RefundRequest) -> None:
     """Raise `AlreadyDecided` unless the request is awaiting approval."""
     if request.status == RefundRequest.Status.WAITING:
         return
+    decision = f"{request.decided_by.removeprefix('staff:')} has {request.status} this request."
+    if request.is_from_store:
+        decision = "This request has been decided, or the order has changed."
     raise AlreadyDecided(
-        f"{request.decided_by.removeprefix('staff:')} has {request.status} this request. No new"
-        " refund was submitted.",
+        f"{decision} No new refund was submitted.",
         order=request.order,
         preconditions=[{"name": "waiting", "passed": False}],
     )

@@ -10,10 +10,15 @@ from django.db import transaction
 from idempotency.responses import Claim
 from idempotency.rows import write
 from orders.core import audit_lines, locks
+from orders.core.events import order_updated
+from orders.core.noted_holds import note_refund_request
+from orders.core.store_changes import StoreChanges
 from orders.errors import NotFound
 from orders.mails.notices import refund_decided
 from orders.models import RefundRequest
+from orders.payments.retries import keys
 from orders.refunds.refund_request_rules import refuse_decided
+from orders.refunds.store_request_rules import refuse_outdated
 
 
 @transaction.atomic(durable=True)
@@ -22,8 +27,10 @@ def refuse_refund(*, request_id: str, claim: Claim, note: str, now: datetime) ->
 
     Raises:
         AlreadyDecided: the request was approved, or another user rejected it.
+        InvalidTransition: the request is a store's, and the order has changed.
         NotFound
     """
+    order = locks.order(RefundRequest.objects.values_list("order", flat=True).get(id=request_id))
     request = locks.refund_request(request_id)
     if request.merchant_id != claim.merchant:
         raise NotFound("No such request.")
@@ -31,6 +38,14 @@ def refuse_refund(*, request_id: str, claim: Claim, note: str, now: datetime) ->
         if request.status == RefundRequest.Status.REFUSED and request.decided_by == claim.actor:
             return request
         refuse_decided(request)
+    if request.is_from_store:
+        refuse_outdated(request, order)
+        units = dict(request.items["quantities"]) if request.items else {}
+        order.store_changes = StoreChanges.of(order).declined(request.amount, units).dump()
+    if order.store_changes:  # the sync then requests anything else that the store has taken off
+        origin = keys.origin(claim, None, now=now)
+        rows = note_refund_request(order, is_waiting=False, origin=origin)
+        write([*rows, *order_updated(order, origin=origin)])
     request.refuse()
     request.decided_by, request.decided_at, request.note = claim.actor, now, note
     request.save(update_fields=["status", "decided_by", "decided_at", "note"])

@@ -115,9 +115,10 @@ def _repeated(
 def _refuse_second(order: Order) -> None:
     waiting = order.refund_requests.filter(status=RefundRequest.Status.WAITING).first()
     if waiting is not None:
+        author = "The store" if waiting.is_from_store else waiting.asked_by.removeprefix("staff:")
         raise AlreadyRequested(
-            f"{waiting.asked_by.removeprefix('staff:')} has already requested a refund for this"
-            " order, which is awaiting approval. No new request was created.",
+            f"{author} has already requested a refund for this order, which is awaiting approval."
+            " No new request was created.",
             order=order,
             preconditions=[{"name": "nothing_requested", "passed": False}],
         )

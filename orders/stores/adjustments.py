@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections import Counter
+from dataclasses import replace
+
 from orders.base.order_items import ItemQuantity, Parcel
 from orders.core.order_account import RefundPart
 from orders.stores.records import OrderSnapshot, Progress, Refund, StoredOrder, StoredStatus
@@ -16,7 +19,7 @@ def restocks(order: OrderSnapshot) -> list[Refund]:
         units = {line.index: line.restocked for line in removal.lines}
         counts = [units.get(index, 0) for index in range(len(order.line_items) + 1)]
         if any(counts):
-            parts = tuple(RefundPart(amount=0, tax=0, quantity=n, restocked=n) for n in counts)
+            parts = _restocked_parts(counts)
             reference, reason = f"restock {removal.id}", "Items taken off the order"
             refunds.append(Refund(reference=reference, amount=0, reason=reason, parts=parts))
     return refunds
@@ -27,7 +30,20 @@ def unrecorded_restocks(order: OrderSnapshot, stored: StoredOrder) -> list[Refun
     if not stored.is_paid or stored.status == StoredStatus.CANCELLED:
         return []
     recorded = {refund.reference for refund in stored.refunds}
-    return [refund for refund in restocks(order) if refund.reference not in recorded]
+    # The store restocked the units that staff removed, and each explains only one of Sarvex's.
+    removed, unrecorded = Counter(stored.edits.removed if stored.edits else {}), []
+    for refund in (*order.refunds, *restocks(order)):
+        if refund.reference not in recorded:
+            units = Counter(dict(enumerate(part.quantity for part in refund.parts)))
+            left, removed = units - removed, removed - units
+            if left and not refund.amount:
+                counts = [left[index] for index in units]
+                unrecorded.append(replace(refund, parts=_restocked_parts(counts)))
+    return unrecorded
+
+
+def _restocked_parts(counts: list[int]) -> tuple[RefundPart, ...]:
+    return tuple(RefundPart(amount=0, tax=0, quantity=n, restocked=n) for n in counts)
 
 
 def can_restock(stored: StoredOrder) -> bool:

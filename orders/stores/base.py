@@ -169,10 +169,14 @@ class HoldsUpdates(Protocol):
 
 @runtime_checkable
 class OrderLines(Protocol):
-    """An optional method of a `Connector` whose store lets staff remove or refund lines."""
+    """Optional methods of a `Connector` whose store lets staff remove or refund lines."""
 
     def read_lines(self, order: OrderSnapshot, stored: StoredOrder) -> StoredOrder:
         """Return the copy with its `quantities` and `edits`."""
+        ...
+
+    def delete_refund(self, order: OrderSnapshot, stored: StoredOrder, refund: Refund) -> None:
+        """Delete Sarvex's refund of units that staff also removed, and leave one restock."""
         ...
 
 

@@ -6,13 +6,17 @@ from collections import Counter
 from dataclasses import replace
 from hashlib import sha256
 
-from orders.currencies import format_amount, is_currency, row_of
+from orders.core.store_changes import rounding_of
+from orders.currencies import format_amount, is_currency
+from orders.stores.adjustments import restocks
 from orders.stores.records import OrderSnapshot, Refund, StoredOrder, StoredStatus
+from orders.stores.staff_entries import is_for_other_items, lowered_by
 
 
 def is_closed(order: OrderSnapshot) -> bool:
     """Whether the order was voided or fully refunded, so the store may delete its copy."""
-    return order.is_cancelled or (order.refunded > 0 and order.kept <= 0)
+    offline = order.refunded_offline
+    return order.is_cancelled or (order.refunded + offline > 0 and order.kept <= offline)
 
 
 def is_edited(order: OrderSnapshot, stored: StoredOrder) -> bool:
@@ -25,9 +29,11 @@ def differences(order: OrderSnapshot, stored: StoredOrder | None) -> list[str]:
     if stored is None or stored.status == StoredStatus.DELETED:
         where = "is in the store's trash" if stored else "was deleted in the store"
         return [] if is_closed(order) else [f"The order {where}."]
-    messages = [*_amount_differences(order, stored), _status_difference(order, stored)]
+    is_settled = _is_lowered_and_refunded(order, stored)
+    amounts = [] if is_settled else _amount_differences(order, stored)
+    messages = [*amounts, _status_difference(order, stored)]
     if not is_closed(order):
-        messages += [_tax_difference(order, stored), *stored.problems]
+        messages += ["" if is_settled else _tax_difference(order, stored), *stored.problems]
     return list(filter(None, messages))
 
 
@@ -35,8 +41,8 @@ def unrecorded_refunds(order: OrderSnapshot, stored: StoredOrder) -> list[Refund
     """Return the refunds to write, oldest first.
 
     The store can have other refunds: those entered by its staff, and those that the bank later
-    returned. They offset Sarvex's refunds, so that the store's refunded total never exceeds
-    Sarvex's. A refund that is partly offset, or would exceed the copy's total, is reduced.
+    returned. They and a lowered total offset Sarvex's refunds, unless they were paid another way or
+    are for other items. A refund that is partly offset, or would exceed the total, is reduced.
     """
     own_references = {refund.reference for refund in order.refunds}
     recorded = {refund.reference for refund in stored.refunds}
@@ -44,8 +50,16 @@ def unrecorded_refunds(order: OrderSnapshot, stored: StoredOrder) -> list[Refund
         refund.amount for refund in stored.refunds if refund.reference not in own_references
     )
     absent = [refund for refund in order.refunds if refund.reference not in recorded]
-    remaining = order.refunded - stored.refunded
+    lowered = lowered_by(order, stored)
+    has_bounced = bool(recorded - own_references - {""} - {r.reference for r in restocks(order)})
+    separate = [] if has_bounced else [r for r in absent if is_for_other_items(r, stored)]
+    absent = [refund for refund in absent if refund not in separate]
+    external_amounts[lowered] += 1
+    offline = min(order.refunded_offline, sum(external_amounts.elements()))
+    apart = sum(refund.amount for refund in separate)
+    remaining = order.refunded - apart + offline - stored.refunded - lowered
     covered, unmatched, missing = sum(refund.amount for refund in absent) - remaining, [], []
+    remaining = max(remaining, 0) + apart
     if stored.total is not None and stored.currency == order.currency:
         remaining = min(remaining, stored.total - stored.refunded)
     for refund in absent:
@@ -54,8 +68,8 @@ def unrecorded_refunds(order: OrderSnapshot, stored: StoredOrder) -> list[Refund
             covered -= refund.amount
         else:
             unmatched.append(refund)
-    for refund in unmatched:
-        share = min(max(covered, 0), refund.amount)
+    for refund in (*separate, *unmatched):
+        share = 0 if refund in separate else min(max(covered, 0), refund.amount)
         covered -= share
         if (amount := min(refund.amount - share, remaining)) > 0:
             missing.append(replace(refund, amount=amount))
@@ -75,6 +89,18 @@ def digest(stored: StoredOrder) -> str:
     return sha256(repr((*facts, *details)).encode()).hexdigest()[:32]
 
 
+def _is_lowered_and_refunded(order: OrderSnapshot, stored: StoredOrder) -> bool:
+    """Whether the store's total is lower, but only by money that the buyer has got back."""
+    if stored.total is None or stored.currency != order.currency or stored.total >= order.total:
+        return False
+    if order.is_cancelled:
+        return True
+    unwritten = order.refunded + order.refunded_offline - stored.refunded
+    shortfall = order.kept - (stored.total - stored.refunded)
+    rounding = rounding_of(order.currency, len(order.line_items))
+    return unwritten > 0 and 0 <= shortfall <= order.refunded_offline + rounding
+
+
 def _amount_differences(order: OrderSnapshot, stored: StoredOrder) -> list[str]:
     def money(amount: int) -> str:
         return format_amount(amount, order.currency)
@@ -86,7 +112,8 @@ def _amount_differences(order: OrderSnapshot, stored: StoredOrder) -> list[str]:
     if (stored.total, stored.currency) != (charged, order.currency):
         total = format_amount(stored.total, stored.currency)
         messages.append(f"The store's total is {total}, but the payment is {money(charged)}.")
-    if stored.refunded != order.refunded and stored.currency == order.currency:
+    is_explained = 0 <= stored.refunded - order.refunded <= order.refunded_offline
+    if not is_explained and stored.currency == order.currency:
         messages.append(
             f"The store shows {money(stored.refunded)} as refunded, but it should be"
             f" {money(order.refunded)}."
@@ -99,7 +126,7 @@ def _tax_difference(order: OrderSnapshot, stored: StoredOrder) -> str:
     if order.quote is None or stored.tax is None or stored.currency != order.currency:
         return ""
     # The 0.5% tolerance covers stores that round to fewer decimals than their currency has.
-    rounding = max(row_of(order.currency).step * (len(order.quote.lines) + 2), stored.tax // 200)
+    rounding = max(rounding_of(order.currency, len(order.quote.lines)), stored.tax // 200)
     if abs(stored.tax - order.tax_amount) <= (0 if stored.is_tax_exact else rounding):
         return ""
     return (

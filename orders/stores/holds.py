@@ -10,10 +10,10 @@ from secrets import token_hex
 
 from orders.core.order_units import units_of
 from orders.core.owed_units import owed_units
-from orders.core.shipping_holds import shipping_holds
 from orders.models import Order, StoreOrder
 from orders.stores.leases import Lease
 from orders.stores.records import HoldsUpdate, StoredOrder
+from orders.stores.staff_requests import holds_for_store
 from orders.stores.writes import LeaseLost
 
 
@@ -24,7 +24,7 @@ def holds_update(lease: Lease, stored: StoredOrder) -> HoldsUpdate | None:
     random, because a restore would repeat a counter. Raises `LeaseLost`.
     """
     row, order = lease.row, lease.row.order
-    update = HoldsUpdate(holds=tuple(shipping_holds(order)), limits=_limits(order))
+    update = HoldsUpdate(holds=holds_for_store(order), limits=_limits(order))
     is_held = order.status in Order.UNSHIPPED and (update.holds or update.limits)
     if row.holds is None and not (is_held or stored.holds_reference):
         return None

@@ -19,6 +19,7 @@ from orders.stores.records import (
     StoredOrder,
     StoredStatus,
 )
+from orders.stores.staff_entries import excess_deducted, lowered_by, staff_entries
 
 
 def notes_for(order: OrderSnapshot, stored: StoredOrder) -> list[Note]:
@@ -29,6 +30,7 @@ def notes_for(order: OrderSnapshot, stored: StoredOrder) -> list[Note]:
     notes = (
         note_for(order, stored),
         *_replaced_refunds(order, stored),
+        _refunded_removal(order, stored),
         *(item_notes(order, restocks) if stored.items_reference is None else ()),
         _used_codes(order, stored),
         _parcels(order),
@@ -38,7 +40,7 @@ def notes_for(order: OrderSnapshot, stored: StoredOrder) -> list[Note]:
 
 
 def note_for(order: OrderSnapshot, stored: StoredOrder) -> Note | None:
-    """Warn staff, once per refund or cancellation in the store, that it moved no money."""
+    """Warn staff, once per refund, removal or cancellation in the store, that it moved no money."""
     if is_closed(order) or not order.total or stored.status == StoredStatus.DELETED:
         return None
 
@@ -54,18 +56,21 @@ def note_for(order: OrderSnapshot, stored: StoredOrder) -> Note | None:
         void = f"To release the buyer's money, void order {order.order_id} in Sarvex."
         advice = refund(order.kept) if order.is_paid else void
         text = f"Cancelling this order here does not return any money to the buyer. {advice}"
-        return Note(reference="cancelled", text=text)
-    by_staff = sum(entry.amount for entry in stored.refunds if not entry.reference)
-    unpaid = min(by_staff, stored.refunded - order.refunded)
-    if unpaid <= 0 or stored.currency != order.currency:
+        return Note(reference="cancelled", text=text, url=order.url)
+    by_staff = sum(staff_entries(order, stored).values())
+    unpaid = min(by_staff, excess_deducted(order, stored) - order.refund_pending)
+    if unpaid <= 0:
         return None
     capture = (
         f"The payment is not captured yet. In Sarvex, void order {order.order_id} or capture"
         f" {format_amount(unpaid, order.currency)} less."
     )
     advice = refund(unpaid) if order.is_paid else capture
-    text = f"A refund entered here does not return any money to the buyer. {advice}"
-    return Note(reference=f"refunds {format_amount(by_staff, order.currency)}", text=text)
+    change = "Lowering the total" if lowered_by(order, stored) else "A refund entered"
+    text = f"{change} here does not return any money to the buyer. {advice}"
+    return Note(
+        reference=f"refunds {format_amount(by_staff, order.currency)}", text=text, url=order.url
+    )
 
 
 def holds_note(order: OrderSnapshot, update: HoldsUpdate) -> Note:
@@ -101,6 +106,18 @@ def _replaced_refunds(order: OrderSnapshot, stored: StoredOrder) -> Iterator[Not
                 f" entered here. Check that the entry {' and '.join(checks)}."
             )
             yield Note(reference=f"entered {refund.reference}", text=text)
+
+
+def _refunded_removal(order: OrderSnapshot, stored: StoredOrder) -> Note | None:
+    lowered = lowered_by(order, stored)
+    if not lowered or excess_deducted(order, stored) > 0:
+        return None
+    money = format_amount(lowered, order.currency)
+    text = (
+        f"The buyer no longer pays the {money} by which the total was lowered here. The order"
+        " lists no refund for it, because that would deduct it twice."
+    )
+    return Note(reference=f"lowered {money}", text=text)
 
 
 def restock_note(order: OrderSnapshot, refund: Refund) -> Note:

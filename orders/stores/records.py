@@ -29,6 +29,7 @@ class Refund:
     amount: int
     reason: str = ""
     parts: tuple[RefundPart, ...] = field(default=(), compare=False)
+    stored_id: str = field(default="", compare=False)  # the store's key, if it gives one
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -138,6 +139,9 @@ class OrderSnapshot:
     # The captured amount less refunds, and their sum with any amount that was never captured.
     kept: int = 0
     refunded: int = 0
+    # Neither of these is in `refunded`, or is written to the store.
+    refund_pending: int = 0
+    refunded_offline: int = 0
     shipping: ShippingUpdate | None = None
     items: ItemsUpdate | None = None
     # The order's page in Sarvex, or empty without `SARVEX_URL`.
@@ -180,11 +184,16 @@ class StaffEdits:
     """The units that a store's staff removed or refunded, by the index of Sarvex's line.
 
     `shipping` is the amount that they took off the shipping and fees in either way, with its tax.
+    Unless `is_itemised`, one of their refunds may be for units that it does not name.
     """
 
     removed: dict[int, int] = field(default_factory=dict)
     refunded: dict[int, int] = field(default_factory=dict)
     shipping: int = 0
+    is_itemised: bool = False
+
+    def units(self, index: int) -> int:
+        return self.removed.get(index, 0) + self.refunded.get(index, 0)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -15,6 +15,7 @@ from orders.core import audit_lines, events, locks
 from orders.core.address_books import note_stored_address
 from orders.core.audit_lines import Origin
 from orders.models import Order, StockHold, StoreOrder
+from orders.models.refund_requests import STORE
 from orders.search.searchable_fields import order_number_search
 from orders.stores import health
 from orders.stores.compare import differences, digest
@@ -22,10 +23,11 @@ from orders.stores.leases import Lease
 from orders.stores.records import OrderSnapshot, StoredOrder, StoredStatus
 from orders.stores.retry_schedule import AFTER_REJECTION, backoff
 from orders.stores.shipments import apply_shipment
+from orders.stores.staff_changes import follow_staff_changes
 
 State = StoreOrder.State
 
-ACTOR = "system:store"
+ACTOR = STORE
 MAX_DETAIL = 1000
 QUICK_NOTE_ATTEMPTS = 10
 WAITING = "The store did not confirm a write. Sarvex is checking for it before it tries again."
@@ -46,6 +48,7 @@ def record_copy(
     is_current = order.event_sequence == lease.row.order.event_sequence
     if stored is not None and stored.status != StoredStatus.DELETED:
         _apply_store_changes(order, row, stored)
+    follow_staff_changes(order, snapshot, stored, origin=_origin())
     if stored is None or stored.is_paid or stored.status != StoredStatus.OPEN:
         _end_holds(order)
     if stored is not None:
@@ -100,6 +103,8 @@ def record_rejection(lease: Lease, error: str, stored: StoredOrder | None) -> No
         _end_holds(order)
     if is_own and stored is not None:
         _apply_store_changes(order, lease.row, stored)
+    if is_own:
+        follow_staff_changes(order, None, None, origin=_origin())
     health.record_success(lease.row.store)
 
 

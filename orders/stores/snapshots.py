@@ -53,6 +53,8 @@ def snapshot_of(
         items=items,
         kept=captured - order.amount_refunded,
         refunded=order.amount_refunded + uncaptured,
+        refund_pending=order.amount_refund_pending,
+        refunded_offline=order.amount_refunded_offline,
         shipping=shipping,
         url=link(reverse("pages:purchase", kwargs={"purchase_id": order.id})),
         is_test=order.livemode is False,

@@ -49,6 +49,7 @@ from orders.stores.records import (
 )
 from orders.stores.registry import connector_for
 from orders.stores.return_notes import return_notes
+from orders.stores.staff_entries import doubled_refunds
 from orders.stores.transport import time_limit
 
 log = structlog.get_logger(__name__)
@@ -125,6 +126,8 @@ class _Sync:
             stored = self._write("cancel", partial(connector.record_cancellation, order, stored))
         elif stored.status == StoredStatus.OPEN and order.is_paid and not stored.is_paid:
             stored = self._write(writes.PAY, partial(connector.record_payment, order, stored))
+        if is_edited(order, stored):
+            stored = self._without_doubled_refunds(self.with_lines(stored))
         # Restocks come first, since a fully refunded copy accepts none.
         refunds = [*self._due_restocks(stored), *unrecorded_refunds(order, stored)]
         for refund in refunds:
@@ -138,6 +141,17 @@ class _Sync:
             stored = self.stored = replace(stored, refunds=(*stored.refunds, refund))
         copy = connector.read_order(order.order_id, stored.id) if refunds else stored
         return copy and self._adjust(self._update_shipping(self._update_items(copy)))
+
+    def _without_doubled_refunds(self, stored: StoredOrder) -> StoredOrder:
+        connector, order = self._connector, self.order
+        if not (isinstance(connector, OrderLines) and (refunds := doubled_refunds(order, stored))):
+            return stored
+        for refund in refunds:
+            send = partial(connector.delete_refund, order, stored, refund)
+            self._write(f"delete {refund.reference}", send)
+        deleted = {refund.reference for refund in refunds}
+        left = tuple(entry for entry in stored.refunds if entry.reference not in deleted)
+        return self.with_lines(replace(stored, refunds=left, edits=None))
 
     def _due_restocks(self, stored: StoredOrder) -> list[Refund]:
         """Return the unrecorded restocks, except those that a note has assigned to staff."""

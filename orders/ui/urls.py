@@ -32,6 +32,7 @@ from orders.ui.purchases.repeats import confirm
 from orders.ui.purchases.search_page import search_page
 from orders.ui.snapshots import writes_on_get
 from orders.ui.spending.urls import SPENDING
+from orders.ui.stores.request_steps import STORE_REQUEST_STEPS
 from orders.ui.stores.retry_step import RetryStoreOrder, find_store_order
 from orders.ui.totals import totals
 from orders.ui.viewer import Guard, SharedView, Viewer
@@ -71,7 +72,7 @@ register_converter(CheckoutId, "checkout-id")
 register_converter(CommentId, "comment-id")
 
 
-STEPS: list[type[OrderStep]] = [*ORDER_STEPS, PaidAnotherWay]
+STEPS: list[type[OrderStep]] = [*ORDER_STEPS, PaidAnotherWay, *STORE_REQUEST_STEPS]
 OPERATION = "payments/<operation-id:operation_id>"
 PURCHASE = "<checkout-id:checkout_id>"
 ORDER = "<order-id:order_id>"

@@ -14,6 +14,7 @@ from orders.core.buyer_links import buyer_url
 from orders.core.purchase_status.flags import PurchaseFacts, Sign
 from orders.core.purchase_status.states import state_of
 from orders.core.shipments import removed_names
+from orders.core.store_changes import store_notice
 from orders.models import Order
 from orders.purchases.buyer_status import order_status
 from orders.purchases.purchase_facts import facts_of_orders
@@ -48,7 +49,7 @@ def status_of(principal: Principal, order: Order, facts: PurchaseFacts) -> Order
 def status_fields(caller: Caller, order: Order) -> dict[str, str]:
     """Return an order's state, link and next step."""
     status = status_of(caller.principal, order, facts_of_orders([order])[order.id])
-    is_complete = status.code in COMPLETE
+    is_complete = status.code in COMPLETE and not store_notice(order)
     next_step = advice.PAID if is_complete else f"{status.title}. {_advice(status.code, order)}"
     next_step += f" {number_step(order.number)}"
     return status.fields | order_link(caller, order) | {"next_step": next_step}

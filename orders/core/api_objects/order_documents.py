@@ -125,7 +125,7 @@ class OrderDocument(Document):
         int, "Present if money that was refunded or not captured names no items, in minor units."
     ] = OPTIONAL
     amount_refunded_offline: Annotated[
-        int, "Present if failed refunds were paid to the buyer another way, in minor units."
+        int, "Present if refunds were paid to the buyer another way, in minor units."
     ] = OPTIONAL
     status_detail: StatusDetail = OPTIONAL
     status_message: Annotated[str, "A description of the state that you can show to the buyer."] = (

@@ -126,5 +126,7 @@ class PurchaseFacts:
     release: Release = Release.VOIDED
     has_unconfirmed_refund: bool = False  # a user released one that may still complete
     holds: tuple[Hold, ...] = ()  # only for merchants and staff
+    store_notice: str = ""  # about changes by the store's staff that have moved no money
+    is_cancelled_in_store: bool = False
     is_test: bool = False
     is_excluded: bool = False  # a test purchase of a live merchant

@@ -202,7 +202,9 @@ def to_approve(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     money = _money(facts.amount_to_approve, facts)
     return Words(
         "Refund to approve",
-        f"A refund of {money} is awaiting approval. It has not been sent yet.",
+        _fulfilment(facts)
+        if facts.store_notice
+        else f"A refund of {money} is awaiting approval. It has not been sent yet.",
         "Do not ship the order until it is decided." if facts.is_unshipped else "",
     )
 

@@ -123,7 +123,7 @@ def state_of(facts: PurchaseFacts, *, zone: ZoneInfo = UTC) -> PurchaseState:
     if charge is not None and flag in IN_ERROR:
         tone = "warn" if flag == Sign.BEING_CHECKED else "idle"
         display = Telling(tone if charge.is_returned else "bad", "back", labels.charged_in_error)
-    text = display.say(facts, zone)
+    text = _with_store_notice(display.say(facts, zone), flag, facts)
     if facts.duplicate and flag in DUPLICATE_ADVICE:
         display = display._replace(tone="warn")
         advice = f"{DUPLICATE_ADVICE[flag]} {RESOLVE_DUPLICATE}"
@@ -168,6 +168,14 @@ def _plain_label(facts: PurchaseFacts) -> str:
     return state_of(replace(facts, holds=(), progress=progress)).word
 
 
+def _with_store_notice(text: Words, flag: Sign, facts: PurchaseFacts) -> Words:
+    if not facts.store_notice or flag in (Sign.REFUNDED, Sign.CANCELLED, Sign.REFUND_FAILED):
+        return text
+    if flag == Sign.AUTHORISED and facts.is_cancelled_in_store:
+        text = text._replace(advice="Do not capture the payment.")
+    return text._replace(headline=f"{text.headline} {facts.store_notice}")
+
+
 def _with_holds(text: Words, flag: Sign, facts: PurchaseFacts) -> Words:
     """Add the shipping holds that the text does not explain yet."""
     if flag in (Sign.REFUNDED, Sign.ITEMS_REFUNDED):
@@ -175,6 +183,8 @@ def _with_holds(text: Words, flag: Sign, facts: PurchaseFacts) -> Words:
     explained = {flag, EXPLAINS.get(flag), Code.FRAUD_WARNING}
     if facts.duplicate:
         explained.add(Code.LIKELY_DUPLICATE)
+    if flag == Sign.REFUND_TO_APPROVE:
+        explained.add(Code.CANCELLED_IN_STORE)
     reasons = [str(hold) for hold in facts.holds if hold.code not in explained]
     if flag == Sign.TO_SHIP:
         text = Words(labels.ON_HOLD, text.headline, text.advice if facts.duplicate else "")

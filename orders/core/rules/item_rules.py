@@ -216,8 +216,8 @@ def amount_for_items(order: Order, choice: ItemChoice, amount: int | None) -> in
     """Return the amount to refund for the items; None for all that is left.
 
     Earlier refunds by amount count towards the last items. A lower `amount` keeps a part, such as
-    a restocking fee. Raises `Invalid` if `amount` does not fit the choice, and the errors of
-    `plan_item_refund`.
+    a restocking fee, and a higher one needs `is_goodwill`. Raises `Invalid` if `amount` does not
+    fit the choice, and the errors of `plan_item_refund`.
     """
     refundable, refund = order.amount_refundable, plan_item_refund(order, choice)
     if choice.is_everything:
@@ -229,7 +229,7 @@ def amount_for_items(order: Order, choice: ItemChoice, amount: int | None) -> in
     if not value:
         message = "The buyer paid nothing for these items, so there is nothing to refund."
         raise Invalid(message, errors={"line_items": [message]})
-    if amount is not None and amount > value:
+    if amount is not None and amount > value and not choice.is_goodwill:
         paid = format_amount(value, order.currency)
         message = f"The amount must be at most the {paid} that the buyer paid for these items."
         raise Invalid(message, errors={"amount": [message]})

@@ -9,7 +9,7 @@ from .order_lines import WRITABLE, set_meta
 from .order_totals import collect_tax_lines, product_of
 from .shop import Record, Shop
 
-REDUCED = "_reduced_stock"
+REDUCED, RESTOCKED = "_reduced_stock", "_restock_refunded_items"
 
 
 def lines_for(shop: Shop, order: Record, posted: list[Record]) -> Record:
@@ -31,6 +31,21 @@ def restock(shop: Shop, order: Record, posted: list[Record]) -> None:
         reduced, quantity = int(meta.get(REDUCED, 0)), quantities.get(item["id"], 0)
         if reduced and quantity and products.change_stock(shop, product_of(shop, item), quantity):
             set_meta(shop, item, REDUCED, str(reduced - quantity), "item_meta")
+            set_meta(
+                shop, item, RESTOCKED, str(int(meta.get(RESTOCKED, 0)) + quantity), "item_meta"
+            )
+
+
+def follow_edits(shop: Shop, order: Record, before: list[Record], posted: list[Record]) -> None:
+    """Adjust the stock for each posted line that had deducted some, and is changed or removed."""
+    ids = {entry.get("id") for entry in posted}
+    for item in before:
+        meta = {entry["key"]: entry["value"] for entry in item["meta_data"]}
+        if item["id"] in ids and REDUCED in meta:
+            is_kept = item in order["line_items"]
+            needed = item["quantity"] - int(meta.get(RESTOCKED, 0)) if is_kept else 0
+            products.change_stock(shop, product_of(shop, item), int(meta[REDUCED]) - needed)
+            set_meta(shop, item, REDUCED, str(needed), "item_meta")
 
 
 def _counts(entry: Record) -> bool:

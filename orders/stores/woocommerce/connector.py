@@ -81,6 +81,9 @@ class WooCommerce:
     def record_refund(self, order: OrderSnapshot, stored: StoredOrder, refund: Refund) -> None:
         OrderWriter(self._client).record_refund(order, stored, refund)
 
+    def delete_refund(self, order: OrderSnapshot, stored: StoredOrder, refund: Refund) -> None:
+        OrderWriter(self._client).delete_refund(order, stored, refund)
+
     def record_shipping(
         self, order: OrderSnapshot, stored: StoredOrder, update: ShippingUpdate
     ) -> StoredOrder:

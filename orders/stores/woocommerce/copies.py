@@ -127,6 +127,7 @@ def _refund(record: dict[str, Any], currency: str) -> Refund:
     return Refund(
         reference=reference,
         amount=minor(str(record["total"]).lstrip("-"), currency),
+        stored_id=str(int(record["id"])),
         reason=plain_name(reason, most=500),
     )
 

@@ -33,7 +33,13 @@ from orders.stores.woocommerce.corrections import (
     corrections_for,
     restore_subtotals,
 )
-from orders.stores.woocommerce.refund_lines import KINDS, refund_lines, stored_line, with_lines
+from orders.stores.woocommerce.refund_lines import (
+    KINDS,
+    refund_lines,
+    restocked_twice,
+    stored_line,
+    with_lines,
+)
 from orders.stores.woocommerce.refund_markers import refund_reason
 from orders.stores.woocommerce.responses import expected_shape
 from orders.stores.woocommerce.values import plain_name
@@ -97,6 +103,19 @@ class OrderWriter:
         result = self._client.write("POST", f"orders/{stored.id}/refunds", {}, body)
         if not (isinstance(result, dict) and result.get("id")):
             raise WriteUnconfirmed("The store's response does not show the refund.")
+
+    def delete_refund(self, order: OrderSnapshot, stored: StoredOrder, refund: Refund) -> None:
+        entry = next(entry for entry in stored.refunds if entry.reference == refund.reference)
+        record = self._read_again(order, stored)
+        with expected_shape():
+            others = [r for r in self._refunds_of(record) if str(r["id"]) != entry.stored_id]
+            lines = restocked_twice(order, record, others)
+        if lines:
+            self._update(order, record, {"line_items": lines})
+        route = f"orders/{stored.id}/refunds/{entry.stored_id}"
+        result = self._client.write("DELETE", route, {"force": "true"}, {})
+        if not (isinstance(result, dict) and result.get("id")):
+            raise WriteUnconfirmed("The store's response does not show the deleted refund.")
 
     def record_shipping(
         self, order: OrderSnapshot, stored: StoredOrder, update: ShippingUpdate

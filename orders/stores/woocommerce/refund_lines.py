@@ -23,6 +23,7 @@ from orders.stores.woocommerce.refund_markers import refund_reference
 from orders.stores.woocommerce.values import decimal, major, minor
 
 KINDS = (ITEMS, SHIPPING, FEES)
+RESTOCKED_KEY = "_restock_refunded_items"
 
 Record = dict[str, Any]
 
@@ -113,8 +114,37 @@ def with_lines(
     by_staff = [refund for refund in refunds if not refund_reference(refund)]
     charged = sum(line.amount + line.tax for line in lines_of(order) if line.kind != ITEMS)
     left = sum(n.gross(order.currency) for n in _lines_left(record, by_staff) if n.kind != ITEMS)
-    edits = StaffEdits(removed=removed, refunded=refunded, shipping=max(charged - left, 0))
+    edits = StaffEdits(
+        removed=removed,
+        refunded=refunded,
+        shipping=max(charged - left, 0),
+        is_itemised=all(map(_is_itemised, by_staff)),
+    )
     return replace(stored, quantities=quantities, edits=edits)
+
+
+def restocked_twice(
+    order: OrderSnapshot, record: Record, refunds: Sequence[Record]
+) -> list[Record]:
+    """Return updates that limit the restocks of lowered lines to the units of these `refunds`.
+
+    Lowering a quantity restocks even a unit that a refund has restocked. WooCommerce corrects the
+    stock when it saves the line with the right count, so the update can be repeated.
+    """
+    items = _match_items(order, [n for n in _lines_left(record, refunds) if n.kind == ITEMS])
+    updates = []
+    for index, line in items.items():
+        quantity = int(line.record["quantity"])
+        restocked = decimal(copies.meta_value(line.record, RESTOCKED_KEY) or 0)
+        if quantity < order.line_items[index]["quantity"] and restocked > quantity - line.units:
+            meta = {"key": RESTOCKED_KEY, "value": str(quantity - line.units)}
+            updates.append({"id": line.record["id"], "meta_data": [meta]})
+    return updates
+
+
+def _is_itemised(refund: Record) -> bool:
+    has_lines = any(refund.get(kind) for kind in KINDS)
+    return has_lines and all(line["quantity"] for line in refund.get(ITEMS, ()))
 
 
 def _lines_left(record: Record, refunds: Sequence[Record]) -> list[_Line]:
@@ -171,7 +201,13 @@ def _take_amounts(
     """Shipping is shared with the fees, except for a fee that represents the order's tax."""
     step, parts = row_of(currency).step, refund.parts
     if _is_partly_recorded(refund):
-        amounts = spread(refund.amount, [part.amount for part in parts], step)
+        # Lines that staff have removed or refunded account for the part that is not recorded.
+        left = [items[i].gross(currency) if i in items else 0 for i in range(len(parts) - 1)]
+        left.append(sum(line.gross(currency) for line in lines if line.kind != ITEMS))
+        weights = [min(part.amount, limit) for part, limit in zip(parts, left, strict=True)]
+        if sum(weights) < refund.amount:
+            weights = [part.amount for part in parts]
+        amounts = spread(refund.amount, weights, step)
         parts = tuple(
             RefundPart(amount=amount, tax=portion(part.tax, amount, part.amount, step))
             for part, amount in zip(parts, amounts, strict=True)
@@ -202,7 +238,8 @@ def _take_units(
         by_staff, entered = line.units_refunded_by_staff, 0
         if _is_partly_recorded(refund):
             replaced = sum(r.parts[index].quantity for r in others if r.reference not in recorded)
-            entered = max(by_staff - replaced, 0)
+            removed = max(order.line_items[index]["quantity"] - int(line.record["quantity"]), 0)
+            entered = max(by_staff + removed - replaced, 0)
         line.refund_units = min(max(part.quantity - entered, 0), line.units)
         line.restocked = min(part.restocked, line.refund_units)
         if (reduced := copies.meta_value(line.record, "_reduced_stock")) is not None:

@@ -130,7 +130,7 @@ class Refund(OrderStep):
             return notice
         money = format_amount(self.row.amount_refunded_offline, self.row.currency)
         return (
-            f"The buyer was already paid {money} another way, in place of a failed refund. A refund"
+            f"The buyer was already paid {money} another way. A refund"
             f" made here is in addition to that. {notice}"
         ).strip()
 

@@ -34,6 +34,7 @@ from orders.ui.purchases.purchase_history import Entry, history_of
 from orders.ui.purchases.purchase_named import purchase_named, title_of
 from orders.ui.purchases.repeats import repeat_of
 from orders.ui.purchases.request_cards import request_cards
+from orders.ui.stores.request_steps import STORE_REQUEST_STEPS
 from orders.ui.stores.sync_card import sync_context
 from orders.ui.viewer import Viewer
 
@@ -115,6 +116,8 @@ def _offers(viewer: Viewer, order: Order, state: PurchaseState) -> list[Offer]:
         url = viewer.address(closing.verb, order_id=order.id)
         offers.insert(0, Offer(words=closing.title, address=url))
     waiting = order.refund_requests.filter(status=RefundRequest.Status.WAITING).first()
+    if waiting and waiting.is_from_store:
+        return [*_store_request_offers(viewer, order), *(replace(o, is_main=False) for o in offers)]
     if waiting is None or not viewer.is_staff:
         return offers
     may_approve = viewer.may("orders.decide_refundrequest") and waiting.asked_by != viewer.actor
@@ -124,6 +127,19 @@ def _offers(viewer: Viewer, order: Order, state: PurchaseState) -> list[Offer]:
     url = reverse(f"admin:orders_refundrequest_{action}", args=[waiting.id])
     decide = Offer(words=label, address=url, is_main=True)
     return [decide, *(replace(offer, is_main=False) for offer in offers)]
+
+
+def _store_request_offers(viewer: Viewer, order: Order) -> list[Offer]:
+    steps = [step(viewer, order) for step in STORE_REQUEST_STEPS]
+    return [
+        Offer(
+            words=step.title,
+            address=viewer.address(step.verb, order_id=order.id),
+            is_main=step is steps[0],
+        )
+        for step in steps
+        if step.may()
+    ]
 
 
 def _orphan_actions(viewer: Viewer, checkout: CheckoutSession) -> list[Offer]:
@@ -160,7 +176,7 @@ def _money(position: MoneyPosition, offline: int) -> list[tuple[str, str, str]]:
             position.refunded,
             f"{external} of it at the payment provider" if external else "",
         ),
-        ("Paid another way", offline, "Outside Sarvex, for a failed refund"),
+        ("Paid another way", offline, "Outside Sarvex"),
         (
             "Refund pending",
             position.held_by_open_refunds - position.unfunded,

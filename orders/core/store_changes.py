@@ -1,0 +1,113 @@
+"""Refunds, removals and cancellations by a store's staff, which move no money. Makes no query."""
+
+from __future__ import annotations
+
+from dataclasses import asdict, dataclass, field, replace
+from typing import Any
+
+from orders.currencies import format_amount, row_of
+from orders.models import Order
+
+CANCELLED = "The shop has cancelled this order."
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StoreChanges:
+    """The store's copy as last read, kept in `Order.store_changes`.
+
+    `entries` has the amount of each staff refund and of a lowered total, by a key, oldest first.
+    `deducted` is their sum with Sarvex's own refunds in the store. `mistakes` has the part of each
+    entry that a manager declined to pay, and `mistaken_units` their units by line.
+    """
+
+    is_cancelled: bool = False
+    entries: dict[str, int] = field(default_factory=dict)
+    deducted: int = 0
+    is_cancelled_by_mistake: bool = False
+    mistakes: dict[str, int] = field(default_factory=dict)
+    mistaken_units: dict[int, int] = field(default_factory=dict)
+
+    @classmethod
+    def of(cls, order: Order) -> StoreChanges:
+        values: dict[str, Any] = {
+            name: dict(value) if isinstance(value, list) else value
+            for name, value in (order.store_changes or {}).items()
+        }
+        return cls(**values)
+
+    def dump(self) -> dict[str, Any] | None:
+        """Mappings become lists, because PostgreSQL reorders an object's keys."""
+        if not (self.is_cancelled or self.entries):
+            return None
+        return {
+            name: [*map(list, value.items())] if isinstance(value, dict) else value
+            for name, value in asdict(self).items()
+        }
+
+    @property
+    def cancels_payment(self) -> bool:
+        return self.is_cancelled and not self.is_cancelled_by_mistake
+
+    def declined(self, amount: int, units: dict[int, int]) -> StoreChanges:
+        """Mark the cancellation as a mistake, or else that amount of the newest entries."""
+        if self.cancels_payment:
+            return replace(self, is_cancelled_by_mistake=True)
+        mistakes = dict(self.mistakes)
+        for key, entered in reversed(self.entries.items()):
+            if share := min(amount, entered - mistakes.get(key, 0)):
+                mistakes[key] = mistakes.get(key, 0) + share
+                amount -= share
+        counts = {index: self.mistaken_units.get(index, 0) + n for index, n in units.items()}
+        return replace(self, mistakes=mistakes, mistaken_units=self.mistaken_units | counts)
+
+
+def rounding_of(currency: str, lines: int) -> int:
+    """Return how far a store's sum of that many lines, with shipping, can be from Sarvex's."""
+    return row_of(currency).step * (lines + 2)
+
+
+def amount_charged(order: Order) -> int:
+    """Return the amount that is authorised, or is paid and not on its way back to the buyer."""
+    if order.payment_status == Order.Payment.AUTHORIZED:
+        return order.amount_total
+    return 0 if order.capture_failed else max(order.amount_kept - order.amount_refunded_offline, 0)
+
+
+def amount_unpaid(order: Order, *, covered: int = 0) -> int:
+    """Return the amount that the store has taken off and the buyer still pays, less `covered`."""
+    if not order.store_changes:
+        return 0
+    changes, charged = StoreChanges.of(order), max(amount_charged(order) - covered, 0)
+    if changes.cancels_payment:
+        return charged
+    mistaken = sum(changes.mistakes.values())
+    excess = changes.deducted - mistaken - max(order.amount_total - charged, 0)
+    unpaid = min(excess, sum(changes.entries.values()) - mistaken, charged)
+    is_rounding = unpaid <= rounding_of(order.currency, len(order.line_items))
+    return 0 if is_rounding and unpaid not in changes.entries.values() else unpaid
+
+
+def is_cancelled_in_store(order: Order) -> bool:
+    """Whether staff have cancelled the order, or taken everything off it before it shipped."""
+    if not order.store_changes:
+        return False
+    is_emptied = order.status in Order.UNSHIPPED and 0 < amount_charged(order) == amount_unpaid(
+        order
+    )
+    return is_emptied or StoreChanges.of(order).is_cancelled
+
+
+def store_notice(order: Order) -> str:
+    """Describe the changes for the buyer, whom the shop may have paid another way."""
+    if not order.store_changes:
+        return ""
+    unpaid = amount_unpaid(order, covered=order.amount_disputed)
+    money = format_amount(unpaid, order.currency)
+    unsent = "has not been sent to the original payment method."
+    if is_cancelled_in_store(order):
+        is_due = unpaid and order.amount_captured
+        return f"{CANCELLED} A refund of {money} {unsent}" if is_due else CANCELLED
+    if not unpaid:
+        return ""
+    taken_off = f"The shop has taken {money} off this order."
+    return f"{taken_off} That refund {unsent}" if order.amount_captured else taken_off

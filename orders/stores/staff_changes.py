@@ -1,0 +1,107 @@
+"""Follow the refunds, removals and cancellations of a store's staff. Nothing here moves money."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+
+from django.db.models.functions import Now
+
+from idempotency.rows import write
+from orders.core.audit_lines import Origin
+from orders.core.events import order_updated
+from orders.core.noted_holds import note_refund_request
+from orders.core.store_changes import StoreChanges, amount_unpaid
+from orders.mails.store_notices import changed_in_store
+from orders.models import Order, RefundRequest, Store, StoreOrder
+from orders.models.refund_requests import LONGEST_WAIT
+from orders.stores.adjustments import CODES
+from orders.stores.base import OrderLines
+from orders.stores.compare import is_closed, is_edited
+from orders.stores.records import OrderSnapshot, Progress, StoredOrder, StoredStatus
+from orders.stores.registry import connector_for
+from orders.stores.snapshots import snapshot_of
+from orders.stores.staff_entries import excess_deducted, lowered_by, staff_entries
+from orders.stores.staff_requests import update_request
+
+READ_AGAIN_AFTER = timedelta(minutes=5)
+
+
+def follow_staff_changes(
+    order: Order, snapshot: OrderSnapshot | None, stored: StoredOrder | None, *, origin: Origin
+) -> None:
+    """Update the locked order's changes, request and holds, and tell its managers of new ones.
+
+    Without a copy, the changes stand as last read: staff often delete an order that they cancelled.
+    """
+    before = changes = StoreChanges.of(order)
+    if snapshot and stored and stored.status != StoredStatus.DELETED:
+        changes = _changes_in(snapshot, stored, before)
+    if not (order.store_changes or changes.dump()):
+        return
+    if changes != before:
+        order.store_changes = changes.dump()
+        write(order_updated(order, origin=origin))
+    requests = order.refund_requests.select_for_update(no_key=True)
+    earlier = requests.filter(status=RefundRequest.Status.WAITING).first()
+    waiting = update_request(order, earlier, stored, origin=origin)
+    rows = note_refund_request(order, is_waiting=waiting is not None, origin=origin)
+    has_grown = any(amount > before.entries.get(key, 0) for key, amount in changes.entries.items())
+    is_new = has_grown or (changes.is_cancelled and not before.is_cancelled)
+    if (waiting and not earlier) or (is_new and (amount_unpaid(order) or order.is_free)):
+        rows += changed_in_store(order, waiting)
+    write(rows)
+
+
+def has_changed_again(row: StoreOrder) -> bool:
+    """Ask the store whether staff have changed the order since its sync. Raises `StoreError`."""
+    connector, snapshot = connector_for(row.store), snapshot_of(row.order)
+    stored = connector.read_order(row.order_id, row.stored_id) if row.stored_id else None
+    if stored is None or stored.status == StoredStatus.DELETED:
+        return False
+    if isinstance(connector, OrderLines) and is_edited(snapshot, stored):
+        stored = connector.read_lines(snapshot, stored)
+    known = StoreChanges.of(row.order)
+    return _changes_in(snapshot, stored, known) != known
+
+
+def read_unsettled_again(store: Store) -> None:
+    """Schedule syncs for open changes. WooCommerce does not list an order for a deleted refund."""
+    rows = StoreOrder.unsynced().filter(
+        store=store,
+        state=StoreOrder.State.DIFFERS,
+        due_at=None,
+        synced_at__lt=Now() - READ_AGAIN_AFTER,
+        order__store_changes__isnull=False,
+        order__updated_at__gt=Now() - LONGEST_WAIT,
+    )
+    StoreOrder.wake(rows)
+
+
+def _changes_in(order: OrderSnapshot, stored: StoredOrder, known: StoreChanges) -> StoreChanges:
+    entries = staff_entries(order, stored)
+    deducted = stored.refunded + lowered_by(order, stored)
+    # A store may set Refunded without listing a refund. Sarvex itself cancels to return codes.
+    is_marked = stored.status == StoredStatus.REFUNDED and stored.refunded < (stored.total or 0)
+    # Deleting a full refund leaves that status behind, and takes the refund back.
+    is_undone = is_marked and bool(known.entries.keys() - entries.keys())
+    is_cancelled = (
+        (stored.status == StoredStatus.CANCELLED or is_marked)
+        and stored.adjustments.get(CODES) != Progress.STARTED
+        and not is_closed(order)
+    )
+    if not (is_cancelled or entries):
+        return StoreChanges()
+    # A mistake ends with its entry, or once a later refund has taken the entry's place.
+    mistakes, excess = {}, excess_deducted(order, stored)
+    for key, amount in known.mistakes.items():
+        if (share := min(amount, entries.get(key, 0), excess)) > 0:
+            mistakes[key] = share
+            excess -= share
+    return StoreChanges(
+        is_cancelled=is_cancelled,
+        entries=entries,
+        deducted=deducted,
+        is_cancelled_by_mistake=is_cancelled and (known.is_cancelled_by_mistake or is_undone),
+        mistakes=mistakes,
+        mistaken_units=known.mistaken_units if mistakes == known.mistakes else {},
+    )

@@ -1,0 +1,115 @@
+"""Keep one refund request for the amount that a store's staff took off an order."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from idempotency.rows import remembered, write
+from orders.core import audit_lines
+from orders.core.audit_lines import Origin
+from orders.core.order_account import account_of
+from orders.core.refunds_owed import amounts_owed
+from orders.core.rules.item_rules import ItemChoice, plan_item_refund, value_of
+from orders.core.shipping_holds import Code, Hold, shipping_holds
+from orders.core.store_changes import StoreChanges, amount_unpaid, rounding_of
+from orders.models import Order, RefundRequest
+from orders.models.refund_requests import STORE, new_refund_request_id
+from orders.stores.records import StoredOrder
+
+OUTDATED = "The order or its refunds have changed."
+
+
+def holds_for_store(order: Order) -> tuple[Hold, ...]:
+    """Omit the holds that the store's own staff caused, as its copy already shows what to pack."""
+    own = {Code.CANCELLED_IN_STORE}
+    if order.store_changes:
+        waiting = order.refund_requests.filter(status=RefundRequest.Status.WAITING)
+        if not waiting.exclude(asked_by=STORE).exists():
+            own.add(Code.REFUND_TO_APPROVE)
+    return tuple(hold for hold in shipping_holds(order) if hold.code not in own)
+
+
+def _amount_to_request(order: Order) -> int:
+    """A dispute may be for the same money, and a failed refund is already shown as owed."""
+    covered = order.amount_disputed + amounts_owed([order.id])[order.id]
+    return min(amount_unpaid(order, covered=covered), order.amount_refundable)
+
+
+def update_request(
+    order: Order, waiting: RefundRequest | None, stored: StoredOrder | None, *, origin: Origin
+) -> RefundRequest | None:
+    """Return the locked order's waiting request. One that a user made is decided first.
+
+    Requests are immutable, so an outdated one is withdrawn and replaced.
+    """
+    if waiting and not waiting.is_from_store:
+        return waiting
+    amount = _amount_to_request(order)
+    items = _items(order, stored, amount) if amount else None
+    terms = {
+        "amount": amount,
+        "amount_refunded_seen": order.amount_refunded,
+        "amount_refund_pending_seen": order.amount_refund_pending,
+        **({"items": items.dump() if items else None} if stored else {}),
+    }
+    if waiting:
+        if all(getattr(waiting, name) == value for name, value in terms.items()):
+            return waiting
+        remembered(waiting).refuse()
+        waiting.decided_by, waiting.decided_at, waiting.note = STORE, origin.now, OUTDATED
+        _save(waiting, "refuse_refund", OUTDATED, origin)
+    if not amount:
+        return None
+    request_id, is_cancelled = new_refund_request_id(), StoreChanges.of(order).cancels_payment
+    request = RefundRequest(
+        id=request_id,
+        merchant_id=order.merchant_id,
+        order=order,
+        currency=order.currency,
+        reason="Cancelled in the store" if is_cancelled else "Entered in the store",
+        idempotency_key=f"sarvex:store:{request_id}",
+        asked_by=STORE,
+        asked_at=origin.now,
+        **terms,
+    )
+    _save(request, "request_refund", request.reason, origin)
+    return request
+
+
+def _items(order: Order, stored: StoredOrder | None, amount: int) -> ItemChoice | None:
+    """Return the items that only the store has taken off. It has done any restocking itself."""
+    if amount == order.amount_refundable:
+        return ItemChoice()
+    if not (stored and stored.edits and stored.quantities):
+        return None
+    account, mistaken = account_of(order), StoreChanges.of(order).mistaken_units
+    quantities = {}
+    for line in account.lines:
+        missing = line.refundable - stored.quantities[line.index]
+        count = min(missing, stored.edits.units(line.index)) - mistaken.get(line.index, 0)
+        if count > 0:
+            quantities[line.index] = count
+    # The amount is already net of unassigned refunds.
+    items = ItemChoice(quantities=quantities, despite_unassigned=True)
+    rest = amount - _value(order, items)
+    shipping = min(stored.edits.shipping, account.left[-1], rest)
+    if shipping > rounding_of(order.currency, len(order.line_items)):
+        items = replace(items, shipping=shipping)
+    value = _value(order, items)
+    return replace(items, is_goodwill=amount > value) if value else None
+
+
+def _value(order: Order, items: ItemChoice) -> int:
+    return 0 if items.is_everything else value_of(order, plan_item_refund(order, items))
+
+
+def _save(request: RefundRequest, action: str, reason: str, origin: Origin) -> None:
+    facts = {"refund_request": request.id, "amount": request.amount, "currency": request.currency}
+    entry = audit_lines.of_order(
+        request.order,
+        action,
+        origin=replace(origin, idempotency_key=request.idempotency_key),
+        handler_response={**facts, "asked_by": STORE},
+        error_message=reason,
+    )
+    write([request, entry])
