@@ -67,6 +67,7 @@ system-packages: ## Install the programs that test-system needs
 	@sh sarvex/dev/chromium.sh
 	@for program in caddy curl git nginx prometheus redis-server; do sh sarvex/dev/package.sh $$program || exit; done
 	@sh sarvex/dev/package.sh systemd-analyze systemd
+	@sh sarvex/dev/package.sh php php-cli
 	@$(INSTALL_CLUSTER)
 
 test-wheel: system-packages ## Run only the packaging and deployment tests of test-system

@@ -38,6 +38,7 @@ urlpatterns = [
     path("", include("orders.api.oauth.urls")),
     path("", include("orders.api.acp.urls")),
     path("", include("orders.api.ucp.urls")),
+    path("", include("orders.api.woocommerce.urls")),
     re_path(r"^pay/(?P<link>\w+)(?P<returning>/return)?$", hand_off),
     path("", include("orders.api.buyer.urls")),
     path("", include("orders.api.buyer.account.urls")),

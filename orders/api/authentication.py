@@ -27,7 +27,7 @@ from orders.errors import Refusal
 from orders.errors import Unauthenticated as Unauthenticated
 from orders.models import ApiKey, Merchant
 from orders.models.client_keys import public_keys_of
-from orders.models.merchants import hash_api_key
+from orders.models.merchants import hash_api_key, hash_store_key
 
 AGENT, MERCHANT, OPERATOR = ApiKey.Role.AGENT, ApiKey.Role.MERCHANT, ApiKey.Role.OPERATOR
 
@@ -67,12 +67,17 @@ class ApiKeyAuthentication(BaseAuthentication):
 
 
 def principal_of(
-    request: HttpRequest, *, api_key: str = "", signed_headers: Sequence[str] = ()
+    request: HttpRequest,
+    *,
+    api_key: str = "",
+    signed_headers: Sequence[str] = (),
+    is_store: bool = False,
 ) -> Principal:
     """Return the principal of the request's API key, and verify the signature if it needs one.
 
     `api_key` replaces the bearer token. `signed_headers` are further headers, in lower case, that
-    the signature must cover if the request has them.
+    the signature must cover if the request has them. A store's key is valid only with `is_store`,
+    and no other key is.
 
     Raises:
         Unauthenticated: a `SignatureError` if the API key itself is valid.
@@ -80,7 +85,8 @@ def principal_of(
         IncompleteBody, PayloadTooLarge: from reading the body for its digest.
     """
     try:
-        principal = _authenticate(request, api_key, signed_headers)
+        digest = (hash_store_key if is_store else hash_api_key)(api_key or bearer_token(request))
+        principal = _authenticate(request, digest, signed_headers)
     except Unauthenticated as error:
         rate_limits.count_failure(request, error)
         raise
@@ -117,8 +123,7 @@ def remember(
     return client
 
 
-def _authenticate(request: HttpRequest, api_key: str, signed_headers: Sequence[str]) -> Principal:
-    digest = hash_api_key(api_key or bearer_token(request))
+def _authenticate(request: HttpRequest, digest: str, signed_headers: Sequence[str]) -> Principal:
     client = remembered(digest, _look_up)
     if client is not None:
         try:

@@ -76,6 +76,8 @@ class ItemRefund(TypedDict):
     covers: NotRequired[dict[str, int]]
     # The maximum amount that counts towards earlier failed refunds. If absent, there is no limit.
     repays: NotRequired[int]
+    # See `ItemChoice`.
+    split: NotRequired[list[int]]
 
 
 def price_of(refund: ItemRefund) -> int:

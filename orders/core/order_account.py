@@ -218,6 +218,8 @@ def _shares(order: Order, size: int, step: int, uncounted: set[str]) -> dict[str
     for entry in order.item_refunds or ():
         prices = _prices(entry, size)
         payers = dict(entry.get("covers", {}))
+        if split := entry.get("split"):
+            prices[: len(split)] = split
         if entry["status"] in (PENDING, BOUNCED):  # a bounced refund keeps the tax that it had
             payers = {name: amount for name, amount in payers.items() if name in uncounted}
         if entry["refund"]:

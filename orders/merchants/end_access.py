@@ -13,11 +13,11 @@ from django_otp.plugins.otp_totp.models import TOTPDevice
 from audit.record import record
 from orders.core import locks
 from orders.core.audit_lines import noted
+from orders.core.key_revocation import revoke_locked
 from orders.core.revocation_log import Kind, log_for_user
 from orders.mails.security_notices import notify_managers
 from orders.merchants.accounts import actor_for
 from orders.merchants.invitations import revoke_pending
-from orders.merchants.merchants import revoke_locked
 from orders.models import ApiKey, Invitation, Member
 
 

@@ -20,7 +20,7 @@ from orders.base.actor_names import (
     reads_as_person,
 )
 from orders.core import audit_lines
-from orders.core.revocation_log import Kind, log_revocation
+from orders.core.key_revocation import revoke_locked
 from orders.currencies import is_currency
 from orders.mails.security_notices import notify_managers
 from orders.merchants.credentials import seal, write_row
@@ -224,11 +224,3 @@ def find_api_key(prefix: str) -> ApiKey:
         # The argument is not repeated, because it may be a whole API key.
         raise NoSuchKey("no API key has that prefix; a prefix looks like svx_agent_1a2b3c4d")
     return key
-
-
-def revoke_locked(key: ApiKey, *, actor: str, now: datetime) -> None:
-    """Revoke a key that the caller's transaction has locked."""
-    key.revoked_at = now
-    key.save(update_fields=["revoked_at"])
-    log_revocation(Kind.REVOKE_API_KEY, key.merchant_id, prefix=key.prefix)
-    record([audit_lines.of_api_key(key, "revoke_api_key", actor=actor, now=now)])

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from orders.merchants.providers import ProviderStatus, providers_of
 from orders.merchants.trial_purchase import ORDER_NUMBER_PREFIX
-from orders.models import Merchant, Order
+from orders.models import ApiKey, Merchant, Order
 
 RECENT_ORDERS = 10
 
@@ -43,7 +43,7 @@ def setup_progress(merchant: Merchant) -> SetupProgress:
     return SetupProgress(
         providers=providers_of(merchant.id),
         has_store=merchant.store_id is not None or merchant.products.exists(),
-        has_key=merchant.api_keys.filter(revoked_at=None).exists(),
+        has_key=merchant.api_keys.filter(revoked_at=None).exclude(role=ApiKey.Role.STORE).exists(),
         has_order=bool(_recent_order_numbers(merchant)),
     )
 

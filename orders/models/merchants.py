@@ -6,7 +6,7 @@ import hmac
 import secrets
 from base64 import urlsafe_b64encode
 from collections.abc import Callable, Mapping
-from hashlib import sha256
+from hashlib import sha3_256, sha256
 from types import MappingProxyType
 from typing import Any
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
@@ -213,6 +213,7 @@ class ApiKey(models.Model):
         AGENT = "agent"
         MERCHANT = "merchant"
         OPERATOR = "operator"
+        STORE = "store"  # a store's plugin, which can only refund that store's orders
 
     id = models.BigAutoField(primary_key=True)
     merchant = models.ForeignKey(Merchant, on_delete=models.PROTECT, related_name="api_keys")
@@ -236,7 +237,7 @@ class ApiKey(models.Model):
             models.UniqueConstraint(fields=["prefix"], name="one_api_key_per_prefix"),
             models.UniqueConstraint(fields=["hash"], name="one_api_key_per_secret"),
             models.CheckConstraint(
-                condition=Q(role__in=["agent", "merchant", "operator"]),
+                condition=Q(role__in=["agent", "merchant", "operator", "store"]),
                 name="api_key_role_is_known",
             ),
         ]
@@ -246,7 +247,7 @@ class ApiKey(models.Model):
 
     @property
     def actor(self) -> str:
-        """The key's actor: `agent:NAME`, `merchant:NAME` or `operator:NAME`."""
+        """The key's actor, such as `agent:NAME`."""
         return f"{self.role}:{self.name}"
 
     @classmethod
@@ -277,6 +278,11 @@ def new_api_key(role: str, intent: str = "", *, secret_key: str = "") -> tuple[s
 def hash_api_key(full_key: str) -> str:
     """Return the digest that is stored instead of the key."""
     return sha256(full_key.encode()).hexdigest()
+
+
+def hash_store_key(full_key: str) -> str:
+    """Use another algorithm, so that no other endpoint finds the key, even after a rollback."""
+    return sha3_256(full_key.encode()).hexdigest()
 
 
 class Member(models.Model):

@@ -76,6 +76,7 @@ def _list_page(
             "prefix": key.prefix,
             "actor": key.actor,
             "is_agent": key.role == ApiKey.Role.AGENT,
+            "can_sign": key.role != ApiKey.Role.STORE,
             "requires_mandate": key.requires_mandate,
             "requires_signature": key.requires_signature,
             "created": format_time(key.created_at),

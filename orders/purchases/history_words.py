@@ -137,7 +137,7 @@ def actor_name(actor: str) -> str:
         return provider_name(name.removesuffix("-event")) if name.endswith("-event") else "Sarvex"
     if name.endswith(PEOPLE):
         return name.removesuffix(PEOPLE)
-    kinds = {"staff": "Sarvex staff", "agent": "agent", "merchant": "API key"}
+    kinds = {"staff": "Sarvex staff", "agent": "agent", "merchant": "API key", "store": "plugin"}
     return f"{name} ({kinds[kind]})" if kind in kinds else actor
 
 

@@ -10,9 +10,9 @@ from django.db.models import QuerySet
 from django_otp.plugins.otp_static.models import StaticDevice
 from django_otp.plugins.otp_totp.models import TOTPDevice
 
+from orders.core.key_revocation import revoke_locked
 from orders.merchants import end_access
 from orders.merchants.invitations import revoke_pending
-from orders.merchants.merchants import revoke_locked
 from orders.models import (
     ApiKey,
     ClientPublicKey,

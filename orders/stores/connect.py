@@ -20,6 +20,7 @@ from orders.models import Merchant, Store, StoreOrder
 from orders.models.secrets import SecretUnreadable, encrypt
 from orders.outbound.address_guard import AddressRefused, checked_url, host_of, port_of
 from orders.stores.base import StoreError
+from orders.stores.plugin_keys import revoke_plugin_key
 from orders.stores.registry import connector_class
 
 CATALOGUE = "catalogue"
@@ -67,6 +68,8 @@ def set_store(
         before = _describe(previous)
         store = _save(merchant, kind, url, secrets, moved=moved) if url else None
         Merchant.objects.filter(id=merchant_id).update(store=store)
+        if previous and (previous != store or _identity(previous.url) != _identity(url)):
+            warnings += revoke_plugin_key(merchant_id, actor=actor, now=now)
         facts = {
             "before": before,
             "after": _describe(store),

@@ -7,7 +7,7 @@ from urllib.parse import urlsplit
 
 from django.http import HttpRequest
 
-from orders.api.protocols.shops import Shop, merchant_of_host
+from orders.api.protocols.shops import Shop, merchant_of_host, shop_of
 from orders.api.public_url import public_url
 from orders.api.ucp.capabilities import (
     CAPABILITIES,
@@ -16,8 +16,10 @@ from orders.api.ucp.capabilities import (
     LATEST,
     PREVIOUS,
 )
+from orders.api.ucp.errors import ProtocolError
 from orders.api.ucp.payments import payment_handlers
 from orders.platforms.signing_keys import published_jwks
+from orders.stores.plugin_keys import plugin_keys
 
 PATH = "/.well-known/ucp"
 # Each transport's path and its service description.
@@ -46,6 +48,21 @@ def business_profile(request: HttpRequest, shop: Shop, version: str) -> dict[str
         return {"ucp": ucp, "signing_keys": published_jwks(shop.id)}
     ucp["supported_versions"] = {PREVIOUS: f"{base_url}{PATH}/{PREVIOUS}"}
     return {"ucp": ucp, "keys": published_jwks(shop.id)}
+
+
+def plugin_profile(request: HttpRequest, merchant_id: str, version: str) -> dict[str, Any]:
+    """Return the profile that a store's plugin serves on its domain. Raises `ProtocolError`."""
+    if not plugin_keys(merchant_id).exists():
+        raise ProtocolError(404, "not_found", "No merchant publishes a profile here.")
+    shop = shop_of(merchant_id)
+    # Its endpoints would take a platform without an API key to another merchant.
+    if not shop.hosts and merchant_of_host(request) not in (None, merchant_id):
+        raise ProtocolError(404, "not_found", "The merchant needs a host of its own in Sarvex.")
+    document = business_profile(request, shop, version)
+    if version != PREVIOUS:
+        url = f"{public_url(request)}/ucp/profiles/{merchant_id}/{PREVIOUS}"
+        document["ucp"]["supported_versions"] = {PREVIOUS: url}
+    return document
 
 
 def business_profile_url(request: HttpRequest, shop: Shop) -> str:

@@ -15,6 +15,8 @@ urlpatterns = [
     path("ucp/checkout-sessions/<checkout_id>/complete", views.complete),
     path("ucp/checkout-sessions/<checkout_id>/cancel", views.cancel),
     path("ucp/orders/<order_id>", views.order),
+    path("ucp/profiles/<slug:merchant_id>", views.profile),
+    path("ucp/profiles/<slug:merchant_id>/<version>", views.profile),
     re_path(r"^ucp/mcp(?P<subpath>/.*)?$", serve, {"server": tools.SERVER}),
     re_path(r"^ucp(?:/|$)", views.not_found),
 ]

@@ -19,7 +19,7 @@ from orders.api.ucp import operations
 from orders.api.ucp.callers import Caller, identify, profile_url_of
 from orders.api.ucp.capabilities import LATEST, VERSIONS
 from orders.api.ucp.errors import ProtocolError, protocol_error
-from orders.api.ucp.profile import business_profile
+from orders.api.ucp.profile import business_profile, plugin_profile
 
 View = Callable[..., HttpResponse]
 
@@ -49,13 +49,15 @@ def _view(*methods: str) -> Callable[[View], View]:
 
 
 @_view("GET")
-def profile(request: HttpRequest, version: str = LATEST) -> HttpResponse:
+def profile(request: HttpRequest, version: str = LATEST, merchant_id: str = "") -> HttpResponse:
     if version not in VERSIONS:
         raise ProtocolError(404, "not_found", f"Supported versions: {', '.join(VERSIONS)}.")
-    merchant_id = merchant_of_host(request)
-    if merchant_id is None:
+    if merchant_id:
+        document = plugin_profile(request, merchant_id, version)
+    elif host_merchant_id := merchant_of_host(request):
+        document = business_profile(request, shop_of(host_merchant_id), version)
+    else:
         raise ProtocolError(404, "not_found", "No merchant is registered for this host name.")
-    document = business_profile(request, shop_of(merchant_id), version)
     headers = {"Cache-Control": "public, max-age=300", "Access-Control-Allow-Origin": "*"}
     return HttpResponse(orjson.dumps(document), content_type=JSON, headers=headers)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import secrets
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -36,6 +36,9 @@ class ItemChoice:
 
     `covers` is unassigned money that counts towards the items. A choice that `is_goodwill` can be
     empty. `despite_unassigned` confirms that other unassigned money was not for the items.
+
+    `split` is the money for each line, if a user entered it instead of taking the units' prices.
+    It decides the refund's tax, and any of it beyond those prices is goodwill.
     """
 
     quantities: Mapping[int, int] = field(default_factory=dict)
@@ -49,11 +52,12 @@ class ItemChoice:
     is_goodwill: bool = False
     despite_unassigned: bool = False
     skips_bounced: bool = False  # otherwise units whose refund bounced are taken first
+    split: Sequence[int] = ()
     replaces: str = ""  # see `ItemRefund`; it is not dumped
 
     @property
     def is_everything(self) -> bool:
-        return not (self.quantities or self.shipping or self.is_goodwill)
+        return not (self.quantities or self.shipping or self.is_goodwill or self.split)
 
     @classmethod
     def of(cls, refund: ItemRefund, *, has_bounced: bool = False) -> ItemChoice:
@@ -65,6 +69,7 @@ class ItemChoice:
             shipping=refund["shipping_amount"],
             restock=refund["restock"],
             covers=refund.get("covers", {}),
+            split=refund.get("split", ()),
             skips_bounced=not (has_bounced or any(line["repeated"] for line in lines)),
             replaces=refund.get("replaces", refund["id"]),
         )
@@ -78,11 +83,11 @@ class ItemChoice:
             for index, quantity in sorted(self.quantities.items())
         ]
         names += ["shipping"] * bool(self.shipping) + ["goodwill"] * self.is_goodwill
-        return str(get_text_list([*names], "and"))
+        return str(get_text_list([*names], "and")) or "goodwill"
 
     def dump(self) -> dict[str, Any]:
         """Return the choice as JSON, for `load`. 0.4.0 can load it unless it uses newer fields."""
-        newer = ("covers", "is_goodwill", "despite_unassigned", "skips_bounced")
+        newer = ("covers", "is_goodwill", "despite_unassigned", "skips_bounced", "split")
         return {
             "quantities": sorted(map(list, self.quantities.items())),
             "returned": sorted(map(list, self.returned.items())),
@@ -224,6 +229,8 @@ def amount_for_items(order: Order, choice: ItemChoice, amount: int | None) -> in
         if amount is not None and amount < refundable:
             message = "To restock with a partial refund, name the items in line_items."
             raise Invalid(message, errors={"restock": [message]})
+        return amount
+    if choice.split and amount:
         return amount
     value = value_of(order, refund)
     if not value:

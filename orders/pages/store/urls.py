@@ -10,6 +10,7 @@ from orders.pages.store import forms, imports, lists
 from orders.pages.store.entry_steps import EntryPages
 from orders.pages.store.feeds import product_feed
 from orders.pages.store.overview import overview
+from orders.pages.store.plugin import plugin
 from orders.ui.spending.urls import Route
 from orders.ui.viewer import SharedView
 
@@ -38,6 +39,7 @@ def _routes(pages: EntryPages, list_view: SharedView[...], converter: str) -> li
 
 STORE: list[Route] = [
     ("store", "store", overview),
+    ("store/plugin", "store-plugin", plugin),
     ("store/feed", "product-feed", product_feed),
     (imports.UPLOAD_ROUTE, "import-products", imports.upload),
     (f"{imports.UPLOAD_ROUTE}/<uuid:import_id>", "product-import", imports.product_import),

@@ -20,6 +20,8 @@ def hold(order: Order, choice: ItemChoice, paid: int, *, retry_of: str = "") -> 
     """Hold the remaining units of the chosen items for a new refund of the amount `paid`."""
     items = plan_item_refund(order, choice, is_made=True)
     items["paid"] = paid
+    if choice.split:
+        items["split"] = list(choice.split)
     if choice.covers:  # some of it may have failed, or been assigned, since the choice was made
         items["covers"] = {
             refund.reference: min(choice.covers[refund.reference], refund.unassigned)

@@ -12,7 +12,7 @@ pytestmark = pytest.mark.fast
 NEEDS_PASSWORD = """
     connect-provider enable-provider connect-store agent-payment assistant-access
     add-platform edit-platform remove-platform
-    create-key add-public-key allow-unsigned waive-mandate
+    create-key add-public-key allow-unsigned waive-mandate store-plugin
     create-webhook register-platform-webhook rotate-webhook enable-webhook
     invite-member invitations change-role remove-member
     create-mandate change-mandate replace-mandate resume-mandate create-card unfreeze-card

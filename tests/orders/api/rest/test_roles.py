@@ -159,6 +159,7 @@ OPEN_TO_ALL = {
 }
 # These check the role themselves: see tests/protocols.
 PROTOCOLS = ("^mcp", "^merchants/", "ucp/", "^ucp", "acp/", "^acp", ".well-known/")
+PROTOCOLS += ("woocommerce/orders/",)  # see tests/orders/api/woocommerce
 # These take no API key: see tests/orders/api/oauth and tests/orders/api/buyer/account.
 BUYERS = ("oauth/", r"^\.well-known/oauth-", "account/")
 UI_PREFIXES = ("admin/", "orders/", "^orders$", "^admin$")

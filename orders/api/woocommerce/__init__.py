@@ -1,0 +1,1 @@
+"""The endpoint of the WooCommerce plugin. Installed plugins outlive releases: only add to it."""

@@ -1,0 +1,66 @@
+"""Describe a refund's outcome to a shop's staff. An unknown outcome is never called a failure."""
+
+from __future__ import annotations
+
+from http import HTTPStatus
+from typing import NamedTuple
+
+import orjson
+
+from idempotency.responses import Answer
+from orders.core.rules.unassigned_rules import PerhapsPaid
+from orders.errors import Refusal
+from orders.handlers.base import NOT_SETTLED, REFUND_PENDING
+from orders.refunds.refund_from_store import PossibleRepeat
+
+
+class Result(NamedTuple):
+    status: str
+    message: str
+
+
+UNKNOWN = Result(
+    "unknown",
+    "Sarvex cannot confirm this refund yet. If it went through, it will appear on this order. Do"
+    " not refund another way. You can press the button again: it will not refund twice.",
+)
+NOT_SENT = {
+    "payment_handler_unavailable": "The payment provider could not be reached. Try again later.",
+    "payment_handler_misconfigured": "The payment provider's setup in Sarvex needs correcting.",
+    NOT_SETTLED: "The payment provider has not settled the payment yet. Try again later.",
+}
+
+
+def result_of(answer: Answer, money: str) -> Result:
+    body = orjson.loads(answer.body)
+    if answer.status == HTTPStatus.OK and answer.replayed:
+        message = f"This refund of {money} has gone through, once. Reload in a moment to see it."
+        return Result("already_refunded", message)
+    if answer.status == HTTPStatus.OK:
+        return Result("refunded", f"{money} was refunded. Sarvex will now add it to this order.")
+    if body.get("waiting_for") or (body.get("error") or {}).get("code") == REFUND_PENDING:
+        message = (
+            f"The payment provider is processing the refund of {money}. Once it succeeds, it will"
+            " appear on this order. Do not refund it again."
+        )
+        return Result("pending", message)
+    if body.get("code") in NOT_SENT:
+        return _rejected(NOT_SENT[body["code"]])
+    return _rejected(f"The refund failed: {body['detail']}") if answer.final else UNKNOWN
+
+
+def result_of_error(error: Refusal) -> Result:
+    if isinstance(error, PossibleRepeat):
+        advice = "If the buyer is owed more, tick the box and press the button again."
+        return Result("possible_repeat", f"{_rejected(error.detail).message} {advice}")
+    if error.code in NOT_SENT:
+        return _rejected(NOT_SENT[error.code])
+    if error.kind.retryable:
+        return UNKNOWN
+    reason = " ".join(error.members.get("violations", ())) or error.detail
+    advice = " Open the order in Sarvex to assign it." if isinstance(error, PerhapsPaid) else ""
+    return _rejected(reason + advice)
+
+
+def _rejected(reason: str) -> Result:
+    return Result("rejected", f"{reason} This attempt refunded nothing.")

@@ -1,0 +1,38 @@
+<?php
+/** Serve the merchant's UCP profile on the shop's domain. UCP does not allow a redirect. */
+
+namespace Sarvex;
+
+defined( 'ABSPATH' ) || exit;
+
+add_action( 'init', 'Sarvex\serve_profile' );
+
+function serve_profile(): void {
+	if ( ! preg_match( '#^/\.well-known/ucp/?(\?|$)#', $_SERVER['REQUEST_URI'] ?? '' ) ) {
+		return;
+	}
+	$cache_key = 'sarvex_profile_' . md5( KEY );
+	$profile   = get_transient( $cache_key );
+	if ( ! $profile ) {
+		// A failure is cached too, so that visitors cannot keep PHP waiting for Sarvex.
+		$profile = fetch_profile();
+		set_transient( $cache_key, $profile, 60 );
+	}
+	status_header( $profile['status'] );
+	header( 'Content-Type: application/json' );
+	header( 'Access-Control-Allow-Origin: *' );
+	header( 'Cache-Control: ' . ( 200 === $profile['status'] ? 'public, max-age=240' : 'no-store' ) );
+	echo $profile['body'];
+	exit;
+}
+
+function fetch_profile(): array {
+	$response = wp_remote_get( URL . '/ucp/profiles/' . MERCHANT, array( 'timeout' => 5, 'redirection' => 0 ) );
+	$status   = wp_remote_retrieve_response_code( $response );
+	$body     = wp_remote_retrieve_body( $response );
+	if ( in_array( $status, array( 200, 404 ), true ) && is_object( json_decode( $body ) ) ) {
+		return array( 'status' => $status, 'body' => $body );
+	}
+	$error = array( 'code' => 'service_unavailable', 'content' => 'The shop cannot reach Sarvex.' );
+	return array( 'status' => 503, 'body' => wp_json_encode( $error ) );
+}

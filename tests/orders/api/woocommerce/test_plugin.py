@@ -1,0 +1,171 @@
+"""Run the downloaded plugin's PHP against a Sarvex server. The order is 3 mugs and a tee: 77.00."""
+
+import json
+import shutil
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
+from io import BytesIO
+from pathlib import Path
+from zipfile import ZipFile
+
+import pytest
+
+from orders.models import Order
+from orders.stores.woocommerce.plugin_archive import plugin_archive
+from tests.orders.api.woocommerce.downloads import download
+from tests.real_shop.sales import sell
+
+pytestmark = pytest.mark.system
+
+REFUNDS = {"path": "/v1/refunds", "method": "POST"}
+MUG = (1, 16.5)
+
+
+def php(*arguments, stdin=""):
+    program = shutil.which("php")
+    assert program, "PHP is not installed: run `make system-packages`"
+    command = [program, "-n", *arguments]
+    result = subprocess.run(command, input=stdin, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stdout + result.stderr
+    return result.stdout
+
+
+@pytest.fixture
+def press(merchant, staff, web, tmp_path):
+    """Return a function that presses the button. Lines are (quantity, amount), by SKU or name."""
+    ZipFile(BytesIO(download(merchant, web))).extractall(tmp_path)
+
+    def press(order, amount, *, site=(), form=(), **lines):
+        rows = order["line_items"] + order["shipping_lines"] + order["fee_lines"]
+        ids = {row.get("sku") or row.get("name", "shipping"): row["id"] for row in rows}
+        entered = {
+            ids[name]: {"quantity": n, "amount": money} for name, (n, money) in lines.items()
+        }
+        refunded = -sum(float(refund["total"]) for refund in order["refunds"])
+        fields = {"amount": amount, "refunded": str(refunded), "lines": json.dumps(entered)}
+        request = {
+            "order": order,
+            "form": {**fields, "restock": "true", **dict(form)},
+            "home": staff.url,
+            "environment": "production",
+            "has_nonce": True,
+            "is_manager": True,
+            "timeout": 60,
+            **dict(site),
+        }
+        scripts = Path(__file__).with_name("wordpress.php"), tmp_path / "sarvex/sarvex.php"
+        return "{status}: {message}".format(**json.loads(php(*scripts, stdin=json.dumps(request))))
+
+    return press
+
+
+def books(sale, stripe):
+    """Sync, and return the amount paid back, the shop's refunds and its stock of mugs."""
+    sale.sync()
+    refunds = sorted(refund["total"] for refund in sale.in_shop()["refunds"])
+    return stripe.summary(sale.merchant.account).amount_refunded, refunds, sale.staff.stock("MUG")
+
+
+def test_every_file_is_valid_php(tmp_path):
+    archive = plugin_archive(url="https://sarvex.invalid/it's\\", merchant_id="acme", key="key")
+    ZipFile(BytesIO(archive)).extractall(tmp_path)
+
+    assert {"sarvex.php", "config.php", "refund.js"} <= {path.name for path in tmp_path.glob("*/*")}
+    for path in tmp_path.glob("sarvex/*.php"):
+        php("-l", path)
+
+
+def test_repeated_clicks_refund_once_unless_staff_confirm_a_second(sale, press, stripe):
+    page = sale.in_shop()
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(lambda why: press(page, "16.50", MUG=MUG, form={"reason": why}), "aab"))
+    assert "already had 16.50 USD back" in press(page, "16.50", MUG=MUG)
+    assert books(sale, stripe) == (1650, ["-16.50"], 8)
+
+    page = sale.in_shop()
+    assert "out of date" in press(page, "16.50", MUG=MUG, form={"refunded": "0"})
+    assert press(page, "16.50", MUG=MUG).startswith("possible_repeat")
+    for status in ("refunded", "already_refunded"):
+        assert press(page, "16.50", MUG=MUG, form={"is_repeat": "true"}).startswith(status)
+    assert books(sale, stripe) == (3300, ["-16.50", "-16.50"], 9)
+
+
+def test_a_timeout_records_nothing_until_the_provider_confirms(sale, press, stripe):
+    page, account = sale.in_shop(), sale.merchant.account
+    stripe.gate(account, account=account, **REFUNDS)
+
+    assert press(page, "16.50", MUG=MUG, site={"timeout": 1}).startswith("unknown")
+    stripe.waiting_at(account, at_least=1)
+    assert "still in progress" in press(page, "5.50", shipping=(0, 5.5))
+    assert books(sale, stripe) == (0, [], 7)
+
+    stripe.open_gate(account)
+    assert press(page, "16.50", MUG=MUG).startswith("already_refunded")
+    assert books(sale, stripe) == (1650, ["-16.50"], 8)
+
+
+def test_an_unsent_refund_and_then_a_lost_response_refund_once(sale, press, stripe):
+    page = sale.in_shop()
+    for fault, status in (("rate_limited", "rejected"), ("drop_after", "unknown")):
+        stripe.fault(fault, account=sale.merchant.account, **REFUNDS)
+        assert press(page, "16.50", MUG=MUG).startswith(status)
+
+    assert "refunded:" in press(page, "16.50", MUG=MUG)
+    assert books(sale, stripe) == (1650, ["-16.50"], 8)
+
+
+def test_a_pending_refund_can_be_repeated_only_after_it_fails(merchant, staff, press, stripe):
+    sale = sell(merchant, staff, card="pm_card_pendingRefund")
+    page = sale.in_shop()
+    for outcome, recorded in (("failed", []), ("succeeded", ["-2.20"])):
+        for _ in range(2):
+            assert press(page, "2.20", MUG=(0, 2.2)).startswith("pending")
+        [operation] = merchant.operations(status="indeterminate")
+        stripe.end_refund(operation["reference"], outcome)
+        merchant.post_events(stripe)
+        assert books(sale, stripe)[1:] == (recorded, 7)
+    assert sale.in_sarvex()["shipping_holds"] == []
+
+
+def test_pays_the_amounts_that_staff_entered(sale, press, stripe, woo):
+    assert "2.20 USD was" in press(sale.in_shop(), "2.20", TEE=(0, 2.2))
+    sale.sync()
+    [line] = woo.refunds()[0]["line_items"]
+    assert (line["sku"], line["quantity"], line["total"]) == ("TEE", 0, "-2.00")
+
+    assert "22.01 USD was" in press(sale.in_shop(), "22.01", MUG=(1, 16.506), shipping=(0, 5.5))
+    assert books(sale, stripe) == (2421, ["-2.20", "-22.01"], 8)
+    assert sale.in_sarvex()["shipping_holds"] == []
+
+    assert "52.79 USD was" in press(sale.in_shop(), "52.79", MUG=(2, 32.99), TEE=(1, 19.8))
+    assert books(sale, stripe) == (7700, ["-2.20", "-22.01", "-52.79"], 10)
+    assert (sale.in_shop()["status"], sale.row.state) == ("refunded", "synced")
+
+
+def test_explains_each_rejection(sale, press, stripe):
+    page = sale.in_shop()
+    added = page["line_items"][0] | {"id": 999, "product_id": 999, "sku": "HAT"}
+    Order.objects.filter(id=sale.id).update(livemode=True)
+
+    for text, result in {
+        "has expired": press(page, "1", site={"has_nonce": False}),
+        "You cannot": press(page, "1", site={"is_manager": False}),
+        "not to this site": press(page, "1", site={"home": f"{sale.staff.url}/staging"}),
+        "only refund test": press(page, "1", site={"environment": "staging"}),
+        "no such order": press(page | {"id": 999}, "1"),
+        "above zero": press(page, "0", MUG=MUG),
+        "at most": press(page, "77.01"),
+        "paid in USD": press(page, "1.005"),
+        "3 of Blue mug": press(page, "1", MUG=(4, 1)),
+        "whole quantity": press(page, "22", TEE=(0, 22)),
+        "not paid through": press(page | {"line_items": [added]}, "1", HAT=(1, 1)),
+        "5.00 USD as refunded": press(page | {"refunds": [{"total": "-5"}]}, "5"),
+        "22.00 USD as refunded or removed": press(page | {"total": "55"}, "5"),
+    }.items():
+        assert result.startswith("rejected"), result
+        assert text in result
+    Order.objects.filter(id=sale.id).update(livemode=False)
+    assert stripe.summary(sale.merchant.account).refunds == 0
+
+    sale.merchant.refund_in_dashboard(stripe, sale.id, 500)
+    assert "already had 5.00 USD back" in press(page, "5")

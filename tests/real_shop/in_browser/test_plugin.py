@@ -1,0 +1,93 @@
+"""Install the plugin in wp-admin, and refund with it. The shop must be able to reach loopback."""
+
+import pytest
+import requests
+from playwright.sync_api import expect
+
+from orders.platforms.signing_keys import published_jwks
+from tests.orders.api.woocommerce.downloads import download
+
+REFUNDS = {"path": "/v1/refunds", "method": "POST"}
+TIMEOUT = 60_000
+
+
+@pytest.fixture(autouse=True)
+def installed(merchant, staff, wp_admin, web):
+    archive = {"name": "sarvex.zip", "mimeType": "application/zip"}
+    wp_admin.context.on("dialog", lambda dialog: dialog.accept())
+    wp_admin.goto(f"{staff.url}/wp-admin/plugin-install.php?tab=upload")
+    wp_admin.set_input_files("#pluginzip", archive | {"buffer": download(merchant, web)})
+    activate = wp_admin.get_by_role("link", name="Activate Plugin")
+    activate.or_(wp_admin.locator(".update-from-upload-overwrite")).click()
+    wp_admin.wait_for_load_state()
+    if activate.count():
+        activate.click()
+
+
+def open_form(page, sale, mugs="1"):
+    page.goto(sale.staff.url + sale.admin_path)
+    page.add_style_tag(content="#woo-egg-overlay { display: none !important }")
+    page.click("button.refund-items")
+    enter(page, "Blue mug", ".refund_order_item_qty", mugs)
+    return page
+
+
+def enter(page, row, field, value):
+    box = page.locator("tr[data-order_item_id]", has_text=row).locator(field)
+    box.fill(value)
+    box.blur()
+
+
+def press(page, message, clicks=1):
+    page.click("#sarvex-refund", click_count=clicks)
+    expect(page.locator("#sarvex-result")).to_contain_text(message, timeout=TIMEOUT)
+
+
+def books(sale, stripe):
+    """Sync, and return the amount paid back, the shop's number of refunds and its stock of mugs."""
+    sale.sync()
+    paid = stripe.summary(sale.merchant.account).amount_refunded
+    return paid, len(sale.in_shop()["refunds"]), sale.staff.stock("MUG")
+
+
+def test_two_tabs_refund_once_and_a_second_refund_works(sale, staff, wp_admin, stripe, web):
+    page, other_tab = open_form(wp_admin, sale), open_form(wp_admin.context.new_page(), sale)
+    link = page.get_by_role("link", name="Open this order in Sarvex")
+    expect(link).to_have_attribute("href", f"{web}/orders/{sale.id}")
+
+    press(page, "16.50 USD was refunded", clicks=2)
+    press(other_tab, "has gone through, once")
+    assert books(sale, stripe) == (1650, 1, 8)
+    expect(page.locator("tr.refund")).to_contain_text("Via Sarvex", timeout=TIMEOUT)
+    press(other_tab, "now has refunds of 16.50 USD")
+
+    press(open_form(page, sale), "already been refunded once")
+    page.check("#sarvex-repeat")
+    press(page, "16.50 USD was refunded")
+    assert books(sale, stripe) == (3300, 2, 9)
+
+    profile = requests.get(f"{staff.url}/.well-known/ucp", allow_redirects=False, timeout=60)
+    assert profile.json()["keys"] == published_jwks(sale.merchant.id)
+    assert "sarvex" not in [gateway["id"] for gateway in staff.rest("GET", "payment_gateways")]
+
+
+def test_a_timeout_and_an_unknown_outcome_each_refund_once(sale, wp_admin, stripe):
+    page, account = open_form(wp_admin, sale), sale.merchant.account
+    stripe.gate(account, account=account, **REFUNDS)
+    press(page, "Do not refund another way")
+    assert books(sale, stripe) == (0, 0, 7)
+    stripe.open_gate(account)
+    press(page, "has gone through, once")
+    assert books(sale, stripe) == (1650, 1, 8)
+
+    open_form(page, sale, mugs="2")
+    enter(page, "Black tee", ".refund_line_total", "2.01")
+    enter(page, "Standard", ".refund_line_total", "5.00")
+    enter(page, "Standard", ".refund_line_tax", "0.50")
+    page.uncheck("#restock_refunded_items")
+    page.fill("#refund_reason", "Didn't fit <M>")
+    stripe.fault("drop_after", account=account, **REFUNDS)
+    press(page, "cannot confirm this refund yet")
+    sale.merchant.post_events(stripe)
+    assert books(sale, stripe) == (5701, 2, 8)
+    press(page, "now has refunds of 57.01 USD")
