@@ -29,6 +29,9 @@ class Parcel(TypedDict):
     delivered_at: str | None
     # Only on a parcel that the merchant's store reported. The API does not show it.
     source: NotRequired[Literal["store"]]
+    # The store's id for the parcel, and a digest of its tracking there. Neither is shown.
+    stored_id: NotRequired[str]
+    stored_version: NotRequired[str]
     # See `orders.core.shipped_refunds`. The API does not show it either.
     despite_refund: NotRequired[bool]
     # The id of the parcel that this one sends again. Its units are not counted twice.

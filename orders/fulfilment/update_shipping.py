@@ -11,8 +11,7 @@ from typing import Any
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
-from orders.base.order_items import Parcel
-from orders.core import audit_lines, events, mail_events
+from orders.core import audit_lines
 from orders.core.address_books import correct_address, redirect_address
 from orders.core.api_objects.order_documents import order_document
 from orders.core.audit_lines import Origin
@@ -29,13 +28,16 @@ from orders.fulfilment.corrections import (
     require_valid_address,
 )
 from orders.fulfilment.tracking_numbers import refuse_damaged
-from orders.models import Operation, Order, ShippingCorrection
+from orders.models import Order, ShippingCorrection
+from orders.payments.effects.shipping_corrections import (
+    PARCEL_FIELDS,
+    record_correction,
+    set_parcel,
+)
 from orders.payments.modify import order_of
 from orders.payments.retries import keys
 from orders.payments.retries.keys import Change
-from orders.search.searchable_fields import order_search
 
-PARCEL_FIELDS = ("carrier", "tracking_number")
 FIELDS = (*PARCEL_FIELDS, "shipping_address")
 
 
@@ -75,11 +77,11 @@ def update_shipping(
             _set_address(order, changed["shipping_address"], now=now)
         previous = {name: old.get(name) for name in changed}
         if corrected and changed.keys() - {"shipping_address"}:
-            _set_parcel(order, corrected)
+            set_parcel(order, corrected)
             if len(parcels_of(order)) > 1:
                 previous["shipment_id"] = changed["shipment_id"] = corrected["id"]
         origin = keys.origin(claim, key, now=now)
-        rows = _record(order, previous, changed, origin) if changed else []
+        rows = record_correction(order, previous, changed, origin=origin) if changed else []
         document = order_document(order, holds=shipping_holds(order))
         return Change(rows=rows, answer=done(document), result_id=order.id)
 
@@ -100,7 +102,7 @@ def change_address(order: Order, address: dict[str, str], *, origin: Origin) -> 
     require_valid_address(order, address)
     redirect_address(order, address, now=origin.now)
     order.shipping_address = address
-    return _record(order, previous, {"shipping_address": address}, origin)
+    return record_correction(order, previous, {"shipping_address": address}, origin=origin)
 
 
 def shipping_obstacles(order: Order, fields: Collection[str] = ()) -> list[str]:
@@ -134,45 +136,6 @@ def _set_address(order: Order, address: dict[str, str] | None, *, now: datetime)
     require_valid_address(order, address or {})
     correct_address(order, address, now=now)
     order.shipping_address = address
-
-
-def _set_parcel(order: Order, parcel: Parcel) -> None:
-    parcels = [parcel if other["id"] == parcel["id"] else other for other in parcels_of(order)]
-    order.parcels = parcels
-    order.carrier, order.tracking_number = parcels[-1]["carrier"], parcels[-1]["tracking_number"]
-
-
-def _record(
-    order: Order, previous: dict[str, Any], changed: dict[str, Any], origin: Origin
-) -> Rows:
-    charges = order.operations.filter(type=Operation.Type.CHARGE, status=Operation.Status.SUCCEEDED)
-    order.search = order_search(order, charges.first())
-    # Audit entries can never be edited, so they hold no addresses, nor links that may contain one.
-    logged = [name for name in (*PARCEL_FIELDS, "delivered_at") if name in changed]
-    facts = {
-        "changed": [name for name in changed if name != "shipment_id"],
-        "previous": {name: previous[name] for name in logged},
-        **{name: changed[name] for name in (*logged, "shipment_id") if name in changed},
-    }
-    entry = audit_lines.of_order(
-        order, ShippingCorrection.MUTATION_TYPE, origin=origin, handler_response=facts
-    )
-    correction = ShippingCorrection(
-        order=order,
-        mutation_id=entry.mutation_id,
-        previous=previous,
-        corrected=changed,
-        actor=origin.actor,
-        created_at=origin.now,
-    )
-    rows: Rows = [entry, correction, *events.order_updated(order, origin=origin)]
-    if changed.keys() & {*PARCEL_FIELDS, "tracking_url"} and (
-        parcel := named_parcel(order, changed)
-    ):
-        rows += mail_events.tracking_changed(
-            order, parcel, entry.mutation_id, traceparent=origin.traceparent
-        )
-    return rows
 
 
 def _record_error(claim: Claim, error: Refusal, *, now: datetime) -> None:

@@ -17,7 +17,7 @@ from orders.core.address_confirmations import confirmation_email
 from orders.mails import budget_notices, card_notices, order_notices, payment_notices
 from orders.mails.approval_notices import approval_requested
 from orders.mails.batches import can_lead_batch, write_batch
-from orders.mails.buyer_mails import buyer_mail
+from orders.mails.buyer_mails import awaits_store, buyer_mail
 from orders.mails.credential_notices import credentials_failed
 from orders.mails.held_payments import held_payment
 from orders.mails.notices import manager_emails
@@ -30,7 +30,7 @@ log = structlog.get_logger(__name__)
 
 Kind = Mail.Kind
 MAX_EMAIL_LENGTH = 254
-NUMBER_POLL = timedelta(seconds=15)  # between checks for a store's order number
+NUMBER_POLL = timedelta(seconds=15)  # between checks for a store's order number or email
 
 
 def write_due_mail(event: OutboxEvent) -> None:
@@ -76,7 +76,8 @@ def _order_mail(event: OutboxEvent, order: Order, *, skips_written: bool = True)
             cause += ":unconfirmed" if needs_buyer else ""
     if content is None:
         return []
-    if kind in (*Mail.TO_BUYERS, Kind.NEW_ORDER) and awaits_number(order):
+    lacks_number = kind in (*Mail.TO_BUYERS, Kind.NEW_ORDER) and awaits_number(order)
+    if lacks_number or awaits_store(event.payload, order):
         return mail_events.postponed(event, NUMBER_POLL)
     return write_mail(
         replace(content, is_urgent=True) if URGENT in event.payload else content,

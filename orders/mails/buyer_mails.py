@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from datetime import datetime, timedelta
 from typing import Any
 
 from django.conf import settings
+from django.utils import timezone
 from django.utils.module_loading import import_string
 
-from orders.base.order_items import BOUNCED, ItemRefund
+from orders.base.order_items import BOUNCED, ItemRefund, Parcel
 from orders.core.buyer_links import buyer_url
 from orders.core.order_units import parcels_of
 from orders.core.rules import request_rules
@@ -17,9 +19,10 @@ from orders.mails import order_updates, request_updates
 from orders.mails.order_facts import store_kind
 from orders.mails.receipts import receipt
 from orders.mails.write import Letter, link, was_written
-from orders.models import ExternalMovement, Mail, Operation, Order
+from orders.models import ExternalMovement, Mail, Operation, Order, StoreOrder
 
 Kind = Mail.Kind
+STORE_WAIT = timedelta(minutes=10)
 # An email's content and deduplication key. A buyer gets one email per key.
 Due = tuple[Letter, str]
 
@@ -34,6 +37,23 @@ def buyer_mail(payload: dict[str, Any], order: Order) -> Due | None:
     content, cause = due
     url = link(buyer_url(order.checkout_id, actor=order.actor, base_url=""))
     return replace(content, context={**content.context, "order_url": url}), cause
+
+
+def awaits_store(payload: dict[str, Any], order: Order) -> bool:
+    """Whether the event is for the last parcel, which a pending sync may let the store announce."""
+    if payload["kind"] != Kind.SHIPMENT or "correction" in payload:
+        return False
+    last = parcels_of(order)[-1]
+    if (
+        last["id"] != payload["parcel_id"]
+        or "replaces" in last
+        or order.status != Order.Status.SHIPPED
+    ):
+        return False
+    shipped_at = last["shipped_at"]
+    is_recent = shipped_at and datetime.fromisoformat(shipped_at) > timezone.now() - STORE_WAIT
+    unsynced = StoreOrder.objects.filter(order=order, synced_sequence__lt=order.event_sequence)
+    return bool(is_recent and _store_emails_buyer(order) and unsynced.exists())
 
 
 def _due(payload: dict[str, Any], order: Order) -> Due | None:
@@ -80,15 +100,14 @@ def _shipment(order: Order, parcel_id: str) -> Due | None:
     parcel = next((parcel for parcel in parcels if parcel["id"] == parcel_id), None)
     if parcel is None:
         return None
-    # The store reports the completed order, but without Sarvex's tracking.
-    is_last = order.status == Order.Status.SHIPPED and parcel == parcels[-1]
-    is_tracked = parcel["tracking_number"] or parcel["tracking_url"]
-    is_known = parcel.get("source") == "store" or (
-        is_last and not is_tracked and "replaces" not in parcel
-    )
-    if is_known and _store_emails_buyer(order):
+    if _store_emails_buyer(order) and _is_announced(order, parcel):
         return None
     return order_updates.shipped(order, parcel), f"parcel:{parcel_id}"
+
+
+def _is_announced(order: Order, parcel: Parcel) -> bool:
+    announced = StoreOrder.objects.filter(order=order, announced_parcel=parcel["id"])
+    return parcel.get("source") == "store" or announced.exists()
 
 
 def _new_tracking(order: Order, payload: dict[str, Any]) -> Due | None:

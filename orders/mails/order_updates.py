@@ -6,8 +6,8 @@ from dataclasses import replace
 from typing import Any
 
 from orders.base.order_items import RELEASED, ItemQuantity, ItemRefund, Parcel, price_of
-from orders.core.order_units import digital_lines, units_of
-from orders.core.rules.item_rules import quantities_of
+from orders.core.order_units import digital_lines, parcels_of, units_of
+from orders.core.owed_units import owed_units
 from orders.core.shipments import is_pickup, item_names
 from orders.currencies import format_amount
 from orders.mails.receipts import receipt
@@ -29,12 +29,13 @@ def placed(order: Order) -> Letter:
 
 def shipped(order: Order, parcel: Parcel) -> Letter:
     lines, digital = units_of(order), digital_lines(order)
-    packed = quantities_of(parcel["line_items"])
-    has_everything = all(
-        packed.get(line.index, 0) >= line.ordered - line.removed
-        for line in [line for line in lines if line.index not in digital] or lines
-    )
-    description = "Your order" if has_everything else "Part of your order"
+    goods, owed = [line for line in lines if line.index not in digital] or lines, owed_units(order)
+    packed = [p["id"] for p in parcels_of(order) if p["line_items"] and "replaces" not in p]
+    is_more_due = any(line.to_ship > owed.get(line.index, 0) for line in goods)
+    if is_more_due or parcel["id"] not in packed[-1:]:
+        description = "Part of your order"
+    else:
+        description = "The rest of your order" if len(packed) > 1 else "Your order"
     note = ""
     if "replaces" in parcel:
         description, note = "A replacement for your order", " There is nothing more to pay."

@@ -34,6 +34,8 @@ class Store(models.Model):
     failing_since = models.DateTimeField(null=True)
     paused_until = models.DateTimeField(null=True)
     last_error = models.TextField(blank=True, default="")
+    # The keys of the custom order statuses that the merchant counts as shipped.
+    shipped_statuses = models.JSONField(null=True)
     poll_cursor = models.TextField(blank=True, default="")
     poll_due_at = models.DateTimeField(db_default=Now())
     # When the last complete reconciliation started, and when the next may start.
@@ -83,6 +85,10 @@ class StoreOrder(models.Model):
     stored_id = models.CharField(max_length=255, blank=True, default="")
     # A digest of the copy as last read, so that a poll can skip Sarvex's own writes.
     stored_digest = models.CharField(max_length=32, blank=True, default="")
+    # The same for its recipient and parcels. It is empty if an earlier release last read the copy.
+    shipping_digest = models.CharField(max_length=8, blank=True, default="", db_default="")
+    # The id of Sarvex's parcel that the store has emailed the buyer about.
+    announced_parcel = models.CharField(max_length=100, blank=True, default="", db_default="")
     # Whether the copy could not take the order's `ItemsUpdate`, so staff must apply it.
     lacks_items = models.BooleanField(default=False, db_default=False)
     # The newest `HoldsUpdate`: see `orders.stores.holds`. An empty object has it sent again.

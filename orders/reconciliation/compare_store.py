@@ -24,14 +24,17 @@ from orders.core import locks
 from orders.models import Finding, Order, Store, StoreOrder
 from orders.reconciliation import extra_copies
 from orders.reconciliation.differences import Difference
-from orders.stores.compare import digest
+from orders.stores.compare import digest, shipping_digest
 from orders.stores.records import OrderSnapshot, StoredOrder
 from orders.stores.registry import connector_for
 from orders.stores.results import verdict
+from orders.stores.shipped_statuses import with_shipped_status
 from orders.stores.snapshots import snapshot_of
 
 State = StoreOrder.State
 WINDOW = timedelta(days=30)
+# A store may not count a change to a parcel as one to its order, so recent ones are read again.
+PARCELS_WINDOW = timedelta(days=7)
 BATCH_SIZE = 500
 
 
@@ -71,7 +74,9 @@ class _Run:
             for stored_id in finding.evidence["stored_ids"]:
                 self._copies[finding.evidence["claimed_order_id"]][stored_id] = None
         for copy in self._connector.list_orders(within=self._window):
-            self._copies[storable.text(copy.order_id)][copy.id] = copy
+            self._copies[storable.text(copy.order_id)][copy.id] = with_shipped_status(
+                self._store, copy
+            )
             self._counts.listed += 1
             if self._counts.listed % BATCH_SIZE == 0:
                 yield self._counts
@@ -119,17 +124,25 @@ class _Run:
         self._counts.compared += 1
         copy = self._copies[row.order_id].get(row.stored_id)
         if copy and row.state == verdict(snapshot, copy)[0] == State.SYNCED:
-            if digest(copy) != row.stored_digest:  # the poll missed a change, such as a shipment
+            if self._may_have_missed_a_change(row, copy):
                 StoreOrder.wake(StoreOrder.objects.filter(pk=row.pk))
             return
         # The list may predate the last sync, and absence from it proves nothing.
         copy = self._connector.read_order(row.order_id, row.stored_id)
-        state, detail = verdict(snapshot, copy)
+        state, detail = verdict(snapshot, copy and with_shipped_status(self._store, copy))
         if state == State.SYNCED:
             self._resolutions.append(partial(_record_state, row, state, detail))
         elif _record_state(row, state, detail):
             kind = KIND_BY_STATE[state]
             self._report(kind, row.order_id, describe_order(row, kind))
+
+    def _may_have_missed_a_change(self, row: StoreOrder, copy: StoredOrder) -> bool:
+        is_recent = row.created_at > self._began_at - PARCELS_WINDOW
+        return (
+            digest(copy) != row.stored_digest
+            or row.shipping_digest not in ("", shipping_digest(copy))
+            or bool(copy.parcels_status and (is_recent or row.order.status in Order.UNSHIPPED))
+        )
 
     def _look_for_duplicates(self, row: StoreOrder, snapshot: OrderSnapshot) -> None:
         if row.state == State.PENDING:

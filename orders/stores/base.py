@@ -146,6 +146,24 @@ class ShippingUpdates(Protocol):
 
 
 @runtime_checkable
+class ShippingDetails(Protocol):
+    """An optional method of a `Connector` whose store lets staff enter parcels or addresses."""
+
+    def read_shipping(self, order: OrderSnapshot, stored: StoredOrder) -> StoredOrder:
+        """Return the copy with its `parcels` and `address_edit`. Every sync calls this."""
+        ...
+
+
+@runtime_checkable
+class CustomStatuses(Protocol):
+    """An optional method of a `Connector` whose copies can have a `custom_status`."""
+
+    def list_custom_statuses(self) -> dict[str, str]:
+        """Return their names by key."""
+        ...
+
+
+@runtime_checkable
 class ItemsUpdates(Protocol):
     """An optional method of a `Connector` whose copies have an `items_reference`."""
 

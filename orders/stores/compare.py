@@ -101,6 +101,11 @@ def _is_lowered_and_refunded(order: OrderSnapshot, stored: StoredOrder) -> bool:
     return unwritten > 0 and 0 <= shortfall <= order.refunded_offline + rounding
 
 
+def shipping_digest(stored: StoredOrder) -> str:
+    """Hash more fields. In `digest`, they would make every earlier release's order sync again."""
+    return sha256(repr((stored.recipient, stored.parcels_status)).encode()).hexdigest()[:8]
+
+
 def _amount_differences(order: OrderSnapshot, stored: StoredOrder) -> list[str]:
     def money(amount: int) -> str:
         return format_amount(amount, order.currency)

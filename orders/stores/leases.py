@@ -65,7 +65,7 @@ class Lease:
         return StoreOrder.objects.filter(order_id=self.row.order_id, claims=self.row.claims)
 
     def snapshot(self) -> OrderSnapshot:
-        shipping = shipping_update_of(self.row.order)
+        shipping = shipping_update_of(self.row.order, has_copy=bool(self.row.stored_id))
         return snapshot_of(self.row.order, shipping=shipping, returns_codes=self.row.returns_codes)
 
 

@@ -15,9 +15,10 @@ from orders.clock import database_now
 from orders.models import Store, StoreOrder
 from orders.stores import health
 from orders.stores.base import StoreError
-from orders.stores.compare import digest
-from orders.stores.records import Changes
+from orders.stores.compare import digest, shipping_digest
+from orders.stores.records import Changes, StoredOrder
 from orders.stores.registry import connector_for
+from orders.stores.shipped_statuses import with_shipped_status
 from orders.stores.staff_changes import read_unsettled_again
 from orders.stores.sync import Database
 from orders.stores.transport import time_limit
@@ -62,12 +63,12 @@ def poll(store: Store, now: datetime, database: Database) -> None:
 
 def _record(store: Store, changes: Changes) -> None:
     """Schedule the syncs before advancing the cursor, so that a crash loses no change."""
-    digests = {(copy.order_id, copy.id): digest(copy) for copy in changes.orders}
-    rows = store.orders.filter(order_id__in={order_id for order_id, _ in digests})
+    copies = {(copy.order_id, copy.id): with_shipped_status(store, copy) for copy in changes.orders}
+    rows = store.orders.filter(order_id__in={order_id for order_id, _ in copies})
     changed = [
-        order_id
-        for order_id, stored_id, known in rows.values_list("order", "stored_id", "stored_digest")
-        if not stored_id or digests.get((order_id, stored_id), known) != known
+        row.order_id
+        for row in rows
+        if not row.stored_id or _may_have_changed(row, copies.get((row.order_id, row.stored_id)))
     ]
     if changed:
         StoreOrder.wake(store.orders.filter(order_id__in=changed))
@@ -77,3 +78,11 @@ def _record(store: Store, changes: Changes) -> None:
         poll_cursor=changes.cursor, **({"poll_due_at": Now()} if has_more else {})
     )
     health.record_success(store)
+
+
+def _may_have_changed(row: StoreOrder, copy: StoredOrder | None) -> bool:
+    """A listed copy does not show its parcels, so any change to its order may be one to them."""
+    if copy is None:
+        return False
+    is_known = (digest(copy), shipping_digest(copy)) == (row.stored_digest, row.shipping_digest)
+    return bool(copy.parcels_status) or not is_known

@@ -92,7 +92,7 @@ class AddressCorrection:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ShippingUpdate:
-    """Shipments and corrections made in Sarvex. `is_complete` means Sarvex shipped everything.
+    """Shipments and corrections made in Sarvex. `is_complete` means Sarvex shipped the rest.
 
     `parcels_reference` changes with each parcel and tracking correction made in Sarvex.
     """
@@ -197,6 +197,31 @@ class StaffEdits:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class StoredParcel:
+    """A parcel that a store has shipped. `quantities` has its units by Sarvex's line index."""
+
+    id: str
+    quantities: dict[int, int]
+    carrier: str | None = None
+    tracking_number: str | None = None
+    tracking_url: str | None = None
+
+    @property
+    def tracking(self) -> dict[str, str | None]:
+        return {
+            name: getattr(self, name) for name in ("carrier", "tracking_number", "tracking_url")
+        }
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class AddressEdit:
+    """The address that a store's staff have made of Sarvex's `previous` one."""
+
+    previous: dict[str, str] | None
+    address: dict[str, str]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class StoredOrder:
     """A store's copy of the Sarvex order `order_id`.
 
@@ -223,6 +248,17 @@ class StoredOrder:
     refunds: tuple[Refund, ...] = ()
     carrier: str | None = None
     tracking_number: str | None = None
+    # The key of a status whose meaning the connector does not know. `status` is then `OPEN`.
+    custom_status: str = ""
+    # The id of Sarvex's parcel that the store has emailed the buyer about, with its tracking.
+    announced_parcel: str = field(default="", compare=False)
+    # Empty unless the store has shipped parcels of its own.
+    parcels_status: str = field(default="", compare=False)
+    # The store's values for all of the API's address fields. Empty if Sarvex must not follow them.
+    recipient: dict[str, str] = field(default_factory=dict, compare=False, repr=False)
+    # `ShippingDetails` reads these two.
+    parcels: tuple[StoredParcel, ...] = field(default=(), compare=False, repr=False)
+    address_edit: AddressEdit | None = field(default=None, compare=False, repr=False)
     tax: int | None = None
     is_tax_exact: bool = field(default=True, compare=False)
     problems: tuple[str, ...] = ()

@@ -18,7 +18,8 @@ from orders.models import Order, StockHold, StoreOrder
 from orders.models.refund_requests import STORE
 from orders.search.searchable_fields import order_number_search
 from orders.stores import health
-from orders.stores.compare import differences, digest
+from orders.stores.address_edits import apply_address
+from orders.stores.compare import differences, digest, shipping_digest
 from orders.stores.leases import Lease
 from orders.stores.records import OrderSnapshot, StoredOrder, StoredStatus
 from orders.stores.retry_schedule import AFTER_REJECTION, backoff
@@ -53,6 +54,7 @@ def record_copy(
         _end_holds(order)
     if stored is not None:
         row.stored_id, row.stored_digest = stored.id, digest(stored)
+        row.shipping_digest, row.announced_parcel = shipping_digest(stored), stored.announced_parcel
         row.lacks_items = snapshot.items is not None and stored.items_reference is None
     now = timezone.now()
     if is_current:
@@ -142,8 +144,9 @@ def _origin() -> Origin:
 
 def _apply_store_changes(order: Order, row: StoreOrder, stored: StoredOrder) -> None:
     _apply_order_number(order, stored)
-    apply_shipment(order, row, stored, origin=_origin())
     note_stored_address(order, stored.address, now=timezone.now())
+    apply_address(order, stored, origin=_origin())
+    apply_shipment(order, row, stored, origin=_origin())
 
 
 def _apply_order_number(order: Order, stored: StoredOrder) -> None:

@@ -1,56 +1,165 @@
-"""Record what a store has shipped."""
+"""Record a store's shipments on a locked order. They have happened, so they override any holds."""
 
 from __future__ import annotations
 
-from idempotency.rows import write
+from collections import Counter
+from collections.abc import Collection, Mapping
+from dataclasses import replace
+from hashlib import sha256
+from typing import Any, cast
+
+from idempotency.rows import Rows, write
 from orders.base import storable
+from orders.base.erased import may_be_erased
+from orders.base.order_items import Parcel
 from orders.core import audit_lines, events
 from orders.core.audit_lines import Origin
 from orders.core.hold_overrides import override_entries
-from orders.core.order_units import parcels_of
+from orders.core.order_units import digital_lines, parcels_of, units_of
+from orders.core.owed_units import owed_units
+from orders.core.rules.item_rules import quantities_of
 from orders.core.shipping_holds import shipping_holds
 from orders.models import Order, StoreOrder
 from orders.models.orders import is_captured
 from orders.payments.effects import balance
+from orders.payments.effects.shipping_corrections import record_correction, set_parcel
 from orders.search.searchable_fields import shipping_search
 from orders.stores.holds import packed_units
-from orders.stores.records import StoredOrder, StoredStatus
+from orders.stores.records import StoredOrder, StoredParcel, StoredStatus
 
 
 def apply_shipment(order: Order, row: StoreOrder, stored: StoredOrder, *, origin: Origin) -> None:
-    """Record the store's shipment. It has already happened, so it overrides any holds."""
-    if stored.status != StoredStatus.SHIPPED or not is_captured(order):
+    """Record the store's parcels. If its order has shipped, the remaining units form one more."""
+    is_shipped = stored.status == StoredStatus.SHIPPED
+    if not (is_captured(order) and (is_shipped or stored.parcels)):
         return
     if order.status == Order.Status.CREATED:
         order.stock_available = True
         write(balance.confirm(order, origin=origin))
+    if order.status not in (Order.Status.CONFIRMED, Order.Status.SHIPPED):
+        return
+    for parcel in stored.parcels:
+        _apply_parcel(order, parcel, {other.id for other in stored.parcels}, origin)
+    if is_shipped:
+        _apply_remainder(order, row, stored, origin)
+
+
+def _apply_parcel(
+    order: Order, stored: StoredParcel, stored_ids: Collection[str], origin: Origin
+) -> None:
+    """Units never leave a parcel. Those that staff add to one later form a parcel of their own."""
+    version = sha256(repr(stored.tracking).encode()).hexdigest()[:8]
+    link = {"stored_id": stored.id, "stored_version": version}
+    if may_be_erased(order.buyer, order.shipping_address):
+        stored = replace(stored, tracking_url=None)  # it can contain a postcode
+    known = [parcel for parcel in parcels_of(order) if parcel.get("stored_id") == stored.id]
+    known = known or _find_unlinked(order, stored, stored_ids)
+    units = Counter(stored.quantities)
+    for parcel in known:
+        units -= Counter(quantities_of(parcel["line_items"]))
+        if not link.items() <= parcel.items():  # otherwise, a correction made in Sarvex stays
+            _correct(order, parcel, stored, link, origin)
+    units &= Counter({line.index: line.unshipped for line in units_of(order)})
+    number = stored.tracking_number
+    is_extra_box = not known and parcels_of(order) and number and _is_new(order, number)
+    if units or is_extra_box:
+        rows = _ship(order, units, origin, **stored.tracking)
+        set_parcel(order, cast("Parcel", {**parcels_of(order)[-1], **link}))
+        write(rows)
+
+
+def _find_unlinked(order: Order, stored: StoredParcel, stored_ids: Collection[str]) -> list[Parcel]:
+    """Return the parcel, if any, that Sarvex had before staff entered it, or entered it again."""
+    unlinked = [each for each in parcels_of(order) if each.get("stored_id") not in stored_ids]
+    number, lines = stored.tracking_number, units_of(order)
+    matches = [parcel for parcel in unlinked if number and parcel["tracking_number"] == number]
+    is_shipped = any(count > lines[index].unshipped for index, count in stored.quantities.items())
+    for parcel in unlinked:
+        is_untracked = is_shipped and not parcel["tracking_number"]
+        shares_items = stored.quantities.keys() & quantities_of(parcel["line_items"])
+        if shares_items and ("stored_id" in parcel or is_untracked):
+            matches.append(parcel)
+    return matches[:1]
+
+
+def _correct(
+    order: Order, parcel: Parcel, stored: StoredParcel, link: Mapping[str, str], origin: Origin
+) -> None:
+    old: dict[str, Any] = dict(parcel)
+    changed = {
+        name: value
+        for name, value in stored.tracking.items()
+        if value != old[name] and (value or "stored_id" in parcel)
+    }
+    set_parcel(order, cast("Parcel", {**old, **changed, **link}))
+    if not changed:
+        write(events.order_updated(order, origin=origin))
+        return
+    previous = {name: old[name] for name in changed}
+    if len(parcels_of(order)) > 1:
+        previous["shipment_id"] = changed["shipment_id"] = parcel["id"]
+    write(record_correction(order, previous, changed, origin=origin, emails_buyer=False))
+
+
+def _apply_remainder(order: Order, row: StoreOrder, stored: StoredOrder, origin: Origin) -> None:
     carrier = storable.text(stored.carrier, most=100) or None
     number = storable.text(stored.tracking_number, most=200) or None
-    is_confirmed = order.status == Order.Status.CONFIRMED
-    is_recorded = any(parcel.get("source") == "store" for parcel in order.parcels or ())
-    if is_confirmed and not is_recorded and (units := packed_units(order, row, stored)):
-        if number and not _is_new(order, number):  # it belongs to an earlier parcel
-            carrier = number = None
-        holds = shipping_holds(order)
-        rows = override_entries(order, holds, despite=[hold.code for hold in holds], origin=origin)
-        rows += balance.ship(
-            order, carrier, number, quantities=units, is_from_store=True, origin=origin
-        )
-        write(rows)
-    elif number and (order.status == Order.Status.SHIPPED or (is_confirmed and is_recorded)):
-        *earlier, last = parcels_of(order)
-        if last["tracking_number"] or "replaces" in last or not _is_new(order, number):
-            return
-        order.carrier, order.tracking_number = carrier or last["carrier"], number
-        if order.parcels:
-            order.parcels = [
-                *earlier,
-                {**last, "carrier": order.carrier, "tracking_number": number},
-            ]
-        order.search = shipping_search(order)
-        facts = {"carrier": order.carrier, "tracking_number": number}
-        entry = audit_lines.of_order(order, "add_tracking", origin=origin, handler_response=facts)
-        write([entry, *events.order_updated(order, origin=origin)])
+    if number and not _is_new(order, number):  # it belongs to an earlier parcel
+        carrier = number = None
+    from_store = [parcel for parcel in parcels_of(order) if parcel.get("source") == "store"]
+    is_recorded = any("stored_id" not in parcel for parcel in from_store)
+    if not is_recorded and (units := _remaining_units(order, row, stored)):
+        write(_ship(order, units, origin, carrier=carrier, tracking_number=number))
+    elif number and (from_store or order.status == Order.Status.SHIPPED):
+        _add_tracking(order, carrier, number, origin)
+
+
+def _remaining_units(order: Order, row: StoreOrder, stored: StoredOrder) -> Mapping[int, int]:
+    """Leave out the units that the store's order no longer has."""
+    units, lines = Counter(packed_units(order, row, stored)), units_of(order)
+    if (kept := stored.quantities) is not None:
+        units &= Counter({line.index: kept.get(line.index, 0) - line.fulfilled for line in lines})
+    if stored.parcels:  # staff listed what they packed, and left out any units being refunded
+        units &= Counter({line.index: line.to_ship for line in lines}) - Counter(owed_units(order))
+        digital = digital_lines(order)
+        if len(digital) < len(lines) and not units.keys() - digital:
+            return {}
+    return units
+
+
+def _ship(
+    order: Order,
+    units: Mapping[int, int],
+    origin: Origin,
+    *,
+    carrier: str | None,
+    tracking_number: str | None,
+    tracking_url: str | None = None,
+) -> Rows:
+    holds = shipping_holds(order)
+    rows = override_entries(order, holds, despite=[hold.code for hold in holds], origin=origin)
+    return rows + balance.ship(
+        order,
+        carrier,
+        tracking_number,
+        quantities=units,
+        tracking_url=tracking_url,
+        is_from_store=True,
+        origin=origin,
+    )
+
+
+def _add_tracking(order: Order, carrier: str | None, number: str, origin: Origin) -> None:
+    last = parcels_of(order)[-1]
+    if last["tracking_number"] or "replaces" in last:
+        return
+    order.carrier, order.tracking_number = carrier or last["carrier"], number
+    if order.parcels:
+        set_parcel(order, {**last, "carrier": order.carrier, "tracking_number": number})
+    order.search = shipping_search(order)
+    facts = {"carrier": order.carrier, "tracking_number": number}
+    entry = audit_lines.of_order(order, "add_tracking", origin=origin, handler_response=facts)
+    write([entry, *events.order_updated(order, origin=origin)])
 
 
 def _is_new(order: Order, tracking_number: str) -> bool:

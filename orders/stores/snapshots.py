@@ -13,6 +13,7 @@ from orders.core.shipments import is_pickup
 from orders.mails.write import link
 from orders.models import Order, ShippingCorrection
 from orders.models.orders import is_captured
+from orders.models.refund_requests import STORE
 from orders.stores.item_updates import refunds_and_items
 from orders.stores.quotes import Quote
 from orders.stores.records import AddressCorrection, OrderSnapshot, ShippingUpdate
@@ -61,8 +62,11 @@ def snapshot_of(
     )
 
 
-def shipping_update_of(order: Order) -> ShippingUpdate | None:
-    """Return the parcels and corrections that were made in Sarvex, or None if there are none."""
+def shipping_update_of(order: Order, *, has_copy: bool = True) -> ShippingUpdate | None:
+    """Return the parcels and corrections that were made in Sarvex, or None if there are none.
+
+    A new copy also needs the corrections that came from a deleted one.
+    """
     rows = ShippingCorrection.objects.filter(order_id=order.id).select_related("order")
     # The order is read again with its corrections, so that it has the values of the newest one.
     corrections = list(rows.order_by("id"))
@@ -73,15 +77,17 @@ def shipping_update_of(order: Order) -> ShippingUpdate | None:
     own_parcels = [
         parcel for parcel in parcels if parcel["shipped_at"] and parcel.get("source") != "store"
     ]
-    edits = sum(bool(parcels and PARCEL_FIELDS & row.corrected.keys()) for row in corrections)
+    own = [row for row in corrections if row.actor != STORE or not has_copy]
+    edits = sum(bool(parcels and PARCEL_FIELDS & row.corrected.keys()) for row in own)
     address_changes = [row for row in corrections if "shipping_address" in row.corrected]
+    newest = next((row for row in reversed(address_changes) if row in own), None)
     address = None
-    if address_changes and order.shipping_address and order.shipping_address.get("line1") != ERASED:
+    if newest and order.shipping_address and order.shipping_address.get("line1") != ERASED:
         address = AddressCorrection(
-            reference=address_changes[-1].mutation_id,
+            reference=newest.mutation_id,
             address=order.shipping_address,
             earlier=tuple(row.previous["shipping_address"] for row in address_changes),
-            is_after_shipping=_was_shipped_by(order, address_changes[-1].created_at),
+            is_after_shipping=_was_shipped_by(order, newest.created_at),
         )
     if not (own_parcels or edits or address):
         return None
@@ -90,8 +96,8 @@ def shipping_update_of(order: Order) -> ShippingUpdate | None:
         parcels=tuple(parcels_of(order)) if own_parcels or edits else (),
         parcels_reference=f"{len(own_parcels)}.{edits}",
         is_complete=order.status == Order.Status.SHIPPED
-        and bool(own_parcels)
-        and own_parcels == parcels,
+        and any("replaces" not in parcel for parcel in own_parcels)
+        and all(parcel in own_parcels or "stored_id" in parcel for parcel in parcels),
         is_pickup=is_pickup(order),
     )
 

@@ -28,6 +28,7 @@ from orders.stores.base import (
     ItemsUpdates,
     OrderLines,
     OrderNotes,
+    ShippingDetails,
     ShippingUpdates,
     StoreError,
     StoreUnavailable,
@@ -49,6 +50,7 @@ from orders.stores.records import (
 )
 from orders.stores.registry import connector_for
 from orders.stores.return_notes import return_notes
+from orders.stores.shipped_statuses import with_shipped_status
 from orders.stores.staff_entries import doubled_refunds
 from orders.stores.transport import time_limit
 
@@ -72,7 +74,7 @@ def sync_order(lease: Lease, database: Database) -> None:
     sync = _Sync(lease, database)
     try:
         stored = sync.run(connector_for(lease.row.store))
-        stored = stored and sync.with_lines(stored)
+        stored = stored and sync.with_details(stored)
         lacks_note = stored is not None and not sync.leave_notes(stored)
         database(partial(results.record_copy, lease, sync.order, stored, lacks_note=lacks_note))
     except writes.LeaseLost:
@@ -81,7 +83,7 @@ def sync_order(lease: Lease, database: Database) -> None:
         database(partial(results.record_waiting, lease))
     except WriteRejected as error:
         log.warning("store_write_rejected", order=lease.row.order_id, error=str(error))
-        database(partial(results.record_rejection, lease, str(error), sync.stored))
+        database(partial(results.record_rejection, lease, str(error), sync.last_copy()))
     except StoreError as error:
         log.warning("store_sync_failed", order=lease.row.order_id, error=str(error))
         database(partial(results.record_failure, lease, str(error)))
@@ -103,6 +105,7 @@ class _Sync:
         stored = self.stored = self._find_or_create()
         if stored is None or stored.status == StoredStatus.DELETED:
             return stored
+        stored = with_shipped_status(self._lease.row.store, stored)
         if stored.hold_status == HoldStatus.RELEASED and isinstance(connector, HoldReleases):
             stored = self._write("release", partial(connector.record_release, self.order, stored))
         is_open = stored.status == StoredStatus.OPEN
@@ -112,6 +115,20 @@ class _Sync:
             return self._write_changes(self._update_holds(stored, update))
         copy = self._write_changes(stored)
         return self._update_holds(copy, update) if copy and update else copy
+
+    def with_details(self, stored: StoredOrder) -> StoredOrder:
+        """Return the copy with everything that the order follows."""
+        stored = self.with_lines(with_shipped_status(self._lease.row.store, stored))
+        if stored.status != StoredStatus.DELETED and isinstance(self._connector, ShippingDetails):
+            return self._connector.read_shipping(self.order, stored)
+        return stored
+
+    def last_copy(self) -> StoredOrder | None:
+        """Return the copy after a rejection, but never without its details."""
+        try:
+            return self.stored and self.with_details(self.stored)
+        except StoreError:
+            return None
 
     def with_lines(self, stored: StoredOrder) -> StoredOrder:
         """Read the lines of a copy that has shipped, or that the store's staff have edited."""

@@ -158,7 +158,7 @@ def order_document(
             {
                 name: value
                 for name, value in parcel.items()
-                if name not in ("source", "despite_refund")
+                if name not in ("source", "despite_refund", "stored_id", "stored_version")
             }
             for parcel in shipments_of(order)
         ],

@@ -11,6 +11,7 @@ from orders.pages.store.entry_steps import EntryPages
 from orders.pages.store.feeds import product_feed
 from orders.pages.store.overview import overview
 from orders.pages.store.plugin import plugin
+from orders.pages.store.statuses_step import choose_shipped_statuses
 from orders.ui.spending.urls import Route
 from orders.ui.viewer import SharedView
 
@@ -40,6 +41,7 @@ def _routes(pages: EntryPages, list_view: SharedView[...], converter: str) -> li
 STORE: list[Route] = [
     ("store", "store", overview),
     ("store/plugin", "store-plugin", plugin),
+    ("store/statuses", "shipped-statuses", choose_shipped_statuses),
     ("store/feed", "product-feed", product_feed),
     (imports.UPLOAD_ROUTE, "import-products", imports.upload),
     (f"{imports.UPLOAD_ROUTE}/<uuid:import_id>", "product-import", imports.product_import),

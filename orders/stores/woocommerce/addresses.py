@@ -15,6 +15,7 @@ FIELDS = {
     "postcode": "postal_code",
     "country": "country",
 }
+MAX_LENGTHS = {"city": 100, "state": 100, "postal_code": 20, "phone": 40}
 # WooCommerce lists these as countries, and not as states of the US.
 US_TERRITORIES = ("AS", "FM", "GU", "MH", "MP", "PR", "PW", "VI")
 
@@ -34,6 +35,14 @@ def stored_address(fields: Mapping[str, object]) -> dict[str, str]:
         for store_field, sarvex_field in FIELDS.items()
         if sarvex_field in ADDRESS_FIELDS and store_field in fields
     }
+
+
+def recipient_of(fields: Mapping[str, object]) -> dict[str, str]:
+    """Return every address field of the API, within its length limit."""
+    values = {name: fields.get(store_field) for store_field, name in FIELDS.items()}
+    values["name"] = f"{fields.get('first_name') or ''} {fields.get('last_name') or ''}"
+    values["phone"] = fields.get("phone")
+    return {name: plain_name(values[name], most=MAX_LENGTHS.get(name, 200)) for name in values}
 
 
 def contact_fields(*sources: Mapping[str, str]) -> dict[str, str]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from datetime import timedelta
 from typing import ClassVar
 
@@ -18,7 +19,15 @@ from orders.stores.records import (
     ShippingUpdate,
     StoredOrder,
 )
-from orders.stores.woocommerce import carts, listing, product_list, products
+from orders.stores.woocommerce import (
+    address_edits,
+    carts,
+    fulfilments,
+    listing,
+    product_list,
+    products,
+    statuses,
+)
 from orders.stores.woocommerce.client import Client
 from orders.stores.woocommerce.connection_check import check
 from orders.stores.woocommerce.order_writer import OrderWriter
@@ -96,6 +105,16 @@ class WooCommerce:
 
     def record_release(self, order: OrderSnapshot, stored: StoredOrder) -> StoredOrder:
         return OrderWriter(self._client).record_release(order, stored)
+
+    def read_shipping(self, order: OrderSnapshot, stored: StoredOrder) -> StoredOrder:
+        with expected_shape():
+            parcels = fulfilments.read_parcels(self._client, order, stored)
+            edit = address_edits.read_edit(self._client, order, stored)
+        return replace(stored, parcels=parcels, address_edit=edit)
+
+    def list_custom_statuses(self) -> dict[str, str]:
+        with expected_shape():
+            return statuses.list_unknown(self._client)
 
     def deduct_stock(
         self, order: OrderSnapshot, stored: StoredOrder, name: str, units: ItemQuantity

@@ -5,7 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 from orders.stores.records import HoldStatus, Note, Refund, StoredOrder, StoredStatus
-from orders.stores.woocommerce.addresses import stored_address
+from orders.stores.woocommerce import statuses
+from orders.stores.woocommerce.addresses import recipient_of, stored_address
 from orders.stores.woocommerce.refund_markers import split_reason
 from orders.stores.woocommerce.values import exact_minor, minor, plain_name
 
@@ -18,6 +19,7 @@ EXACT_TAX_KEY = "_sarvex_exact_tax"
 # A custom field with the codes that the store should count, and its reasons for rejecting any.
 CODES_KEY, REJECTION_KEY = "Discount codes", "_sarvex_coupon_error"
 SHIPPING_KEY = "_sarvex_shipping"
+ANNOUNCED_KEY = "_sarvex_announced"
 # The reference of the last `HoldsUpdate`, and the status to set when Sarvex's On hold ends.
 HOLDS_KEY, RESUME_KEY = "_sarvex_holds", "_sarvex_resume_status"
 ON_HOLD = "on-hold"
@@ -30,6 +32,7 @@ DRAFTS = ("checkout-draft", "auto-draft")
 PAID = ("processing", "completed", "refunded")
 STATUSES = {
     "completed": StoredStatus.SHIPPED,
+    **dict.fromkeys(statuses.SHIPPED, StoredStatus.SHIPPED),
     "cancelled": StoredStatus.CANCELLED,
     "refunded": StoredStatus.REFUNDED,
     "trash": StoredStatus.DELETED,
@@ -42,7 +45,7 @@ FIELDS = (
 LINE_FIELDS = "prices_include_tax,needs_processing,line_items,shipping_lines,fee_lines"
 # Without `dp`, amounts are rounded to the store's current number of decimals.
 SUMMARY = {"dp": "6", "_fields": FIELDS}
-DETAIL = {"dp": "6", "_fields": f"{FIELDS},date_completed_gmt,{LINE_FIELDS}"}
+DETAIL = {"dp": "6", "_fields": f"{FIELDS},date_completed_gmt,customer_note,billing,{LINE_FIELDS}"}
 
 
 def copy_of(record: dict[str, Any]) -> StoredOrder | None:
@@ -52,6 +55,8 @@ def copy_of(record: dict[str, Any]) -> StoredOrder | None:
         return None
     currency = record["currency"].lower()
     carrier, tracking_number = _tracking(record)
+    parcels_status = str(meta_value(record, "_fulfillment_status") or "")
+    ignores_address = meta_value(record, UNAPPLIED_ADDRESS_KEY) or meta_value(record, "_anonymized")
     return StoredOrder(
         id=str(int(record["id"])),
         number=plain_name(record["number"]) or str(record["id"]),
@@ -66,6 +71,10 @@ def copy_of(record: dict[str, Any]) -> StoredOrder | None:
         ),
         carrier=carrier,
         tracking_number=tracking_number,
+        custom_status=status if statuses.is_unknown(status) else "",
+        announced_parcel=plain_name(meta_value(record, ANNOUNCED_KEY), most=100),
+        parcels_status="" if parcels_status == "unfulfilled" else parcels_status,
+        recipient={} if ignores_address else recipient_of(record.get("shipping") or {}),
         tax=minor(record["total_tax"], currency) if record.get("total_tax") else None,
         is_tax_exact=bool(meta_value(record, EXACT_TAX_KEY)),
         problems=(*_coupon_problems(record), *_address_problems(record)),

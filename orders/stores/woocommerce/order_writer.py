@@ -42,6 +42,7 @@ from orders.stores.woocommerce.refund_lines import (
 )
 from orders.stores.woocommerce.refund_markers import refund_reason
 from orders.stores.woocommerce.responses import expected_shape
+from orders.stores.woocommerce.tracking_notes import with_tracking
 from orders.stores.woocommerce.values import plain_name
 
 # Any other unpaid status, such as on-hold, is a decision of the store's staff or of a plugin.
@@ -130,6 +131,7 @@ class OrderWriter:
             body = shipping.final_update(update, address, record)
             if update.is_complete and _copy(record).hold_status == HoldStatus.HELD:
                 body = hold_status.change({copies.RESUME_KEY: ""}, "completed", base=body)
+            body = with_tracking(self._client, update, record, body)
             return _copy(self._update(order, record, body))
 
     def record_holds(

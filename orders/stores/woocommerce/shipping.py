@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from itertools import chain
 from typing import Any
 
 from orders.base.addresses import store_address
 from orders.stores.records import AddressCorrection, OrderSnapshot, ShippingUpdate
 from orders.stores.woocommerce import copies, locations
-from orders.stores.woocommerce.addresses import address_fields, contact_fields
+from orders.stores.woocommerce.address_edits import edited_fields
+from orders.stores.woocommerce.addresses import address_fields, contact_fields, recipient_of
 from orders.stores.woocommerce.client import Client
 from orders.stores.woocommerce.new_orders import shipping_fields
 from orders.stores.woocommerce.values import plain_name
@@ -49,10 +49,10 @@ def address_update(
     changes = _changed_fields(address, record)
     if not (changes and correction):
         return {}
-    # A new order has the address as the buyer entered it. A corrected address is normalised.
-    created = (shipping_fields(order, old) for old in (*correction.earlier, correction.address))
-    corrected = (_fields(client, order, old) for old in correction.earlier)
-    if all(_changed_fields(known_address, record) for known_address in chain(created, corrected)):
+    theirs, known = recipient_of(record["shipping"]), (*correction.earlier, correction.address)
+    # An order that was created with a corrected address still got the state that was quoted.
+    is_as_created = any(not _changed_fields(shipping_fields(order, old), record) for old in known)
+    if not is_as_created and all(edited_fields(client, order, old or {}, theirs) for old in known):
         return {}
     return _meta({f"_shipping_{name}": address[name] for name in changes})
 
@@ -73,11 +73,7 @@ def final_update(update: ShippingUpdate, address: Mapping[str, str], record: Rec
     return body | _meta(values)
 
 
-def _fields(
-    client: Client, order: OrderSnapshot, address: Mapping[str, str] | None
-) -> dict[str, str]:
-    if not address:
-        return address_fields({})
+def _fields(client: Client, order: OrderSnapshot, address: Mapping[str, str]) -> dict[str, str]:
     fields = address_fields(store_address(address)) | contact_fields(address, order.buyer)
     if fields["state"]:
         code = locations.store_state(client, fields["country"], fields["state"])

@@ -190,9 +190,33 @@ def test_sends_only_the_emails_that_woocommerce_does_not(acme, mails, woo):
     stop_calling(Store.objects.all())
 
     assert acme.order(theirs)["status"] == "shipped"
-    [mail] = new_mails(acme, mails)
-    assert f"order #{acme.order(ours)['number']} " in mail
-    assert "AB1" in mail
+    assert new_mails(acme, mails) == []
+    assert [mail["type"] for mail in woo.emails()].count("completed") == 3
+    assert woo.order(acme.order(ours)["number"])["customer_note"].endswith("\nTracking: AB1")
+
+
+@pytest.mark.parametrize("obstacle", ["email_off", "custom_status", "outage"])
+def test_announces_the_last_parcel_if_woocommerce_does_not(acme, mails, woo, monkeypatch, obstacle):
+    connect(acme, woo)
+    woo.add_shipping("Standard", "5.00")
+    woo.configure(completed_email=obstacle != "email_off")
+    order_id = buy_from_store(acme)
+    sync_due()
+    if obstacle == "custom_status":
+        woo.set_status(acme.order(order_id)["number"], "packing")
+    acme.order_action(order_id, "ship", {"line_items": units(1)})
+    acme.order_action(order_id, "ship", {"tracking_number": "AB2"})
+    [first] = new_mails(acme, mails)
+    if obstacle == "outage":
+        monkeypatch.setattr("orders.mails.buyer_mails.STORE_WAIT", timedelta(0))
+    else:
+        sync_due()
+    stop_calling(Store.objects.all())
+
+    [last] = new_mails(acme, mails)
+    assert first.startswith("[Test] Part of your order")
+    assert last.startswith("[Test] The rest of your order")
+    assert "AB2" in last
 
 
 def test_the_receipt_waits_for_an_http_stores_number(acme, mails, tmp_path):

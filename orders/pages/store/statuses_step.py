@@ -1,0 +1,88 @@
+"""Choose which of a store's custom order statuses count as shipped."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django import forms
+from django.http import HttpRequest, HttpResponse
+from django.utils import timezone
+from django.utils.functional import cached_property
+
+from idempotency.responses import Claim
+from orders.errors import Invalid
+from orders.models import Merchant
+from orders.pages.setup.store_step import PERMISSION
+from orders.pages.store.tabs import SECTION
+from orders.stores.base import CustomStatuses, StoreError
+from orders.stores.registry import connector_for
+from orders.stores.shipped_statuses import set_shipped_statuses
+from orders.stores.transport import time_limit
+from orders.ui.forms.step_forms import StepForm
+from orders.ui.forms.steps import Step, serve
+from orders.ui.snapshots import writes_on_get
+from orders.ui.spending.steps import own_merchant
+from orders.ui.viewer import Viewer
+
+TIMEOUT = 10.0  # seconds
+
+
+class StatusesForm(StepForm):
+    step: ChooseShippedStatuses
+
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
+        names, _ = self.step.listing
+        self.fields["statuses"] = forms.MultipleChoiceField(
+            label="Statuses that mean the whole order has shipped",
+            choices=list(names.items()),
+            widget=forms.CheckboxSelectMultiple,
+            required=False,
+        )
+
+
+class ChooseShippedStatuses(Step[Merchant]):
+    route, permission, section, about = "set_shipped_statuses", PERMISSION, SECTION, "Store"
+    title, button_words, back_name = "Shipped statuses", "Save", "store"
+    form_class = StatusesForm
+    effects = (
+        "Completed and the usual custom statuses, such as Shipped and Delivered, always count.",
+        "Orders that already have a chosen status are marked as shipped. That cannot be undone.",
+    )
+
+    @cached_property
+    def listing(self) -> tuple[dict[str, str], str]:
+        """The statuses' names by key, or why there are none."""
+        try:
+            connector = self.row.store and connector_for(self.row.store)
+            with time_limit(TIMEOUT):
+                names = (
+                    connector.list_custom_statuses()
+                    if isinstance(connector, CustomStatuses)
+                    else {}
+                )
+        except StoreError as error:
+            return {}, f"The store's statuses could not be read. {error}"
+        return (
+            names,
+            "" if names else "Your store has no custom statuses that Sarvex does not know.",
+        )
+
+    def obstacles(self) -> list[str]:
+        _, problem = self.listing
+        return [problem] if problem else []
+
+    def initial(self) -> dict[str, Any]:
+        return {"statuses": self.row.store.shipped_statuses} if self.row.store else {}
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+        if self.obstacles() or self.row.store is None:
+            raise Invalid(" ".join(self.obstacles()))
+        statuses = set(form_data["statuses"])
+        set_shipped_statuses(self.row.store, statuses, actor=claim.actor, now=timezone.now())
+        return "The shipped statuses are saved."
+
+
+@writes_on_get
+def choose_shipped_statuses(request: HttpRequest, viewer: Viewer) -> HttpResponse:
+    return serve(request, ChooseShippedStatuses(viewer, own_merchant(viewer)))

@@ -1,0 +1,35 @@
+"""The custom order statuses that a merchant counts as shipped, beyond those a connector knows."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import replace
+from datetime import datetime
+
+from django.db import transaction
+
+from audit.record import record
+from orders.core.audit_lines import noted
+from orders.models import Order, Store, StoreOrder
+from orders.stores.records import StoredOrder, StoredStatus
+
+
+def with_shipped_status(store: Store, stored: StoredOrder) -> StoredOrder:
+    is_shipped = stored.custom_status in (store.shipped_statuses or ())
+    return replace(stored, status=StoredStatus.SHIPPED) if is_shipped else stored
+
+
+def set_shipped_statuses(
+    store: Store, statuses: Collection[str], *, actor: str, now: datetime
+) -> None:
+    """Replace the statuses, and read the unshipped orders again. No transaction may be open."""
+    rows, after = Store.objects.filter(id=store.id), sorted(statuses)
+    with transaction.atomic(durable=True):
+        before = rows.select_for_update(no_key=True).get().shipped_statuses or []
+        if before == after:
+            return
+        rows.update(shipped_statuses=after)
+        facts, action = {"before": before, "after": after}, "set_shipped_statuses"
+        record([noted(action, actor=actor, now=now, facts=facts, merchant_id=store.merchant_id)])
+    # After the commit: this locks the rows of running syncs, which also update their store.
+    StoreOrder.wake(store.orders.filter(order__status__in=Order.UNSHIPPED))
