@@ -13,6 +13,7 @@ from .wire import ApiError, Params, Reply, list_posts, paginate
 
 # The option behind each setting, by group.
 GROUPS = {
+    "account": {"woocommerce_enable_guest_checkout": "guest_checkout"},
     "general": {
         "woocommerce_default_country": "base_location",
         "woocommerce_store_city": "base_city",

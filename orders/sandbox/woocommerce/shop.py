@@ -34,7 +34,9 @@ OPTIONS: Record = {
     "round_at_subtotal": False,
     "tax_based_on": "shipping",
     "shipping_requires_address": False,
+    "guest_checkout": True,
     "key_permissions": "read_write",
+    "trusted_certificate": "",  # in PEM, for the callback of `wc-auth`; empty: the system's
     "gateways": [],  # ids of the payment gateways that can refund
     "rejects_unknown_products": False,  # as the development version after 11.0 does
     "fulfillments": False,

@@ -32,7 +32,22 @@ def check(client: Client) -> list[str]:
             locations.check_access(client)
     except StoreUnavailable as error:
         warnings.append(f"The store cannot price checkouts without its settings. {error}")
-    return warnings + _visibility_warnings(client)
+    return warnings + _guest_warnings(client) + _visibility_warnings(client)
+
+
+def _guest_warnings(client: Client) -> list[str]:
+    """Only the shop's own checkout enforces this setting."""
+    try:
+        with expected_shape():
+            setting = client.get("settings/account/woocommerce_enable_guest_checkout", {}).body
+            if setting["value"] == "yes":
+                return []
+        finding = "Guest checkout is off in the store."
+    except StoreUnavailable:
+        finding = "Sarvex could not check whether the store allows guest checkout."
+    return [
+        f"{finding} While it is connected, agents can buy for people who have no account there."
+    ]
 
 
 def _visibility_warnings(client: Client) -> list[str]:

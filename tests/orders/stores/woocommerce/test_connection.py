@@ -66,6 +66,11 @@ class TestCheck:
 
         assert "rounds to 2 decimals, but KWD has 3" in store.check()[-1]
 
+    def test_does_not_guess_an_unreadable_guest_checkout_setting(self, woo, store):
+        woo.fault("error_before", route="settings/account/*", status=403, html=True)
+
+        assert "could not check whether the store allows guest" in store.check()[-1]
+
     def test_warns_of_a_blocked_cart(self, woo, store):
         woo.fault("error_before", route="cart", status=403, html=True)
 
@@ -108,6 +113,7 @@ class TestHttps:
             ("orders/0", True, 400),
             ("v1/cart", False, 200),
             ("settings/general", True, 200),
+            ("settings/account/woocommerce_enable_guest_checkout", True, 200),
             ("", True, 200),
         ]
 
