@@ -26,10 +26,9 @@ from orders.pages.evidence import evidence
 from orders.pages.invitation import invitation_page
 from orders.pages.key_step import RequireMandate, RevokeKey, WaiveMandate
 from orders.pages.permissions import for_viewers
-from orders.pages.setup import checklist, profile_check
+from orders.pages.setup import checklist, profile_check, store_views
 from orders.pages.setup.provider_step import connect_provider
 from orders.pages.setup.provider_switch import DisableProvider, EnableProvider, connected_provider
-from orders.pages.setup.store_step import connect_store
 from orders.pages.sign_in import SetUpSecondFactor, ShowCode, SignIn, SignOut
 from orders.pages.store.urls import STORE
 from orders.pages.what_happened import asked
@@ -92,6 +91,7 @@ def _action(
 
 KEY, MEMBER = "keys/<key-prefix:prefix>", "team/<int:member_id>"
 PROVIDER = "setup/providers/<slug:handler>"
+WOOCOMMERCE = "setup/store/woocommerce"
 ENDPOINT, DELIVERY = "webhooks/<endpoint-id:endpoint_id>", "webhooks/<delivery-id:delivery_id>"
 BENEFICIARY = "spending/beneficiaries/<ben-id:beneficiary_id>"
 
@@ -116,7 +116,11 @@ urlpatterns = [
     path(PROVIDER, for_viewers(connect_provider), name="connect-provider"),
     _action(f"{PROVIDER}/disable", DisableProvider, connected_provider, name="disable-provider"),
     _action(f"{PROVIDER}/enable", EnableProvider, connected_provider, name="enable-provider"),
-    path("setup/store/<slug:kind>", for_viewers(connect_store), name="connect-store"),
+    path("setup/store/<slug:kind>", for_viewers(store_views.connect_store), name="connect-store"),
+    path(f"{WOOCOMMERCE}/approve", for_viewers(store_views.approve), name="woocommerce-approve"),
+    path(f"{WOOCOMMERCE}/callback", store_views.callback, name="woocommerce-callback"),
+    path(f"{WOOCOMMERCE}/return", store_views.returned, name="woocommerce-return"),
+    path(f"{WOOCOMMERCE}/finish", for_viewers(store_views.finish), name="woocommerce-finish"),
     path("setup/check-profile", profile_check.check, name="check-profile"),
     path("setup/test-purchase", checklist.purchase, name="test-purchase"),
     path("keys", api_keys.keys, name="keys"),

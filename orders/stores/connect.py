@@ -122,14 +122,15 @@ def _clean(kind: str, options: Mapping[str, object]) -> dict[str, str]:
     if options.keys() - set(names):
         expected = f"only {', '.join(names)}" if names else "no settings"
         raise Invalid(f"The input has an unknown field: {kind} takes {expected}.")
-    errors = {name: [error] for name in names if (error := _error_in(name, options.get(name)))}
+    errors = {name: [error] for name in names if (error := error_in(name, options.get(name)))}
     if errors:
         detail = " ".join(f"{name}: {error}" for name, [error] in errors.items())
         raise Invalid(detail, errors=errors)
     return {name: str(options[name]).strip() for name in names}
 
 
-def _error_in(name: str, value: object) -> str:
+def error_in(name: str, value: object) -> str:
+    """Return the reason why a setting is invalid, or an empty string."""
     if not isinstance(value, str | None):
         return "Must be a string."
     text = (value or "").strip()

@@ -86,11 +86,12 @@ def test_an_invited_manager_refunds_a_first_order(visit, size, stripe, woo, mail
 
     shop = woo.credentials()
     manager.follow("Connect WooCommerce")
-    inspect(manager, "store", "Read/Write")
+    inspect(manager, "store", "asks you to approve")
+    manager.see("Enter a key instead").click()
     manager.fill("Store URL", shop["url"])
     manager.fill("Consumer key", shop["consumer_key"])
     manager.fill("Consumer secret", shop["consumer_secret"])
-    manager.press("Check and save")
+    manager.press("Connect")
     inspect(manager, "store-connected", "WooCommerce is connected.")
     manager.follow("Continue setup")
 

@@ -5,10 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 from django import forms
-from django.http import Http404, HttpRequest, HttpResponse
 from django.utils import timezone
 from django.utils.text import capfirst
-from django.views.decorators.debug import sensitive_post_parameters, sensitive_variables
 
 from idempotency.responses import Claim
 from orders.models import Merchant
@@ -18,8 +16,7 @@ from orders.stores.registry import connector_class
 from orders.stores.transport import time_limit
 from orders.ui.forms.credentials_step import RETYPE
 from orders.ui.forms.step_forms import StepForm
-from orders.ui.forms.steps import Step, serve
-from orders.ui.spending.steps import own_merchant
+from orders.ui.forms.steps import Step
 from orders.ui.viewer import Viewer
 
 PERMISSION = "orders.change_store"
@@ -83,6 +80,7 @@ class ConnectStore(Step[Merchant]):
         super().__init__(viewer, row)
         self.kind, self.label = kind, dict(store_choices()).get(kind, "")
         self.current = row.store if row.store and row.store.kind == kind else None
+        self.warnings: list[str] = []
 
     @property
     def title(self) -> str:
@@ -92,8 +90,11 @@ class ConnectStore(Step[Merchant]):
     def button_words(self) -> str:
         return "Use the catalogue" if self.kind == CATALOGUE else "Check and save"
 
+    def instructions(self) -> list[str]:
+        return [INSTRUCTIONS[self.kind]] if self.kind in INSTRUCTIONS else []
+
     def sentences(self) -> list[str]:
-        sentences = [INSTRUCTIONS[self.kind]] if self.kind in INSTRUCTIONS else []
+        sentences = self.instructions()
         if self.kind != CATALOGUE:
             sentences.append("Sarvex checks the connection and stores the secrets encrypted.")
         if self.row.store and not self.current:
@@ -107,23 +108,20 @@ class ConnectStore(Step[Merchant]):
         return {"url": self.current.url} if self.current and is_public else {}
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+        options = {name: form_data[name] for name in option_names(self.kind)}
+        return self.connect(options, moved=form_data.get("moved", False))
+
+    def connect(self, options: dict[str, str], *, moved: bool) -> str:
+        """Set the store and `warnings`, and return the success message. Raises `Invalid`."""
         with time_limit(CHECK_TIMEOUT):
-            warnings = set_store(
+            self.warnings = set_store(
                 merchant_id=self.row.id,
                 kind=self.kind,
-                options={name: form_data[name] for name in option_names(self.kind)},
-                moved=form_data.get("moved", False),
-                actor=claim.actor,
+                options=options,
+                moved=moved,
+                actor=self.viewer.actor,
                 now=timezone.now(),
             )
         if self.kind == CATALOGUE:
-            return " ".join(["You now use the built-in catalogue.", *warnings])
-        return " ".join([f"{self.label} is connected.", *warnings])
-
-
-@sensitive_post_parameters()
-@sensitive_variables()
-def connect_store(request: HttpRequest, viewer: Viewer, kind: str) -> HttpResponse:
-    if kind not in store_kinds():
-        raise Http404
-    return serve(request, ConnectStore(viewer, own_merchant(viewer), kind))
+            return "You now use the built-in catalogue."
+        return f"{self.label} is connected."

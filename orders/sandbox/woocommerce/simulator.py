@@ -20,7 +20,7 @@ from ..simulator import (
     TokenRequest,
     action,
 )
-from . import dashboard, routes
+from . import dashboard, key_approval, routes
 from .shop import OPTIONS, Shop
 from .staff import StaffActions
 from .wire import ApiError, Reply, parse_query
@@ -70,6 +70,8 @@ class WooCommerceSimulator(StaffActions, Simulator):
             # WordPress treats the route as a page, whose URL ends with a slash.
             location = f"{shop.url}{path}/?{urlencode(request.query)}"
             response = Response(301, b"", {"Location": location}, HTML)
+        elif path in key_approval.PATHS and shop.options["pretty_permalinks"]:
+            response = key_approval.serve(shop, request, path)
         elif path == "/wp-admin":
             response = dashboard.serve(shop, request)
         else:

@@ -29,7 +29,9 @@ ONLY_RESTRICTS = """
     disable-provider sign-out logout
     disconnect-assistant
 """
-NEEDS_NO_SESSION = "sign-in login second-step invitation forgot-password new-password"
+NEEDS_NO_SESSION = """
+    sign-in login second-step invitation forgot-password new-password woocommerce-callback
+"""
 # These grant no access, and move money only between the parties of an existing payment.
 ROUTINE_ACTIONS = """
     capture void refund refund-items cancel-order capture-items assign

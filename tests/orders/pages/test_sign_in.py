@@ -47,6 +47,7 @@ from tests.users import member_of
 # Authentication routes, which need no merchant membership.
 OPEN = {"sign-in", "second-step", "second-factor", "sign-out"}
 OPEN |= {"invitation", "forgot-password", "new-password"}
+OPEN |= {"woocommerce-callback", "woocommerce-return"}
 POST_ONLY = {
     "export",
     "follow-up",
