@@ -62,6 +62,9 @@ class ShopControl:
     def add_coupon(self, code: str, value: str, **fields: Any) -> None:
         self._act("add_coupon", code=code, value=value, **fields)
 
+    def add_customer(self, email: str, **fields: Any) -> int:
+        return int(self._act("add_customer", email=email, **fields)["id"])
+
     def orders(self) -> list[Record]:
         """List all orders, oldest first, including drafts and the trash."""
         return list(self._act("orders")["data"])

@@ -37,7 +37,13 @@ def find(shop: Shop, code: str) -> Record | None:
 
 
 def validate(
-    shop: Shop, code: str, lines: list[Discountable], email: str = "", *, in_cart: bool = False
+    shop: Shop,
+    code: str,
+    lines: list[Discountable],
+    email: str = "",
+    *,
+    in_cart: bool = False,
+    customer_id: int = 0,
 ) -> Record:
     """Return the coupon with this code. Raises InvalidCoupon.
 
@@ -46,7 +52,7 @@ def validate(
     coupon, name = find(shop, code), escape(f'"{code.strip().lower()}"')
     if coupon is None:
         raise InvalidCoupon(f"Coupon {name} cannot be applied because it does not exist.")
-    own_uses = users(coupon).count(email.lower())
+    own_uses = users(coupon).count(str(customer_id or email.lower()))
     if 0 < coupon["usage_limit"] <= len(coupon["used_by"]) or (
         email and not in_cart and 0 < coupon["usage_limit_per_user"] <= own_uses
     ):
@@ -68,17 +74,17 @@ def validate(
 def count_use(shop: Shop, code: str, order: Record, change: int) -> None:
     if coupon := find(shop, code):
         uses = shop.account["coupons"][str(coupon["id"])]["used_by"]
-        email = order["billing"]["email"].lower()
+        user = str(order.get("customer_id") or order["billing"]["email"].lower())
         if change > 0:
-            uses.append(email)
-        elif change < 0 and email in uses:
-            uses.remove(email)
+            uses.append(user)
+        elif change < 0 and user in uses:
+            uses.remove(user)
 
 
 def remove_use(shop: Shop, code: str, order: Record) -> None:
     """A coupon that is taken off a guest's order still counts against the guest's own limit."""
     count_use(shop, code, order, -1)
-    if coupon := find(shop, code):
+    if not order.get("customer_id") and (coupon := find(shop, code)):
         stored = shop.account["coupons"][str(coupon["id"])]
         stored.setdefault("removed_by", []).append(order["billing"]["email"].lower())
 

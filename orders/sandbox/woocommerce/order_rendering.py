@@ -43,7 +43,7 @@ def render_order(shop: Shop, order: Record, places: int) -> Record:
             **{name: order[name] for name in ("created", "modified", "completed", "paid")}
         ),
         **{name: _text(amount, places) for name, amount in order["totals"].items()},
-        "customer_id": 0,
+        "customer_id": order.get("customer_id", 0),
         "customer_ip_address": "",
         "customer_user_agent": "",
         "cart_hash": "",

@@ -168,7 +168,7 @@ def replace_coupons(shop: Shop, order: Record, codes: list[str]) -> None:
     email = order["billing"]["email"]
     for code in codes:
         if code.lower() not in previous:
-            coupons.validate(shop, code, lines, email)
+            coupons.validate(shop, code, lines, email, customer_id=order.get("customer_id", 0))
     for code in previous:
         coupons.remove_use(shop, code, order)
     for item in items:
@@ -176,7 +176,7 @@ def replace_coupons(shop: Shop, order: Record, codes: list[str]) -> None:
     order["coupon_lines"] = []
     for code in codes:
         calculate(shop, order)  # The order stays like this if the next coupon is invalid.
-        coupon = coupons.validate(shop, code, lines, email)
+        coupon = coupons.validate(shop, code, lines, email, customer_id=order.get("customer_id", 0))
         coupons.apply(shop, coupon, lines)
         coupons.count_use(shop, coupon["code"], order, 1)
         discount = discount_tax = ZERO

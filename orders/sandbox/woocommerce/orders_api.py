@@ -145,6 +145,10 @@ def _validate(params: Params) -> None:
 
 
 def _write_fields(shop: Shop, order: Record, params: Params) -> None:
+    if "customer_id" in params:
+        customer_id = order["customer_id"] = params.integer("customer_id", 0)
+        if customer_id and not shop.get("customers", customer_id):
+            raise ApiError(400, "woocommerce_rest_invalid_customer_id", "Customer ID is invalid.")
     order.update({name: params.text(name) for name in TEXTS if name in params})
     for kind in ("billing", "shipping"):
         order[kind].update(addresses.posted(params, kind, kind))

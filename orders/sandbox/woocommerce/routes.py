@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 
 from ..messages import Request
 from . import (
+    customers_api,
     fulfillments_api,
     notes_api,
     orders_api,
@@ -47,6 +48,7 @@ ROUTES: list[tuple[str, str, Callable[..., Reply]]] = [
     ("GET", "data/countries/([A-Za-z]{2})", settings_api.show_country),
     ("GET", r"products/attributes/(\d+)/terms", settings_api.list_terms),
     ("GET", "orders/statuses", settings_api.list_statuses),
+    ("GET", "customers", customers_api.list_customers),
     ("GET", "coupons", settings_api.list_coupons),
     ("GET", "taxes", settings_api.list_tax_rates),
 ]

@@ -172,6 +172,13 @@ class StaffActions:
         return shop.add("coupons", record | {"created": shop.now, "modified": shop.now})
 
     @action
+    def add_customer(
+        self, account: Account, email: str, billing_email: str = "", role: str = "customer"
+    ) -> Record:
+        record = {"email": email, "role": role, "billing": {"email": billing_email}}
+        return Shop(account, self.origin).add("customers", record, "user")
+
+    @action
     def orders(self, account: Account) -> Record:
         """List all orders, oldest first, including drafts and the trash."""
         shop = Shop(account, self.origin)
