@@ -102,7 +102,8 @@ def test_purchases_and_their_refunds_reach_the_store_once(stack, sender):
         if purchase.final_action == "void":
             assert (copy["status"], copy["date_paid"], payment.captured) == ("cancelled", None, 0)
             continue
-        assert copy["status"] == ("refunded" if purchase.final_action == "full" else "processing")
+        unshipped = "on-hold" if order["shipping_holds"] else "processing"
+        assert copy["status"] == ("refunded" if purchase.final_action == "full" else unshipped)
         assert copy["date_paid"]
         assert (payment.captured, payment.refunded) == (purchase.total, sum(purchase.refunds))
         sold.update(purchase.quantities)

@@ -116,6 +116,6 @@ def _paid_at(store: ShopControl) -> dict[str, float]:
     for request in store.requests(method="PUT", status=200, limit=KEPT):
         order = json.loads(request["response"])
         meta = {entry["key"]: entry["value"] for entry in order["meta_data"]}
-        if order["status"] == "processing":
+        if order["date_paid_gmt"]:
             times.setdefault(meta["_sarvex_order"], request["at"])
     return times

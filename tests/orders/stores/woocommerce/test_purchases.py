@@ -67,7 +67,8 @@ def test_a_purchase_and_its_refund_arrive_once(acme, woo, fault):
     sync(order_id)
 
     [order] = woo.orders()
-    assert (order["status"], order["total"]) == ("processing", "31.93")
+    # The refund names no items, and could be the price of a mug.
+    assert (order["status"], order["total"]) == ("on-hold", "31.93")
     assert [refund["total"] for refund in order["refunds"]] == ["-9.99"]
     assert [coupon["code"] for coupon in order["coupon_lines"]] == ["save"]
     assert (woo.stock("MUG"), woo.gateway_refunds()) == (7, 0)
