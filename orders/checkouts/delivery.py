@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from orders.base.addresses import missing_fields, store_address, wrong_fields
+from orders.base.addresses import POSTAL_FIELDS, missing_fields, store_address, wrong_fields
 from orders.core.wording import address_lines
 from orders.models import CheckoutSession
 from orders.stores import quotes
@@ -27,7 +27,7 @@ PICKUP_NOT_CHOSEN = Message(
     " shipping_options.",
 )
 # How a message names an address field.
-_NAMED_FIELD = re.compile("`(line1|city|state|postal_code|country)`")
+_NAMED_FIELD = re.compile("`(line1|line2|city|state|postal_code|country)`")
 
 
 def store_cart(cart: Cart) -> Cart:
@@ -117,7 +117,7 @@ def _address_error(address: Mapping[str, str] | None, quote: Quote) -> Message |
         # Without shipping options, only the store knows whether it sends anything.
         is_needed = is_parcel(quote) and quote.shipping_options
         return quotes.address_required() if is_needed else None
-    missing = missing_fields(address) if is_parcel(quote) else []
+    missing = _missing_fields(address, quote.required_fields) if is_parcel(quote) else []
     wrong = wrong_fields(address)
     # Wallets shorten the postal code for as long as they withhold the street.
     if wrong and not (wrong == ["postal_code"] and "line1" in missing):
@@ -128,6 +128,13 @@ def _address_error(address: Mapping[str, str] | None, quote: Quote) -> Message |
         text = f"Add the {_listed(missing, 'and')} to the shipping address."
         return replace(quotes.address_required(), message=text)
     return None
+
+
+def _missing_fields(address: Mapping[str, str], required: Sequence[str]) -> list[str]:
+    """Return the fields that a parcel lacks, by its country's rules and the store's `required`."""
+    missing = missing_fields(address)
+    missing += [name for name in required if name != "name" and not address.get(name, "").strip()]
+    return [name for name in POSTAL_FIELDS if name in missing]
 
 
 def _repeats(message: Message, error: Message) -> bool:

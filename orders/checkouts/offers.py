@@ -13,6 +13,7 @@ from idempotency.guarded import NeedsLocks
 from idempotency.responses import Claim
 from idempotency.rows import Rows, write
 from orders.checkouts import pricing
+from orders.checkouts.contact_details import check_contact
 from orders.checkouts.delivery import check_delivery
 from orders.checkouts.limited_codes import quote_cart, use_counts, used_up_codes
 from orders.checkouts.quoter import DatedQuote, Quoter, StoreNotReached
@@ -98,6 +99,8 @@ def read_offer(
             raise
         if used_up_codes(checkout.merchant, dated, email=cart.email, lock=True):
             raise
+    # The store's copy of the order has the details of both buyers.
+    dated = check_contact(dated, {**checkout.buyer, **(buyer or {})}, cart.address)
     counts = pricing.stock_counts(dated.quote)
     if not lock:
         if use_counts(dated.quote, email=cart.email):

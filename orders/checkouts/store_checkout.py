@@ -15,6 +15,7 @@ from idempotency.rows import Rows
 from idempotency.statements import fetch_row
 from orders.base.actor_names import is_guest
 from orders.checkouts import pricing
+from orders.checkouts.contact_details import check_contact
 from orders.checkouts.create_checkout import (
     DEFAULT_LIFETIME,
     KEY_IS_USED,
@@ -251,6 +252,7 @@ def _price(
         setattr(checkout, name, value)
     checkout.currency, checkout.shipping_address = quote.currency, cart.address
     checkout.buyer = changes.get("buyer", checkout.buyer)
+    dated = check_contact(dated, checkout.buyer, cart.address)
     previous = checkout.pricing or {}
     current = pricing.pricing_of(
         cart,

@@ -181,6 +181,8 @@ class Quote:
     reference: dict[str, Any] = field(default_factory=dict)
     prices_include_tax: bool | None = None
     tax_lines: tuple[TaxLine, ...] = ()
+    # Of the buyer: email, name, phone. Of a parcel's address: line2, city, state, postal_code.
+    required_fields: tuple[str, ...] = ()
 
     @property
     def subtotal(self) -> int:
@@ -203,6 +205,8 @@ class Quote:
             name: [{key: values.pop(key) for key in keys} for values in stored[name]]
             for name, keys in _ADDED_FIELDS.items()
         } | {name: stored.pop(name) for name in ("prices_include_tax", "tax_lines")}
+        if required := stored.pop("required_fields"):
+            stored["reference"][_ADDED]["required_fields"] = required
         # Earlier releases reject an unknown field of a line, but ignore one beside the lines.
         if any(options := [line.pop("options") for line in stored["lines"]]):
             stored["reference"][_ADDED]["line_options"] = options
@@ -232,6 +236,9 @@ class Quote:
         taxes = stored | added
         nested["prices_include_tax"] = taxes.get("prices_include_tax")
         nested["tax_lines"] = tuple(TaxLine(**values) for values in taxes.get("tax_lines", ()))
+        nested["required_fields"] = tuple(
+            added.get("required_fields") or stored.get("required_fields", ())
+        )
         return cls(**(stored | nested | {"reference": reference}))
 
 

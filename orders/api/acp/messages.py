@@ -17,6 +17,8 @@ ERROR_CODES = {
     "address_required": "missing",
     "address_undeliverable": "region_restricted",
     "email_required": "missing",
+    "name_required": "missing",
+    "phone_required": "missing",
     "out_of_stock": "out_of_stock",
 }
 # A store gives its reason for rejecting a discount code only as text.
@@ -74,7 +76,7 @@ def _store_error(error: quotes.Message) -> dict[str, Any]:
     text = error.message.replace("shipping_options", "fulfillment_options")
     return _message(
         "error",
-        rename_fields(text, {"line1": "line_one"}),
+        rename_fields(text, {"line1": "line_one", "line2": "line_two"}),
         code="invalid" if name and code != "missing" else code,
         param=json_path(f"{error.field}.{name}" if name else error.field, {}),
         resolution="recoverable",

@@ -12,7 +12,7 @@ from orders.api.buyer.open_purchases import OpenPurchase
 from orders.api.capacity import slow_request
 from orders.api.validation.cart_inputs import CheckoutUpdateInput
 from orders.api.validation.inputs import validated
-from orders.base.addresses import missing_fields, store_address, wrong_fields
+from orders.base.addresses import missing_fields, place_of, store_address, wrong_fields
 from orders.base.countries import countries
 from orders.checkouts.delivery import is_parcel
 from orders.checkouts.store_checkout import update_checkout
@@ -55,11 +55,23 @@ class AddressForm(forms.Form):
         self._is_pickup = quote is not None and quote.is_pickup
         self.fields["line1"].required = self._is_parcel
         self.fields["line1"].error_messages["required"] = MISSING["line1"]
+        required = quote.required_fields if quote else ()
+        if "line2" in required and self._is_parcel:
+            self.fields["line2"].label = "Flat or suite"
+        if "phone" in required:
+            self.fields["phone"] = forms.CharField(
+                max_length=40,
+                widget=forms.TextInput({"type": "tel", "autocomplete": "shipping tel"}),
+                error_messages={"required": "Enter your phone number."},
+            )
 
     @classmethod
     def of(cls, checkout: CheckoutSession, posted: QueryDict | None = None) -> AddressForm:
         quote = Quote.load(checkout.pricing["quote"]) if checkout.pricing else None
-        return cls(posted, quote=quote, initial=checkout.buyer | (checkout.shipping_address or {}))
+        form = cls(posted, quote=quote, initial=checkout.buyer | (checkout.shipping_address or {}))
+        if "phone" in form.fields and checkout.buyer.get("phone"):
+            form.fields["phone"].required = False
+        return form
 
     def clean(self) -> None:
         values = self.cleaned_data
@@ -76,11 +88,12 @@ class AddressForm(forms.Form):
     def changes(self, checkout: CheckoutSession) -> dict[str, Any]:
         """Return the update. It keeps the recipient's phone, unless a saved address replaces it."""
         phone = self.data.get("phone", (checkout.shipping_address or {}).get("phone"))
-        values = self.cleaned_data | {"phone": phone}
+        values = {"phone": phone} | self.cleaned_data
         address = {name: value for name, value in values.items() if value}
         buyer = {"name": address["name"]} | checkout.buyer | {"email": address.pop("email")}
         changes = {"buyer": buyer, "shipping_address": address}
-        has_moved = checkout.shipping_address not in (None, address)
+        before = checkout.shipping_address
+        has_moved = before is not None and place_of(before) != place_of(address)
         is_reset = has_moved and not self._is_pickup
         return {**changes, "shipping_option": None} if is_reset else changes
 

@@ -35,7 +35,7 @@ CANNOT_SAVE = (
 MAY_BE_PAID = "Another payment for this purchase may have gone through. Do not pay again."
 EXPIRED = "The page had expired, so your payment was not sent. Try again."
 NOT_AVAILABLE = "The shop can no longer sell this order as it is. Your payment was not sent."
-FIELD_NAMES = {"line1": "street address", "postal_code": "postal code"}
+FIELD_NAMES = {"line1": "street address", "line2": "flat or suite", "postal_code": "postal code"}
 MESSAGES = {
     "amount_changed": "Your order has changed. Check it and its total before you pay.",
     "approval_rejected": NOT_ALLOWED,
@@ -80,6 +80,10 @@ def problem_text(message: Message) -> str:
         return "Choose another delivery option."
     if message.code == EMAIL_REQUIRED.code:
         return "The shop needs your email address to send the download."
+    if message.code == "name_required":
+        return "The shop needs your name."
+    if message.code == "phone_required":
+        return "The shop needs your phone number."
     if message == pickup_only():
         return "The shop does not ship to this address. Enter another one, or choose a pickup."
     return rename_fields(message.message, FIELD_NAMES, quote="")

@@ -36,6 +36,7 @@ from orders.stores.quotes import Message, Quote, address_required
 NO_RECIPIENT = replace(
     address_required(), message="Ask the shop to add a recipient and an address to this order."
 )
+NO_CONTACT = replace(NO_RECIPIENT, message="Ask the shop to add your details to this order.")
 POLICY = {
     "script-src": ("'self'",),
     "connect-src": ("'self'",),
@@ -69,15 +70,20 @@ def payment_page(
         "needs_address": any(error.field.startswith("shipping_address") for error in errors),
     }
     needs_recipient = not errors and lacks_recipient(checkout)
+    needs_details = any(error.field.startswith(("shipping_address", "buyer.")) for error in errors)
     if context["is_changeable"] and (
-        address_form or needs_recipient or context["needs_address"] or "address" in request.GET
+        address_form or needs_recipient or needs_details or "address" in request.GET
     ):
         context["address_form"] = address_form or AddressForm.of(checkout)
         # Keep the pickup options, which may need no address.
         context["options"] = [entry for entry in context["options"] if entry[0].is_pickup]
         messages = [message for message in messages if message != address_required()]
+        if not checkout.shipping_address:  # the empty form asks for everything
+            messages = [message for message in messages if not message.field.startswith("buyer.")]
     elif needs_recipient:
         messages.append(NO_RECIPIENT)
+    elif any(error.field.startswith("buyer.") for error in errors):
+        messages.append(NO_CONTACT)
     elif not errors:
         context |= _payment(request, purchase, ticket)
         context |= repeat_context(purchase) | account_context(purchase, ticket)

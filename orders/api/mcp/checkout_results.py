@@ -74,7 +74,7 @@ def payment_advice(caller: Caller, checkout: dict[str, Any]) -> dict[str, Any]:
     completes, handlers = can_complete(shop, actor), payment_handlers(shop)
     errors = [message for message in checkout.get("messages", ()) if message["type"] == "error"]
     is_free = not (errors or checkout["amount_total"])
-    page_can_fix = all(error["field"].startswith(("shipping_", "buyer.email")) for error in errors)
+    page_can_fix = all(error["field"].startswith(("shipping_", "buyer.")) for error in errors)
     has_page = page_can_fix and checkout["buyer_url"] and (is_free or shop.takes_buyer_payments)
     if errors:
         steps = [advice.NOT_READY, advice.HAND_OVER if has_page else ""]

@@ -24,6 +24,8 @@ ADDRESS_FIRST = (
 CODES = {
     "address_required": "missing",
     "email_required": "missing",
+    "name_required": "missing",
+    "phone_required": "missing",
     "shipping_option_unavailable": "invalid",
     "invalid_request": "invalid",
     "checkout_not_ready": "invalid",

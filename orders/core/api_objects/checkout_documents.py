@@ -58,7 +58,8 @@ class CheckoutMessageDocument(Document):
     code: Annotated[
         str,
         "One of out_of_stock, item_unavailable, address_required, address_undeliverable,"
-        " email_required, shipping_option_unavailable, discount_code_invalid, item_backordered."
+        " email_required, name_required, phone_required, shipping_option_unavailable,"
+        " discount_code_invalid, item_backordered."
         " New values may be added.",
     ]
     field: Annotated[str, "The request field to change."]
