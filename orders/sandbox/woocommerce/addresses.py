@@ -29,6 +29,7 @@ STATES = {
     "AU": "ACT NSW NT QLD SA TAS VIC WA",
     "DE": "DE-BW DE-BY DE-BE DE-BB DE-HB DE-HH DE-HE DE-MV DE-NI DE-NW DE-RP DE-SL DE-SN DE-ST "
     "DE-SH DE-TH",
+    "IE": "CW CN CE CO DL D G KY KE KK LS LM LK LD LH MO MH MN OY RN SO TA WD WH WX WW",
     "JP": " ".join(f"JP{number:02}" for number in range(1, 48)),
     "RO": "AB AR AG BC BH BN BT BR BV B BZ CL CS CJ CT CV DB DJ GL GR GJ HR HD IL IS IF MM MH MS "
     "NT OT PH SJ SM SB SV TR TM TL VL VS VN",
@@ -40,6 +41,7 @@ STATE_NAMES = {
     "DE-BE": "Berlin",
     "DE-BY": "Bavaria",
     "JP13": "Tokyo",
+    "IE:CO": "Cork",  # the code alone is also Colorado's
     "IS": "Iași",
 }
 POSTCODES = {
@@ -49,6 +51,10 @@ POSTCODES = {
     "DE": r"\d{5}",
     "FR": r"\d{5}",
 }
+
+
+def state_name(country: str, code: str) -> str:
+    return STATE_NAMES.get(f"{country}:{code}") or STATE_NAMES.get(code, code)
 
 
 def blank(kind: str) -> Record:
@@ -71,7 +77,7 @@ def checked(name: str, address: Record) -> Record:
         postcode = postcode.replace(" ", "")
     state, states = address["state"], STATES.get(country, "").split()
     if states:
-        by_name = {STATE_NAMES.get(code, code).upper(): code for code in states}
+        by_name = {state_name(country, code).upper(): code for code in states}
         state = by_name.get(state.upper(), state.upper())
     if country and (not re.fullmatch("[A-Z]{2}", country) or country in ("UK", "XX", "ZZ")):
         raise invalid_param(name, "Invalid country code provided.", "invalid_country")

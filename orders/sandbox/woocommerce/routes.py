@@ -92,6 +92,8 @@ def serve(shop: Shop, sessions: Sessions, request: Request, route: str, query: R
 def _match(method: str, route: str) -> tuple[Callable[..., Reply], list[int | str]]:
     if (method, route) == ("GET", "/wc-admin/options"):
         return settings_api.show_options, []
+    if (method, route) == ("GET", "/wc-analytics/data/countries/locales"):
+        return settings_api.list_locales, []
     for methods, pattern, view in ROUTES:
         if method in methods.split() and (match := re.fullmatch(f"/wc/v3/{pattern}", route)):
             return view, [int(part) if part.isdecimal() else part for part in match.groups()]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from decimal import Decimal
 
 from . import coupons
-from .addresses import STATE_NAMES, STATES
+from .addresses import STATES, state_name
 from .lifecycle import STATUSES
 from .order_rendering import SYMBOLS
 from .shop import Record, Shop
@@ -33,6 +33,13 @@ GROUPS = {
         "woocommerce_tax_based_on": "tax_based_on",
         "woocommerce_tax_round_at_subtotal": "round_at_subtotal",
     },
+}
+# The countries whose checkout does without a field.
+OPTIONAL_IN = {
+    "city": "SG",
+    "postcode": "AE AO BD BH BO BS BW BZ CL CO CW GH GT HK JM KN MZ NG NP SR ST UG VN WS ZW",
+    "state": "AE AF AT AX BA BE BG BH BI BW BZ CH CW CY CZ DE DK EE ET FI FR GB GF GG GP GR HU IL "
+    "IM IS KR KW LB LI LK LU LV MF MQ MT NL NO NZ PL PR PT RE RS RW SE SG SI SK VN YT",
 }
 
 
@@ -64,10 +71,22 @@ def show_options(shop: Shop, params: Params) -> Reply:
 def show_country(shop: Shop, params: Params, code: str) -> Reply:
     code = code.upper()
     states = [
-        {"code": state, "name": STATE_NAMES.get(state, state)}
-        for state in STATES.get(code, "").split()
+        {"code": state, "name": state_name(code, state)} for state in STATES.get(code, "").split()
     ]
     return Reply({"code": code, "name": code, "states": states})
+
+
+def list_locales(shop: Shop, params: Params) -> Reply:
+    """The checkout's address fields, and each country's exceptions. A hidden field is left out."""
+    always = ("first_name", "last_name", "country", "address_1", *OPTIONAL_IN)
+    locales = {"default": {name: {"required": True} for name in always}}
+    for name in ("address_2", "phone"):
+        if (visibility := shop.options[f"checkout_{name}_field"]) != "hidden":
+            locales["default"][name] = {"required": visibility == "required"}
+    for name, countries in OPTIONAL_IN.items():
+        for country in countries.split():
+            locales.setdefault(country, {})[name] = {"required": False}
+    return Reply(locales)
 
 
 def list_terms(shop: Shop, params: Params, attribute_id: int) -> Reply:

@@ -35,6 +35,8 @@ OPTIONS: Record = {
     "tax_based_on": "shipping",
     "shipping_requires_address": False,
     "guest_checkout": True,
+    "checkout_phone_field": "optional",  # or `required` or `hidden`
+    "checkout_address_2_field": "optional",
     "key_permissions": "read_write",
     "trusted_certificate": "",  # in PEM, for the callback of `wc-auth`; empty: the system's
     "gateways": [],  # ids of the payment gateways that can refund

@@ -43,6 +43,7 @@ COUPON = {
     "individual_use": False,
     "exclude_sale_items": False,
     "email_restrictions": [],
+    "used_by": [],  # emails of guests, and ids of accounts as strings
 }
 AMOUNTS = (
     "price",
@@ -168,7 +169,7 @@ class StaffActions:
             {"code": "", "amount": "", **COUPON}, {"code": code, "amount": value, **fields}
         )
         ids = [_product(shop, sku)["id"] for sku in skus]
-        record.update(code=code.lower(), product_ids=ids, used_by=[])
+        record.update(code=code.lower(), product_ids=ids, used_by=list(record["used_by"]))
         return shop.add("coupons", record | {"created": shop.now, "modified": shop.now})
 
     @action
