@@ -19,6 +19,7 @@ from orders.mails.security_notices import notify_managers
 from orders.models import Merchant, Store, StoreOrder
 from orders.models.secrets import SecretUnreadable, encrypt
 from orders.outbound.address_guard import AddressRefused, checked_url, host_of, port_of
+from orders.stores import cache
 from orders.stores.base import StoreError
 from orders.stores.plugin_keys import revoke_plugin_key
 from orders.stores.registry import connector_class
@@ -81,6 +82,7 @@ def set_store(
             source = store.public_url if store else "the built-in catalogue"
             change = f"set the store connection to {source}"
             notify_managers(merchant_id, change, actor=actor, now=now)
+    cache.forget(merchant_id)
     # After the commit: this locks the rows of running syncs, which also update their store.
     if store:
         StoreOrder.wake(_unsynced(store))

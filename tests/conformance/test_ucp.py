@@ -194,11 +194,12 @@ def test_a_woocommerce_store(acme, woo):
     options, now = woo.credentials(), timezone.now()
     set_store(merchant_id=acme.id, kind="woocommerce", options=options, actor="system:t", now=now)
     ucp = Ucp.of(acme)
+    buyer = {"buyer": {"email": "ada@example.com"}}
     try:
-        created = ucp.create(cart(address=ADDRESS | {"street_address": None}))
+        created = ucp.create(cart(address=ADDRESS | {"street_address": None}) | buyer)
         assert checked(created, LATEST) == ("incomplete", "missing")
         (option,) = created.json()["fulfillment"]["methods"][0]["groups"][0]["options"]
-        body = cart(address=ADDRESS, option=option["id"], codes=["SAVE"], MUG=3)
+        body = cart(address=ADDRESS, option=option["id"], codes=["SAVE"], MUG=3) | buyer
         assert checked(ucp.update(created.json()["id"], body), LATEST) == ("ready_for_complete",)
         completed = ucp.complete(created.json()["id"])
         assert checked(completed, LATEST) == ("completed",)

@@ -11,7 +11,7 @@ from orders.currencies import row_of
 from orders.models import CheckoutSession, Store
 from orders.stores.connect import set_store
 from orders.stores.sender import sync_due
-from tests.conformance.woocommerce_cases import cases, set_up
+from tests.conformance.woocommerce_cases import cases, purchases, set_up
 from tests.shop import new_key
 from tests.stores import change_cart, create_cart, stop_calling
 
@@ -53,10 +53,10 @@ def errors(checkout):
 @pytest.fixture
 def checkout(alone, acme, woo, name):
     """Open the case's checkout, and supply any missing details."""
-    set_up(woo, cases()[name])
+    set_up(woo, purchases()[name])
     options, now = woo.credentials(), timezone.now()
     set_store(merchant_id=acme.id, kind="woocommerce", options=options, actor="system:t", now=now)
-    fields = deepcopy(cases()[name]["checkout"])
+    fields = deepcopy(purchases()[name]["checkout"])
     if name == "no_sku":
         fields["line_items"][0]["sku"] = "wc-21"
     response = create_cart(acme, **fields)
@@ -75,6 +75,44 @@ def test_is_refused(acme, checkout, name):
     assert EXPECTED_ERRORS[name] in errors(checkout)
     assert acme.complete(checkout["id"], new_key()).status == 409
     assert acme.orders() == []
+
+
+@pytest.mark.parametrize(
+    ("name", "codes", "field", "details"),
+    [
+        (
+            "no_name_no_email",
+            ["email_required", "name_required"],
+            "buyer",
+            {"name": "Test Buyer", "email": "buyer@example.com"},
+        ),
+        ("phone_required", ["phone_required"], "buyer", {"phone": "+1 212 555 0100"}),
+        (
+            "ireland_no_eircode",
+            ["address_required"],
+            "shipping_address",
+            {"postal_code": "T12 X70A"},
+        ),
+    ],
+)
+def test_is_refused_until_a_required_field_is_added(acme, checkout, name, codes, field, details):
+    assert errors(checkout) == codes
+    assert (acme.complete(checkout["id"], new_key()).status, acme.orders()) == (409, [])
+
+    change_cart(acme, checkout["id"], **{field: checkout[field] | details})
+
+    order = acme.complete(checkout["id"], new_key()).json()
+    assert order["amount_total"] == purchases()[name]["quoted"]["amount_total"]
+
+
+@pytest.mark.parametrize("name", ["coupon_used_by_registered"])
+def test_a_coupon_that_the_buyers_account_used_is_refused(acme, checkout, name):
+    [message] = checkout["messages"]
+    assert (message["code"], checkout["discount_amount"]) == ("discount_code_invalid", 0)
+
+    other = change_cart(acme, checkout["id"], buyer={"name": "Bo", "email": "bo@example.com"})
+    assert other.json()["amount_total"] == purchases()[name]["quoted"]["amount_total"]
+    assert acme.complete(checkout["id"], new_key(), buyer=checkout["buyer"]).status == 409
 
 
 @pytest.mark.parametrize("name", [n for n, c in cases().items() if "total" in c["own_checkout"]])

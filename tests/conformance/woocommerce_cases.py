@@ -31,6 +31,12 @@ OPTIONS = {
     "specific_allowed_countries": "specific_allowed_countries",
     "shipping_cost_requires_address": "shipping_requires_address",
 }
+CHECKOUT_RULES = (
+    "coupon_used_by_registered",
+    "no_name_no_email",
+    "phone_required",
+    "ireland_no_eircode",
+)
 RENAMED = {
     "class": "tax_class",
     "regular_price": "price",
@@ -51,6 +57,11 @@ def load(name="recorded_carts.json"):
 def cases():
     """Return the cases by name."""
     return load()["cases"]
+
+
+def purchases():
+    """Return the cases, and those of the checkout's rules from the recording of orders."""
+    return cases() | {name: load("recorded_orders.json")["cases"][name] for name in CHECKOUT_RULES}
 
 
 def set_up(woo, case, *, all_products=False):
@@ -74,8 +85,19 @@ def set_up(woo, case, *, all_products=False):
     for code, coupon in changes.get("coupons", {}).items():
         fields = _renamed(coupon)
         fields["minimum_amount"] = str(fields.get("minimum_amount", 0))
+        fields["used_by"] = _add_coupon_users(woo, case)
         woo.add_coupon(code, str(fields.pop("amount")), **fields)
     _configure(woo, options)
+
+
+def _add_coupon_users(woo, case):
+    """Add the accounts that the case looked up, and return their ids."""
+    return [
+        str(woo.add_customer(account["email"]))
+        for read in case.get("useful_reads", ())
+        if read["request"]["path"].endswith("/customers")
+        for account in read["response"]["body"]
+    ]
 
 
 def _renamed(fields):
@@ -85,6 +107,7 @@ def _renamed(fields):
 def _configure(woo, options):
     values = {name: options[f"woocommerce_{option}"] for option, name in OPTIONS.items()}
     values |= {name: value == "yes" for name, value in values.items() if value in ("yes", "no")}
+    values["checkout_phone_field"] = options.get("woocommerce_checkout_phone_field", "optional")
     values["decimals"] = int(values["decimals"])
     woo.configure(**values, pretty_permalinks=options.get("permalink_structure") != "")
 

@@ -140,6 +140,7 @@ class StoreStorm:
             create_cart,
             self.shop,
             items(**purchase.quantities),
+            buyer={"email": f"{new_key()}@buyer.example"},
             shipping_address=ADDRESS,
             discount_codes=purchase.discount_codes,
             **(

@@ -320,7 +320,8 @@ class TestDemonstration:
     def sells_from_the_woocommerce_shop(self, stack):
         printed = woo_values(stack)
         [dashboard] = re.findall(r"complete its orders at (\S+)", stack.details)
-        order = buy(Api(stack.url, printed["agent"]), "MUG-1", shipping_address=ADDRESS)
+        details = {"buyer": {"email": "ada@example.com"}, "shipping_address": ADDRESS}
+        order = buy(Api(stack.url, printed["agent"]), "MUG-1", **details)
 
         def page():
             return requests.get(dashboard, timeout=TEST_TIMEOUT).text

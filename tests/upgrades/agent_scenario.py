@@ -150,7 +150,7 @@ class StoreScenario(Scenario):
         return self
 
     def _buy_cart(self, name):
-        cart = CART | {"shipping_address": DETAILS["shipping_address"]}
+        cart = CART | {"shipping_address": DETAILS["shipping_address"] | {"name": "Ada Lovelace"}}
         checkout = self.post(f"cart-{name}", "/checkout", cart, status=201)["id"]
         order = self.post(name, f"/checkout/{checkout}/complete", PAYMENT, status=200)
         self.orders[name] = order["order_id"]

@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import replace
 from typing import Any
 
 from orders.stores import quotes
@@ -58,8 +57,6 @@ def shipping_messages(
         yield quotes.address_required()
     elif not store_cart.contents["needs_shipping"]:
         return
-    elif store_cart.lacks_state and not any(map(is_pickup, chosen)):
-        yield replace(quotes.address_required(), message="Add `state` to the shipping address.")
     elif not packages:
         message = "The store needs the city, state and postal code to calculate shipping."
         yield quotes.address_undeliverable(message)

@@ -1,20 +1,26 @@
-"""Fill a guest's cart through the Store API, so that the store's own rules price it."""
+"""Fill a guest's cart through the Store API, so that the store's own rules price it.
+
+Every run has a new cart, so no two requests or buyers share one.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from orders.stores.base import StoreUnavailable
 from orders.stores.quotes import Cart, CartItem
-from orders.stores.woocommerce import coupons, locations
+from orders.stores.woocommerce import checkout_fields, coupons, locations
 from orders.stores.woocommerce.addresses import address_fields
 from orders.stores.woocommerce.client import STORE_API, Client
+from orders.stores.woocommerce.known_products import KnownProduct
 from orders.stores.woocommerce.products import Product, describe_choices
 from orders.stores.woocommerce.responses import ApiError
 
 BATCH_SIZE = 25
+NONCE = "Nonce"
+NONCE_MAX_AGE = 12 * 3600  # seconds; WordPress accepts one for at least this long
 MISSING_CHOICE = "woocommerce_rest_missing_variation_data"
 NO_BATCHES = ("rest_no_route", "rest_batch_not_allowed")
 NOT_THE_BUYERS = (*NO_BATCHES, "rate_limit_exceeded")
@@ -42,7 +48,8 @@ class StoreCart:
     errors: dict[tuple[str, str], ApiError] = field(default_factory=dict)
     limits: dict[str, coupons.Limits] = field(default_factory=dict)
     lacks_address: bool = False
-    lacks_state: bool = False
+    required_fields: tuple[str, ...] = ()
+    nonce: str = ""
 
     def reject(self, kind: str, subject: str, reason: str) -> None:
         self.errors[kind, subject] = ApiError(code="rejected", message=reason, details={})
@@ -63,38 +70,68 @@ def open_cart(client: Client) -> StoreCart:
             "The store did not open a new cart. A cache, a proxy or a PHP notice may be removing"
             " or reusing its Cart-Token header."
         )
-    return StoreCart(token=token, contents=reply.body)
+    nonce = reply.headers.get(NONCE, "")
+    client.cache.put({NONCE: nonce})
+    return StoreCart(token=token, contents=reply.body, nonce=nonce)
+
+
+def guest_nonce(client: Client) -> str:
+    """Return the nonce that lets a batch open its own cart. All guests have the same one."""
+
+    def read() -> str:
+        nonce = client.cache.get(NONCE, max_age=NONCE_MAX_AGE)
+        return open_cart(client).nonce if nonce is None else str(nonce)
+
+    return client.once(NONCE, read)
 
 
 def fill(client: Client, cart: Cart, products: Mapping[str, Product]) -> StoreCart:
     """Return the store's cart for the buyer's choices, with any checkout validation errors."""
-    store_cart = open_cart(client)
-    store_cart.limits = coupons.read_limits(client, cart)
+    country = address_fields(cart.address or {})["country"]
+    required = checkout_fields.required_fields(client, country)
+    address = locations.cart_address(client, cart.address, needs_state="state" in required)
+    limits = coupons.read_limits(client, cart)
+    unusable = coupons.unusable_codes(cart, limits)
+    codes = tuple(code for code in cart.discount_codes if code not in unusable)
+    steps = steps_for(replace(cart, address=address, discount_codes=codes), products)
+    store_cart = run(client, steps)
+    if selections := _missing_selections(store_cart, cart.shipping_option):
+        store_cart = run(client, steps + selections)
+    store_cart.limits, store_cart.required_fields = limits, required
+    for code, reason in unusable.items():
+        store_cart.reject(COUPON, code, reason)
+    if not address:
+        needs_shipping = store_cart.contents["needs_shipping"]
+        store_cart.lacks_address = needs_shipping or locations.needs_address(
+            client, products.values()
+        )
+    elif (ADDRESS, "") not in store_cart.errors:
+        accepted = store_cart.contents["billing_address"]
+        if reason := locations.address_error(client, accepted, products.values()):
+            store_cart.reject(ADDRESS, "", reason)
+    for (kind, sku), error in store_cart.errors.items():
+        if kind == ITEM and error.code == MISSING_CHOICE:
+            store_cart.reject(ITEM, sku, describe_choices(client, products[sku]) or error.message)
+    return store_cart
+
+
+def steps_for(cart: Cart, products: Mapping[str, Product | KnownProduct]) -> list[Step]:
     steps = [_address_step(cart.address)] if cart.address else []
     if cart.email and cart.discount_codes:
         # A step of its own, so that an email that WordPress rejects does not lose the address.
         steps.append((EMAIL, "", {"billing_address": {"email": cart.email}}))
     steps += [_item_step(item, products[item.sku]) for item in cart.items]
-    for code in cart.discount_codes:
-        if reason := coupons.why_unusable(store_cart.limits_of(code), cart.email):
-            store_cart.reject(COUPON, code, reason)
-        else:
-            steps.append((COUPON, code, {"code": code}))
+    steps += [(COUPON, code, {"code": code}) for code in cart.discount_codes]
     if cart.shipping_option:
         steps.append((RATE, "", {"rate_id": cart.shipping_option}))
-    _run(client, store_cart, [*steps, (TOTALS, "", {})])
-    if cart.address:
-        _check_address(client, store_cart, cart.address, products)
-    else:
-        needs_shipping = store_cart.contents["needs_shipping"]
-        store_cart.lacks_address = needs_shipping or locations.needs_address(
-            client, products.values()
-        )
-    _run(client, store_cart, _missing_selections(store_cart, cart.shipping_option))
-    for (kind, sku), error in store_cart.errors.items():
-        if kind == ITEM and error.code == MISSING_CHOICE:
-            store_cart.reject(ITEM, sku, describe_choices(client, products[sku]) or error.message)
-    return store_cart
+    return [*steps, (TOTALS, "", {})]
+
+
+def run(client: Client, steps: list[Step]) -> StoreCart:
+    """Return a new cart after these steps."""
+    return client.once(
+        repr(steps), lambda: _run_with_nonce(client, steps) or _run_with_token(client, steps)
+    )
 
 
 def is_pickup(rate: Mapping[str, Any]) -> bool:
@@ -107,65 +144,72 @@ def _address_step(address: Mapping[str, str]) -> Step:
     return ADDRESS, "", {"billing_address": fields, "shipping_address": fields}
 
 
-def _item_step(item: CartItem, product: Product) -> Step:
+def _item_step(item: CartItem, product: Product | KnownProduct) -> Step:
     body: dict[str, Any] = {"id": product.id, "quantity": item.quantity}
     if product.selections:
         body["variation"] = [{"attribute": s.key, "value": s.value} for s in product.selections]
     return ITEM, item.sku, body
 
 
-def _check_address(
-    client: Client,
-    store_cart: StoreCart,
-    address: Mapping[str, str],
-    products: Mapping[str, Product],
-) -> None:
-    """Send a rejected state again under the store's own code, then apply the checkout's rules."""
-    error = store_cart.errors.get((ADDRESS, ""))
-    reasons = (error and error.details.get("details")) or {}
-    if any(reason.get("code") == "invalid_state" for reason in reasons.values()):
-        state = locations.store_state(client, address["country"], address["state"])
-        if state is not None:
-            del store_cart.errors[ADDRESS, ""]
-            _run(client, store_cart, [_address_step({**address, "state": state})])
-    if (ADDRESS, "") not in store_cart.errors:
-        accepted = store_cart.contents["billing_address"]
-        if reason := locations.address_error(client, accepted, products.values()):
-            store_cart.reject(ADDRESS, "", reason)
-        elif store_cart.contents["needs_shipping"] and not accepted["state"]:
-            store_cart.lacks_state = locations.needs_state(client, accepted["country"])
+def _run_with_nonce(client: Client, steps: list[Step]) -> StoreCart | None:
+    """Open and fill a cart in one request. Return None unless a first step shows it empty."""
+    if len(steps) >= BATCH_SIZE or not (nonce := guest_nonce(client)):
+        return None
+    responses = _send_batch(client, [(TOTALS, "", {}), *steps], {NONCE: nonce})
+    if not responses or responses[0][1].get("items") != []:
+        return None
+    store_cart = StoreCart(token="", contents=responses[0][1])
+    _record(store_cart, steps, responses[1:])
+    return store_cart
 
 
-def _run(client: Client, store_cart: StoreCart, steps: list[Step]) -> None:
+def _run_with_token(client: Client, steps: list[Step]) -> StoreCart:
+    store_cart = open_cart(client)
     for start in range(0, len(steps), BATCH_SIZE):
-        batch = steps[start : start + BATCH_SIZE]
-        responses = _send_batch(client, store_cart.token, batch)
-        for (kind, subject, _), (status, body) in zip(batch, responses, strict=True):
-            error = ApiError.of(body)
-            if error is None:
-                store_cart.contents = body
-            elif status in (400, 404, 409) and error.code not in NOT_THE_BUYERS:
-                store_cart.errors[kind, subject] = error
-            else:
-                raise StoreUnavailable(f"The store's cart returned {error.code}: {error.message}")
+        batch, token = steps[start : start + BATCH_SIZE], store_cart.token
+        responses = _send_batch(client, batch, {"Cart-Token": token})
+        _record(store_cart, batch, responses or [_send_step(client, s, token) for s in batch])
+    return store_cart
 
 
-def _send_batch(client: Client, token: str, steps: list[Step]) -> list[tuple[int, Any]]:
-    """Return each step's status and body. Some security plugins turn batches off."""
-    calls = [(f"cart/{ROUTES[kind]}", body) for kind, _, body in steps]
-    headers = {"Cart-Token": token}
+def _record(store_cart: StoreCart, steps: list[Step], responses: list[tuple[int, Any]]) -> None:
+    for (kind, subject, _), (status, body) in zip(steps, responses, strict=True):
+        error = ApiError.of(body)
+        if error is None:
+            store_cart.contents = body
+        elif status in (400, 404, 409) and error.code not in NOT_THE_BUYERS:
+            store_cart.errors[kind, subject] = error
+        else:
+            raise StoreUnavailable(f"The store's cart returned {error.code}: {error.message}")
+
+
+def _send_batch(
+    client: Client, steps: list[Step], headers: dict[str, str]
+) -> list[tuple[int, Any]]:
+    """Return each step's status and body, or nothing if a security plugin turns batches off."""
     requests = [
-        {"method": "POST", "path": f"/{STORE_API}{route}", "headers": headers, "body": body}
-        for route, body in calls
+        {
+            "method": "POST",
+            "path": f"/{STORE_API}cart/{ROUTES[kind]}",
+            "headers": headers,
+            "body": body,
+        }
+        for kind, _, body in steps
     ]
+    token = headers.get("Cart-Token", "")
     reply = client.cart("batch", token=token, body={"requests": requests}, any_error=True)
     if reply.error and reply.code not in NO_BATCHES:
         raise StoreUnavailable(client.describe(reply))
+    if nonce := reply.headers.get(NONCE):
+        client.cache.put({NONCE: nonce})
     results = [] if reply.error else [(r["status"], r["body"]) for r in reply.body["responses"]]
-    if not all(body.get("code") in NO_BATCHES for _, body in results):
-        return results
-    replies = [client.cart(route, token=token, body=body, any_error=True) for route, body in calls]
-    return [(reply.status, reply.body) for reply in replies]
+    return [] if all(body.get("code") in NO_BATCHES for _, body in results) else results
+
+
+def _send_step(client: Client, step: Step, token: str) -> tuple[int, Any]:
+    kind, _, body = step
+    reply = client.cart(f"cart/{ROUTES[kind]}", token=token, body=body, any_error=True)
+    return reply.status, reply.body
 
 
 def _missing_selections(store_cart: StoreCart, chosen: str) -> list[Step]:

@@ -6,15 +6,22 @@ import json
 import re
 import secrets
 from base64 import b64encode
-from collections.abc import Iterator, Mapping
-from typing import Any
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any, Concatenate, ParamSpec, TypeVar
 
 from orders.stores import transport
 from orders.stores.base import StoreError, StoreUnavailable, WriteRejected, WriteUnconfirmed
+from orders.stores.cache import StoreCache
+from orders.stores.overlap import Overlap
 from orders.stores.woocommerce import oauth
 from orders.stores.woocommerce.responses import ApiError, Reply
 
+Arguments = ParamSpec("Arguments")
+Result = TypeVar("Result")
+
 REST, STORE_API, ADMIN_API = "wc/v3/", "wc/store/v1/", "wc-admin/"
+ANALYTICS_API = "wc-analytics/"
+SETTINGS_MAX_AGE = 60  # seconds
 BASIC = "basic"
 API_LINK = re.compile(r'<(https?://[^>?]+/)>;\s*rel="https://api\.w\.org/"')
 
@@ -73,7 +80,18 @@ class Rejected(WriteRejected):
 
 
 class Client:
-    def __init__(self, url: str, *, key: str, secret: str) -> None:
+    """With an `overlap`, it serves one search or quote, and sends each distinct read once."""
+
+    def __init__(
+        self,
+        url: str,
+        *,
+        key: str,
+        secret: str,
+        cache: StoreCache | None = None,
+        overlap: Overlap | None = None,
+    ) -> None:
+        self.cache, self._overlap = cache or StoreCache(), overlap
         site = re.split(r"/wp-(?:json|admin)(?:/|$)", re.split(r"[?#]", url)[0])[0]
         self._root = f"{site.rstrip('/')}/wp-json/"
         self._key, self._secret = key, secret
@@ -81,7 +99,41 @@ class Client:
 
     def get(self, route: str, query: Mapping[str, object], *, allow: str = "") -> Reply:
         """Read from the REST API. `allow` is an error code to return instead of raising."""
-        return self._readable(self.request("GET", route, query), allow)
+        return self._readable(self._read(route, query), allow)
+
+    def setting(
+        self, route: str, query: Mapping[str, object], *, may_be_blocked: bool = False
+    ) -> Any:
+        """Return a body that may be a minute old. With `may_be_blocked`, a denial is False."""
+        name = _read_name(route, query)
+
+        def read() -> Any:
+            if (body := self.cache.get(name, max_age=SETTINGS_MAX_AGE)) is None:
+                reply = self._read(route, query)
+                is_blocked = reply.status in (401, 403, 404) and reply.code != BAD_CREDENTIALS
+                body = False if is_blocked and may_be_blocked else self._readable(reply).body
+                self.cache.put({name: body})
+            return body
+
+        return self.once(f"setting {name}", read)
+
+    def last_setting(self, route: str, query: Mapping[str, object]) -> Any:
+        """Return a cached `setting` of any age, or None. Use it only to choose early requests."""
+        return self.cache.get(_read_name(route, query))
+
+    def ahead(
+        self,
+        read: Callable[Concatenate[Client, Arguments], object],
+        /,
+        *args: Arguments.args,
+        **kwargs: Arguments.kwargs,
+    ) -> None:
+        """Start `read(client, ...)` in a thread, so that a later call finds its responses."""
+        if self._overlap:
+            self._overlap.start(lambda: read(self, *args, **kwargs))
+
+    def once(self, key: str, read: Callable[[], Result]) -> Result:
+        return self._overlap.once(key, read) if self._overlap else read()
 
     def get_list(self, route: str, query: Mapping[str, object]) -> list[dict[str, Any]]:
         return as_list(self.get(route, query))
@@ -141,9 +193,9 @@ class Client:
     ) -> Reply:
         """Send a request. Retry with another authentication method only if it was unauthorised.
 
-        `route` is below `wc/v3`, unless it starts with `wc-admin/`.
+        `route` is below `wc/v3`, unless it starts with `wc-admin/` or `wc-analytics/`.
         """
-        path = route if route.startswith(ADMIN_API) else REST + route
+        path = route if route.startswith((ADMIN_API, ANALYTICS_API)) else REST + route
         default = BASIC if self.is_encrypted else self._root
         auth, tried, failures = _known_auth.get(self._root, default), set(), list[Reply]()
         while True:
@@ -172,6 +224,9 @@ class Client:
                 " the clocks must also agree within 15 minutes."
             )
         return message.replace(self._secret, "[secret]").replace(self._key, "[key]")
+
+    def _read(self, route: str, query: Mapping[str, object]) -> Reply:
+        return self.once(_read_name(route, query), lambda: self.request("GET", route, query))
 
     def _roots(self, auth: str, first: Reply, last: Reply) -> list[str]:
         """Return the API roots to try signing the request for.
@@ -207,6 +262,8 @@ class Client:
         *,
         is_write: bool = False,
     ) -> Reply:
+        if self._overlap and self._overlap.is_closed:
+            raise StoreUnavailable("The request is no longer needed.")
         headers = {**headers, "Cache-Control": "no-cache"}
         content = None if body is None else json.dumps(body).encode()
         if content:
@@ -227,6 +284,10 @@ def as_list(reply: Reply) -> list[dict[str, Any]]:
     if isinstance(reply.body, list) and all(isinstance(item, dict) for item in reply.body):
         return reply.body
     raise StoreUnavailable("The store's response is not a list.")
+
+
+def _read_name(route: str, query: Mapping[str, object]) -> str:
+    return f"{route} {sorted(query.items())}"
 
 
 def _unique(query: Mapping[str, object]) -> dict[str, str]:

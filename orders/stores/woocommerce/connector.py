@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from contextlib import closing, contextmanager
 from dataclasses import replace
 from datetime import timedelta
+from functools import partial
 from typing import ClassVar
 
 from orders.base.order_items import ItemQuantity
 from orders.stores.base import UnknownProducts
+from orders.stores.cache import StoreCache
+from orders.stores.overlap import Overlap
 from orders.stores.quotes import Cart, ProductPage, Quote
 from orders.stores.records import (
     Changes,
@@ -23,9 +27,11 @@ from orders.stores.woocommerce import (
     address_edits,
     carts,
     fulfilments,
+    known_products,
     listing,
     product_list,
     products,
+    read_ahead,
     statuses,
 )
 from orders.stores.woocommerce.client import Client
@@ -42,7 +48,9 @@ class WooCommerce:
     emails_buyers: ClassVar[bool] = True
 
     def __init__(self, *, merchant_id: str, url: str, secrets: Mapping[str, str]) -> None:
-        self._client = Client(url, key=secrets["consumer_key"], secret=secrets["consumer_secret"])
+        key = secrets["consumer_key"]
+        self._new_client = partial(Client, url, key=key, secret=secrets["consumer_secret"])
+        self._client, self._cache = self._new_client(), StoreCache(merchant_id, f"{url} {key}")
 
     def check(self) -> list[str]:
         return check(self._client)
@@ -50,16 +58,26 @@ class WooCommerce:
     def find_products(
         self, *, query: str = "", sku: str = "", cursor: str = "", limit: int = 20
     ) -> ProductPage:
-        with expected_shape():
-            return product_list.find(self._client, query=query, sku=sku, cursor=cursor, limit=limit)
+        with self._reading() as client:
+            return product_list.find(client, query=query, sku=sku, cursor=cursor, limit=limit)
 
     def quote(self, cart: Cart) -> Quote:
-        with expected_shape():
+        with self._reading() as client:
+            read_ahead.start_quote(client, cart)
             skus = [item.sku for item in cart.items]
-            found = products.by_sku(self._client, skus)
+            found = products.by_sku(client, skus)
             if unknown := [sku for sku in skus if not (sku in found and found[sku].is_for_sale)]:
                 raise UnknownProducts(unknown)
-            return build_quote(cart, found, carts.fill(self._client, cart, found))
+            known_products.remember(client, found)
+            store_cart = carts.fill(client, cart, found)
+            quote = build_quote(cart, found, store_cart)
+            return replace(quote, required_fields=store_cart.required_fields)
+
+    @contextmanager
+    def _reading(self) -> Iterator[Client]:
+        """Yield the client for one search or quote."""
+        with expected_shape(), closing(Overlap()) as overlap:
+            yield self._new_client(cache=self._cache, overlap=overlap)
 
     def find_orders(self, order_id: str, *, within: timedelta) -> list[StoredOrder]:
         found = {c.id: c for c in self.list_orders(within=within) if c.order_id == order_id}

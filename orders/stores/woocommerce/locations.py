@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
-from orders.base.countries import fold, state_code
+from orders.base.countries import NEEDS_STATE, countries, fold, state_code
 from orders.stores.woocommerce.client import Client
 from orders.stores.woocommerce.products import Product
 from orders.stores.woocommerce.values import plain_name
@@ -16,7 +16,25 @@ from orders.stores.woocommerce.values import plain_name
 TAX_PAGE_SIZE, MAX_TAX_PAGES = 100, 5  # A shop with a rate per ZIP code has hundreds of pages.
 # WooCommerce lists these countries' states, but its checkout does not require one.
 STATE_IS_OPTIONAL = ("BG", "CH", "DE", "GR", "HU", "NZ", "RS")
+SETTING_FIELDS = {"_fields": "id,value"}
 LABELS = {"state": "state", "postcode": "postal code", "city": "city"}
+
+
+def read_ahead(client: Client, address: dict[str, str] | None) -> None:
+    """Start the reads that this module's rules are likely to need for an address."""
+    client.ahead(_settings, "general")
+    if not address:
+        if client.last_setting("settings/tax", SETTING_FIELDS):
+            client.ahead(_settings, "tax")
+        return
+    if _has_local_state(address):
+        client.ahead(read_states, address["country"])
+    likely = likely_address(client, address) or {}
+    if not all(map(likely.get, ("state", "postal_code", "city"))):
+        for query in _tax_queries():
+            client.ahead(Client.setting, "taxes", query)
+            if len(client.last_setting("taxes", query) or ()) < TAX_PAGE_SIZE:
+                break
 
 
 def needs_address(client: Client, products: Collection[Product]) -> bool:
@@ -47,9 +65,22 @@ def address_error(client: Client, address: Mapping[str, str], products: Collecti
     return ""
 
 
-def needs_state(client: Client, country: str) -> bool:
-    """Whether the checkout requires a state, on which the shipping zone can depend."""
-    return country not in STATE_IS_OPTIONAL and bool(_states(client, country))
+def cart_address(
+    client: Client, address: dict[str, str] | None, *, needs_state: bool
+) -> dict[str, str] | None:
+    """Return the address with its state as the store's cart accepts it."""
+    if not (address and _has_local_state(address)):
+        return address
+    return _with_state(address, read_states(client, address["country"]), needs_state=needs_state)
+
+
+def likely_address(client: Client, address: dict[str, str] | None) -> dict[str, str] | None:
+    """Guess `cart_address` without a request."""
+    if not (address and _has_local_state(address)):
+        return address
+    country = address["country"]
+    states = (client.last_setting(f"data/countries/{country}", {}) or {}).get("states", [])
+    return _with_state(address, states, needs_state=country not in STATE_IS_OPTIONAL)
 
 
 def check_access(client: Client) -> None:
@@ -62,21 +93,46 @@ def store_state(client: Client, country: str, state: str) -> str | None:
 
     An unknown state is empty where the store needs none, and None elsewhere.
     """
+    code = _listed_code(read_states(client, country), country, state)
+    return code if code or country in STATE_IS_OPTIONAL else None
+
+
+def read_states(client: Client, country: str) -> list[dict[str, Any]]:
+    """Return no states for a country that the store does not know. Its cart rejects that."""
+    if country not in countries():
+        return []
+    listed = client.setting(f"data/countries/{country}", {}, may_be_blocked=True)
+    return list(listed["states"]) if listed else []
+
+
+def _has_local_state(address: Mapping[str, str]) -> bool:
+    """Whether the state is in the buyer's spelling, and not a code that all stores use."""
+    return bool(address.get("state")) and address.get("country", "") not in ("", *NEEDS_STATE)
+
+
+def _with_state(
+    address: dict[str, str], states: list[dict[str, Any]], *, needs_state: bool
+) -> dict[str, str]:
+    """An unknown state is dropped if it is optional. Otherwise the cart rejects it."""
+    accepted = {str(entry[key]).upper() for entry in states for key in ("code", "name")}
+    if not accepted or address["state"].upper() in accepted:
+        return address
+    code = _listed_code(states, address["country"], address["state"])
+    return address | {"state": code} if code or not needs_state else address
+
+
+def _listed_code(states: list[dict[str, Any]], country: str, state: str) -> str:
     code = state_code(country, state) or state.upper()
-    for entry in _states(client, country):
+    for entry in states:
         name = plain_name(entry["name"])
         is_named = fold(name) == fold(state) or state_code(country, name) == code
         if is_named or entry["code"] == f"{country}-{code}":
             return str(entry["code"])
-    return "" if country in STATE_IS_OPTIONAL else None
-
-
-def _states(client: Client, country: str) -> list[dict[str, Any]]:
-    return list(client.get(f"data/countries/{country}", {}).body["states"])
+    return ""
 
 
 def _settings(client: Client, group: str) -> dict[str, Any]:
-    entries = client.get_list(f"settings/{group}", {"_fields": "id,value"})
+    entries = client.setting(f"settings/{group}", SETTING_FIELDS)
     return {entry["id"].removeprefix("woocommerce_"): entry.get("value") for entry in entries}
 
 
@@ -90,5 +146,15 @@ def _sells_to(general: Mapping[str, Any], country: str) -> bool:
 
 
 def _tax_rates(client: Client) -> Iterator[dict[str, Any]]:
-    fields = "country,state,postcode,city"
-    return client.get_pages("taxes", fields, size=TAX_PAGE_SIZE, max_pages=MAX_TAX_PAGES)
+    for query in _tax_queries():
+        rates = client.setting("taxes", query)
+        if not isinstance(rates, list):
+            raise TypeError("Not a list of tax rates.")
+        yield from rates
+        if len(rates) < TAX_PAGE_SIZE:
+            return
+
+
+def _tax_queries() -> Iterator[dict[str, object]]:
+    for page in range(1, MAX_TAX_PAGES + 1):
+        yield {"page": page, "per_page": TAX_PAGE_SIZE, "_fields": "country,state,postcode,city"}

@@ -9,6 +9,7 @@ from __future__ import annotations
 import html
 import re
 from collections.abc import Iterator
+from functools import partial
 from itertools import count, islice
 from typing import Any
 
@@ -16,8 +17,9 @@ from orders.core.paging import own_cursors_only
 from orders.stores.base import StoreUnavailable
 from orders.stores.quotes import ListedProduct, ProductPage
 from orders.stores.search_terms import Query
-from orders.stores.woocommerce import skus
+from orders.stores.woocommerce import known_products, skus
 from orders.stores.woocommerce.client import Client
+from orders.stores.woocommerce.known_products import KnownProduct
 from orders.stores.woocommerce.listed_products import LIST_FIELDS as LIST_FIELDS
 from orders.stores.woocommerce.listed_products import listed_product, listed_variants, page_of
 from orders.stores.woocommerce.product_search import Search
@@ -37,6 +39,7 @@ Products = Iterator[tuple[str, ListedProduct | None]]
 
 # A page of results ends early rather than keep its caller waiting.
 MAX_VARIABLE_PRODUCTS = 8
+MAX_READ_AHEAD = 5  # variable products; the variations of a few usually fill a page
 NUMBER = "[0-9]{1,9}"
 CURSOR = re.compile(rf"(sku|{NUMBER}|s{NUMBER}(?:-{NUMBER})*)\.({NUMBER})(?:\.({NUMBER}))?")
 
@@ -45,19 +48,33 @@ def find(client: Client, *, query: str, sku: str, cursor: str, limit: int) -> Pr
     """Return a page of products. A query that is exactly a SKU finds that product alone."""
     with own_cursors_only():
         position, number, choice = _read_cursor(cursor)
-    currency = client.get("data/currencies/current", {"_fields": "code"}).body["code"].lower()
+    client.ahead(_currency)
+    search = None
+    # Release 0.3.0 paged through the store's own search by offset.
+    if query.strip() and not (sku or position == "sku" or position.isdecimal()):
+        search = Search(client, Query.of(query), partial(_expect_variations, client, limit=limit))
+        search.read_ahead()
     if sku or position in ("", "sku"):
-        exact = _find_exact(client, sku or query.strip(), currency)
+        exact = _find_exact(client, sku or query.strip())
         if sku or exact or position:
             return _page(((f"sku.0.{n}", p) for n, p in enumerate(exact) if n >= choice), limit)
-    # Release 0.3.0 paged through the store's own search by offset.
-    search = Search(client, Query.of(query)) if query.strip() and not position.isdecimal() else None
     if search:
         parents = search.parents(position)
     else:
         with own_cursors_only():
             parents = _parents(client, query.strip(), int(position or 0), limit)
-    return _page(_walk(client, parents, search, currency, (number, choice)), limit)
+    return _page(_walk(client, parents, search, (number, choice)), limit)
+
+
+def _currency(client: Client) -> str:
+    return str(client.setting("data/currencies/current", {"_fields": "code"})["code"].lower())
+
+
+def _remember(client: Client, product: ListedProduct, record: Record, parent_id: int = 0) -> None:
+    """Keep the product's id for its first quote. An entry from a quote also has its choices."""
+    if not known_products.recall(client, [product.sku]):
+        known = KnownProduct(id=int(record["id"]), parent_id=parent_id, sku=record["sku"])
+        known_products.remember(client, {product.sku: known})
 
 
 def _page(entries: Products, limit: int) -> ProductPage:
@@ -76,7 +93,7 @@ def _page(entries: Products, limit: int) -> ProductPage:
     return ProductPage(products=tuple(products))
 
 
-def _find_exact(client: Client, sku: str, currency: str) -> list[ListedProduct]:
+def _find_exact(client: Client, sku: str) -> list[ListedProduct]:
     """Return the product with this SKU, or each choice of a variation that is set to "Any"."""
     bases = [base for base, _ in skus.readings(sku)]
     records = records_by_sku(client, bases, LIST_FIELDS)
@@ -84,7 +101,7 @@ def _find_exact(client: Client, sku: str, currency: str) -> list[ListedProduct]:
         record = records.get(base)
         if record is None and (product_id := skus.product_id(base)):
             record = record_by_id(client, product_id, LIST_FIELDS)
-        if record and (products := _for_sale(client, record, currency)):
+        if record and (products := _for_sale(client, record)):
             if base == sku and (base in records or products[0].sku.partition(":")[0] == base):
                 return products
             if chosen := [p for p in products if sku in (p.sku, html.unescape(p.sku))]:
@@ -92,23 +109,29 @@ def _find_exact(client: Client, sku: str, currency: str) -> list[ListedProduct]:
     return []
 
 
-def _for_sale(client: Client, record: Record, currency: str) -> list[ListedProduct]:
+def _for_sale(client: Client, record: Record) -> list[ListedProduct]:
     product = Product.of(record)
     if record["type"] in CONTAINERS or not product.is_for_sale:
         return []
     if not product.parent_id:
-        return [listed_product(record, currency)]
+        listed = listed_product(record, _currency(client))
+        _remember(client, listed, record)
+        return [listed]
     # For the key's user, a variation of an unpublished product is purchasable.
     parent = record_by_id(client, product.parent_id, LIST_FIELDS)
     if parent is None or not is_published(parent):
         return []
-    return list(listed_variants(record, parent, currency))
+    variants = list(listed_variants(record, parent, _currency(client)))
+    if len(variants) == 1:
+        _remember(client, variants[0], record, product.parent_id)
+    return variants
 
 
 def _parents(client: Client, query: str, offset: int, limit: int) -> Parents:
     size = min(limit + 10, PAGE_SIZE)  # A few will not be for sale.
     filters = {"search": query} if query else {}
     records = page_of(client, "products", filters, offset=offset, size=size)
+    _expect_variations(client, records, limit=limit)
     for index, record in enumerate(records, offset):
         yield str(index), record
     if len(records) == size:
@@ -116,7 +139,7 @@ def _parents(client: Client, query: str, offset: int, limit: int) -> Parents:
 
 
 def _walk(
-    client: Client, parents: Parents, search: Search | None, currency: str, start: tuple[int, int]
+    client: Client, parents: Parents, search: Search | None, start: tuple[int, int]
 ) -> Products:
     """`start` is the variation and the choice to begin with in the first product."""
     expanded = 0
@@ -130,21 +153,34 @@ def _walk(
             if (expanded := expanded + 1) > MAX_VARIABLE_PRODUCTS:
                 yield f"{position}.0", None
             for number, variation in _variations(client, parent, first):
-                variants = enumerate(listed_variants(variation, parent, currency))
+                variants = enumerate(listed_variants(variation, parent, _currency(client)))
                 for choice, product in islice(variants, first_choice * (number == first), None):
                     if search is None or search.accepts(parent, product.options):
+                        _remember(client, product, variation, int(parent["id"]))
                         yield f"{position}.{number}" + (f".{choice}" if choice else ""), product
         elif parent["type"] not in CONTAINERS and parent["purchasable"]:
-            yield f"{position}.0", listed_product(parent, currency)
+            product = listed_product(parent, _currency(client))
+            _remember(client, product, parent)
+            yield f"{position}.0", product
 
 
 def _variations(client: Client, parent: Record, first: int) -> Iterator[tuple[int, Record]]:
-    route = f"products/{int(parent['id'])}/variations"
     for offset in count(first, PAGE_SIZE):
-        records = page_of(client, route, {}, offset=offset, size=PAGE_SIZE)
+        records = _variation_page(client, parent, offset)
         yield from (entry for entry in enumerate(records, offset) if entry[1]["purchasable"])
         if len(records) < PAGE_SIZE:
             return
+
+
+def _expect_variations(client: Client, parents: list[Record], *, limit: int) -> None:
+    variable = [parent for parent in parents[: limit + 1] if parent["type"].startswith("variable")]
+    for parent in variable[:MAX_READ_AHEAD]:
+        client.ahead(_variation_page, parent, 0)
+
+
+def _variation_page(client: Client, parent: Record, offset: int) -> list[Record]:
+    route = f"products/{int(parent['id'])}/variations"
+    return page_of(client, route, {}, offset=offset, size=PAGE_SIZE)
 
 
 def _read_cursor(cursor: str) -> tuple[str, int, int]:

@@ -7,7 +7,7 @@ reads a wider selection, and matches it against attributes, categories and brand
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cache, partial
 from typing import Any
 
@@ -30,17 +30,30 @@ UNRANKED = len(Rank)  # Matched only by the store's own search.
 
 
 class Search:
-    """One request's search. A position is `s`, an index in a batch, and that batch's offsets."""
+    """One request's search. A position is `s`, an index in a batch, and that batch's offsets.
 
-    def __init__(self, client: Client, query: Query) -> None:
-        self._client, self._query = client, query
-        self._page = cache(self._read_page)
+    `expect` is called with the products that are likely to be yielded next.
+    """
+
+    def __init__(
+        self, client: Client, query: Query, expect: Callable[[list[Record]], None]
+    ) -> None:
+        self._client, self._query, self._expect = client, query, expect
+        self._typed: Source = (("search", query.text),)
+        self._page = cache(partial(_read_page, client))
         self._description = cache(partial(plain_text, most=5000))
+
+    def read_ahead(self) -> None:
+        self._client.ahead(_read_page, self._typed, 0)
+        self._client.ahead(_read_page, EVERYTHING, 0)
+        self._client.ahead(_read_terms, "categories")
 
     def parents(self, position: str) -> Iterator[tuple[str, Record | None]]:
         """Yield each product with its position, starting at `position`. None ends the page."""
-        typed: Source = (("search", self._query.text),)
+        typed = self._typed
         found = self._page(typed, 0)
+        if not position:
+            self._expect(found)
         if len(found) == PAGE_SIZE:
             sources, typed_ids = [typed], set()
         else:
@@ -63,6 +76,7 @@ class Search:
                 or sources == [typed]
             ]
             ranked.sort(key=lambda entry: (entry[0], entry[1], entry[2]["id"]))
+            self._expect([record for *_, record in ranked[first:]])
             for index, (_rank, _spaces, record) in enumerate(ranked[first:], first):
                 yield _position(index, offsets), record
             if following is None:
@@ -105,7 +119,10 @@ class Search:
             return []
         if not self._query.nouns or len(self._page(EVERYTHING, 0)) < PAGE_SIZE:
             return [EVERYTHING]
+        self._client.ahead(_read_terms, "brands")
         for noun in self._query.nouns:
+            for source in self._sources_of(noun):
+                self._client.ahead(_read_page, source, 0)
             if sources := [source for source in self._sources_of(noun) if self._page(source, 0)]:
                 return sources
         return []
@@ -115,7 +132,8 @@ class Search:
             yield (("search", fragment),)
         if not noun.text.isalpha():
             yield (("search_sku", noun.text),)
-        for parameter, terms in (("category", self._categories), ("brand", self._brands)):
+        for parameter, taxonomy in (("category", "categories"), ("brand", "brands")):
+            terms = _read_terms(self._client, taxonomy)
             ids = [str(pk) for pk, term in terms.items() if noun.is_in(plain_name(term["name"]))]
             if ids:
                 yield ((parameter, ",".join(ids[:PAGE_SIZE])),)
@@ -133,9 +151,6 @@ class Search:
         parents = [record for record in records.values() if record["type"] != "variation"]
         return parents, None if end == math.inf else following
 
-    def _read_page(self, source: Source, offset: int) -> list[Record]:
-        return page_of(self._client, "products", dict(source), offset=offset, size=PAGE_SIZE)
-
     def _ancestors(self, record: Record) -> set[str]:
         """A product names only its own categories: "Hoodies", but not "Clothing" above it."""
         found: dict[int, str] = {}
@@ -148,18 +163,20 @@ class Search:
 
     @cached_property
     def _categories(self) -> dict[int, Record]:
-        return self._terms("products/categories")
+        return _read_terms(self._client, "categories")
 
-    @cached_property
-    def _brands(self) -> dict[int, Record]:
-        return self._terms("products/brands")
 
-    def _terms(self, route: str) -> dict[int, Record]:
-        """Older stores have no brands, and so no route for them."""
-        records = self._client.get_pages(
-            route, "id,name,parent", size=PAGE_SIZE, max_pages=MAX_TERM_PAGES, allow="rest_no_route"
-        )
-        return {record["id"]: record for record in records}
+def _read_page(client: Client, source: Source, offset: int) -> list[Record]:
+    return page_of(client, "products", dict(source), offset=offset, size=PAGE_SIZE)
+
+
+def _read_terms(client: Client, taxonomy: str) -> dict[int, Record]:
+    """Older stores have no brands, and so no route for them."""
+    route = f"products/{taxonomy}"
+    records = client.get_pages(
+        route, "id,name,parent", size=PAGE_SIZE, max_pages=MAX_TERM_PAGES, allow="rest_no_route"
+    )
+    return {record["id"]: record for record in records}
 
 
 def _position(index: int, offsets: Sequence[int]) -> str:

@@ -37,6 +37,7 @@ class Selection:
     label: str
     key: str
     value: str
+    attribute_id: int = 0  # of a shop-wide attribute
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -101,7 +102,11 @@ def by_sku(client: Client, skus: Iterable[str]) -> dict[str, Product]:
     """
     wanted = list(skus)
     found = {sku: Product.of(r) for sku, r in records_by_sku(client, wanted, FIELDS).items()}
-    return found | _DerivedSkus(client).find([sku for sku in wanted if sku not in found])
+    return found | by_derived_sku(client, [sku for sku in wanted if sku not in found])
+
+
+def by_derived_sku(client: Client, wanted: list[str]) -> dict[str, Product]:
+    return _DerivedSkus(client).find(wanted)
 
 
 def describe_choices(client: Client, variation: Product) -> str:
@@ -122,10 +127,12 @@ class _DerivedSkus:
     def __init__(self, client: Client) -> None:
         self._client = client
         self._by_id = cache(partial(record_by_id, client, fields=FIELDS))
-        self._term_slugs = cache(partial(_term_slugs, client))
+        self._term_slugs = cache(partial(term_slugs, client))
 
     def find(self, wanted: list[str]) -> dict[str, Product]:
         bases = [base for sku in wanted for base, slugs in skus.readings(sku) if slugs]
+        for named_id in filter(None, map(skus.product_id, (*wanted, *bases))):
+            self._client.ahead(record_by_id, named_id, FIELDS)
         records, found = records_by_sku(self._client, bases, FIELDS), {}
         for sku in wanted:
             for base, slugs in skus.readings(sku):
@@ -159,13 +166,15 @@ class _DerivedSkus:
     def _selection(self, choice: skus.Choice) -> Selection:
         """A value of a shop-wide attribute goes by its slug, which need not resemble its name."""
         attribute, value = choice.attribute, choice.value
-        if attribute.get("id"):
-            value = self._term_slugs(int(attribute["id"])).get(plain_name(value), value)
-        key = (attribute.get("id") and attribute.get("slug")) or attribute["name"]
-        return Selection(label=plain_name(attribute["name"]), key=key, value=value)
+        if attribute_id := int(attribute.get("id") or 0):
+            value = self._term_slugs(attribute_id).get(plain_name(value), value)
+        key = (attribute_id and attribute.get("slug")) or attribute["name"]
+        return Selection(
+            label=plain_name(attribute["name"]), key=key, value=value, attribute_id=attribute_id
+        )
 
 
-def _term_slugs(client: Client, attribute_id: int) -> dict[str, str]:
+def term_slugs(client: Client, attribute_id: int) -> dict[str, str]:
     route = f"products/attributes/{attribute_id}/terms"
     terms = client.get_pages(route, "name,slug", size=PAGE_SIZE, max_pages=MAX_TERM_PAGES)
     return {plain_name(term["name"]): term["slug"] for term in terms}

@@ -31,7 +31,7 @@ from orders.stores.sender import sync_due
 from orders.tasks import write_down_anomalies
 from tests.mandates import new_mandate, purchase, spent_and_held
 from tests.modes import go_live
-from tests.orders.stores.woocommerce.samples import ADDRESS
+from tests.orders.stores.woocommerce.samples import ADDRESS, new_buyer
 from tests.payouts import execute, new_beneficiary
 from tests.protocols.entry_points import ENTRY_POINTS
 from tests.shop import new_key, open_shop
@@ -43,7 +43,7 @@ pytestmark = pytest.mark.slow
 
 def buy_mugs(shop, *, role="agent", mandate="", **cart):
     fields = {"mandate": mandate} if mandate else {}
-    checkout = open_cart(shop, role="merchant", shipping_address=ADDRESS, **cart)
+    checkout = open_cart(shop, role="merchant", buyer=new_buyer(), shipping_address=ADDRESS, **cart)
     response = shop.complete(checkout, new_key(), shop.token(amount=3000), role=role, **fields)
     assert response.status == 200, response.content
     return response.json()

@@ -28,7 +28,7 @@ def order(acme, woo):
     woo.add_tax_rate("19", country="US")
     woo.add_product("MUG", "10.00", virtual=True)
     connect(acme, woo)
-    checkout_id = open_cart(acme, items(MUG=3), buyer={"email": "ada@buyer.example"})
+    checkout_id = open_cart(acme, items(MUG=3), buyer={"name": "Ada", "email": "ada@buyer.example"})
     order_id = acme.complete(checkout_id, new_key()).json()["order_id"]
     sync_due()
     order = Order.objects.get(id=order_id)

@@ -15,7 +15,7 @@ from orders.stores.connect import set_store
 from orders.stores.retry import retry_store_order
 from orders.stores.sender import StoreSender, sync_due
 from orders.stores.sync import sync_order
-from tests.orders.stores.woocommerce.samples import ADDRESS
+from tests.orders.stores.woocommerce.samples import ADDRESS, new_buyer
 from tests.shop import new_key, open_shop
 from tests.stores import items, open_cart, stop_calling
 from tests.threads import Threads
@@ -50,6 +50,7 @@ def gate():
 
 def buy(shop, **fields):
     role = "merchant" if "capture" in fields else "agent"
+    fields["buyer"] = new_buyer() | fields.get("buyer", {})
     response = shop.complete(
         open_cart(shop, role=role, **{"shipping_address": ADDRESS} | fields), new_key()
     )

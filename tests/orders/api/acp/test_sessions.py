@@ -185,7 +185,8 @@ class TestSession:
         stop_calling(Store.objects.filter(merchant=acme.id))
         acp = Acp(acme)
 
-        created = acp.create(buyer={"email": "ada@example.com"})
+        buyer = {"email": "ada@example.com", "full_name": "Ada Byron"}
+        created = acp.create(buyer=buyer)
         session_id = created.json()["id"]
         addressed = acp.update(session_id, fulfillment_details={"address": ADDRESS}).json()
         acp.update(session_id, **select(addressed["fulfillment_options"][0]["id"]))
@@ -193,7 +194,7 @@ class TestSession:
 
         assert state(created) == ["not_ready_for_payment", NO_ADDRESS]
         assert (paid["status"], totals(paid)["total"]) == ("completed", 3500)
-        download = acp.create(line_items=[{"id": "PDF"}], buyer={"email": "ada@example.com"})
+        download = acp.create(line_items=[{"id": "PDF"}], buyer=buyer)
         assert state(download) == ["ready_for_payment"]
 
 

@@ -20,6 +20,12 @@ ADDRESS = {
 }
 
 
+def new_buyer():
+    """Return a buyer whose order is nobody's likely duplicate."""
+    name = secrets.token_hex(6)
+    return {"name": f"Ada {name}", "email": f"{name}@buyer.example"}
+
+
 def connect(woo, **changes):
     options = woo.credentials() | changes
     return WooCommerce(merchant_id="acme", url=options.pop("url"), secrets=options)

@@ -2,6 +2,8 @@
 
 import pytest
 
+from orders.checkouts.delivery import check_delivery
+from orders.stores import cache
 from orders.stores.base import StoreUnavailable, UnknownProducts
 from tests.orders.stores.woocommerce.samples import ADDRESS, cart
 
@@ -38,6 +40,7 @@ class TestCountries:
 
         assert codes(store.quote(cart(address=san_juan))) == []
         woo.configure(**US_ONLY)
+        cache.forget("acme")
         assert codes(store.quote(cart(address=san_juan))) == ["address_undeliverable"]
 
     def test_need_a_state_for_a_parcel_if_the_shops_checkout_does(self, woo, store):
@@ -49,12 +52,15 @@ class TestCountries:
             "country": "JP",
         }
 
-        estimate = store.quote(cart(address=tokyo))
+        def checked(address):
+            return check_delivery(cart(address=address), store.quote(cart(address=address)))
+
+        estimate = checked(tokyo)
 
         assert (codes(estimate), estimate.shipping_amount) == (["address_required"], 500)
         assert "`state`" in estimate.messages[0].message
         for address in (tokyo | {"state": "Tokyo"}, BERLIN, BERLIN | {"country": "FR"}):
-            assert codes(store.quote(cart(address=address))) == []
+            assert codes(checked(address)) == []
 
     def test_that_cannot_be_read_are_a_warning_when_connecting(self, proxy, proxied):
         proxy.before(lambda e: "/settings/general" in e.target and e.fail(403, "forbidden"))

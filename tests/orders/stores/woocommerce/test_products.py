@@ -47,7 +47,7 @@ class TestBySku:
         woo.add_product("SALE", "2.00")
 
         assert skus(proxied, sku="SALE%20OFF") == ["SALE%20OFF"]
-        assert proxy.exchanges[-1].query["search_sku"] == "SALE"
+        assert {e.query["search_sku"] for e in proxy.exchanges if e.route == "products"} == {"SALE"}
 
     def test_hides_a_drafts_variation_that_only_the_keys_user_can_buy(self, woo, proxy, proxied):
         add_shirt(woo, status="draft")

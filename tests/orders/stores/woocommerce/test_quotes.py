@@ -48,12 +48,12 @@ class TestTotals:
         assert quote.discounts == (AppliedDiscount(code="SAVE10", amount=300, id="11"),)
         assert quote.messages == ()
 
-    def test_take_four_requests_and_reserve_nothing(self, woo, store):
+    def test_take_five_requests_at_first_and_reserve_nothing(self, woo, store):
         woo.add_shipping("Standard", "5.00")
 
         store.quote(cart(address=ADDRESS))
 
-        assert len(woo.requests()) == 4
+        assert len(woo.requests()) == 5
         assert (woo.orders(), woo.stock("MUG")) == ([], 10)
 
     def test_cover_more_items_than_one_batch_holds(self, woo, store):
@@ -212,6 +212,19 @@ class TestCoupons:
 
         assert store.quote(cart(discount_codes=("WELCOME",), email=email)).total == total
 
+    def test_count_an_accounts_use_against_both_its_emails(self, woo, store):
+        own, billing = "ada@buyer.example", "bills@buyer.example"
+        account = woo.add_customer(own, billing_email=billing, role="subscriber")
+        woo.create_order(customer_id=account, billing={"email": billing})
+        woo.add_coupon("welcome", "10", usage_limit_per_user=1, used_by=[str(account)])
+
+        totals = [
+            store.quote(cart(discount_codes=("welcome",), email=email)).total
+            for email in (own.upper(), billing, "ills@buyer.example", "a@localhost")
+        ]
+
+        assert totals == [3000, 3000, 2700, 2700]
+
     def test_apply_although_wordpress_rejects_the_email(self, woo, store):
         woo.add_coupon("save10", "10")
 
@@ -233,6 +246,14 @@ class TestFailures:
             proxied.quote(cart())
 
     def test_include_another_visitors_cart(self, proxy, proxied):
+        proxy.after(lambda e: e.respond(e.json() | {"items": [{"id": 1}]}), "v1/cart")
+
+        with pytest.raises(StoreUnavailable, match="new cart"):
+            proxied.quote(cart())
+
+    def test_include_a_batch_that_starts_with_another_visitors_items(self, proxy, proxied):
+        proxied.quote(cart())
+        edit_carts(proxy, lambda body: body["items"].append({"id": 1}))
         proxy.after(lambda e: e.respond(e.json() | {"items": [{"id": 1}]}), "v1/cart")
 
         with pytest.raises(StoreUnavailable, match="new cart"):

@@ -1,0 +1,135 @@
+"""The fields that the shop's own checkout requires are asked for before the charge."""
+
+import pytest
+from django.utils import timezone
+
+from orders.checkouts.delivery import check_delivery
+from orders.models import Store
+from orders.stores.connect import set_store
+from orders.stores.sender import sync_due
+from tests import buyer
+from tests.budgets import Assistant
+from tests.orders.stores.woocommerce.samples import ADDRESS, BUYER, cart
+from tests.protocols import acp, ucp
+from tests.shop import new_key
+from tests.stores import create_cart, open_cart, stop_calling
+
+pytestmark = pytest.mark.slow
+
+CORK = {"line1": "1 Quay St", "city": "Cork", "state": "Co. Cork", "country": "IE"}
+CONTACT = {"first_name": "Ada", "email": BUYER["email"], "phone_number": BUYER["phone"]}
+
+
+def connect(shop, woo):
+    options, now = woo.credentials(), timezone.now()
+    set_store(merchant_id=shop.id, kind="woocommerce", options=options, actor="system:t", now=now)
+
+
+@pytest.fixture
+def shop(alone, acme, woo, store):
+    woo.configure(checkout_phone_field="required")
+    woo.add_shipping("Standard", "5.00")
+    connect(acme, woo)
+    buyer.add_public_keys(acme)
+    yield acme
+    stop_calling(Store.objects.filter(merchant=acme.id))
+
+
+@pytest.mark.parametrize(
+    ("address", "options", "missing"),
+    [
+        (CORK, {}, ["postal_code"]),
+        (CORK | {"postal_code": "T12 X70A"}, {}, []),
+        (CORK | {"country": "AE", "state": ""}, {}, []),
+        (ADDRESS, {"checkout_address_2_field": "required"}, ["line2"]),
+    ],
+)
+def test_a_parcels_address_follows_the_shops_rules(woo, store, address, options, missing):
+    woo.configure(**options)
+    chosen = cart(address=address)
+
+    quote = check_delivery(chosen, store.quote(chosen))
+
+    expected = [f"Add the `{name}` to the shipping address." for name in missing]
+    assert [message.message for message in quote.messages] == expected
+
+
+def test_rules_that_are_blocked_make_no_field_optional(proxy, proxied):
+    proxy.before(lambda e: "/locales" in e.target and e.fail(404, "rest_no_route"))
+
+    required = proxied.quote(cart(address=CORK)).required_fields
+
+    assert required == ("email", "name", "phone", "postal_code", "state")
+
+
+@pytest.mark.parametrize("is_down", [False, True])
+def test_a_completion_supplies_the_details(shop, woo, is_down):
+    checkout_id, key = open_cart(shop, shipping_address=ADDRESS), new_key()
+    if is_down:
+        woo.down()
+
+    refused = shop.complete(checkout_id, key)
+    assert (refused.status, shop.orders()) == (409, [])
+    assert refused.json()["errors"].keys() == {"buyer.email", "buyer.name", "buyer.phone"}
+    assert shop.complete(checkout_id, key, buyer=BUYER).status == 200
+
+    woo.up()
+    sync_due()
+    [order] = woo.orders()
+    assert (order["shipping"]["last_name"], order["shipping"]["phone"]) == (
+        "Lovelace",
+        BUYER["phone"],
+    )
+
+
+def test_reconnecting_applies_changed_settings_at_once(shop, woo):
+    fields = {"shipping_address": buyer.ADDRESS, "buyer": {"email": buyer.EMAIL}}
+    [message] = create_cart(shop, **fields).json()["messages"]
+    woo.configure(checkout_phone_field="hidden")
+
+    connect(shop, woo)
+
+    assert message["code"] == "phone_required"
+    assert create_cart(shop, **fields).json()["messages"] == []
+
+
+def test_acp_and_ucp_name_their_own_fields(shop):
+    expected = [("missing", "$.buyer.email"), ("missing", "$.buyer.phone_number")]
+    platform = acp.Acp(shop)
+    session = platform.create(fulfillment_details={"address": acp.ADDRESS}).json()
+    assert [(error["code"], error["param"]) for error in session["messages"]] == expected
+    assert platform.complete(session["id"], buyer=CONTACT).json()["status"] == "completed"
+
+    platform, body = ucp.Ucp.of(shop), ucp.cart(address=ucp.ADDRESS, MUG=1)
+    session = platform.create(body).json()
+    assert [(error["code"], error["path"]) for error in session["messages"]] == expected
+    platform.update(session["id"], body | {"buyer": CONTACT})
+    assert platform.complete(session["id"]).json()["status"] == "completed"
+
+
+def test_a_phone_from_the_payment_page_also_serves_the_budget(shop, woo):
+    assistant, express = Assistant.of(shop), woo.add_shipping("Express", "9.00")
+    checkout_id = assistant.cart(1, shipping_address=buyer.ADDRESS, shipping_option=express)
+    tab, form = assistant.tab(checkout_id), buyer.ADDRESS | {"email": buyer.EMAIL}
+
+    assert "The shop needs your phone number." in tab.text
+    assert "Enter your phone number." in tab.submit(**form, phone="")  # as a saved address does
+    assert "Pay 24.00 USD" in tab.submit(**form, phone=BUYER["phone"])
+    assert not assistant.buyer_pays(checkout_id, budget="200.00")["error"]
+
+    assert assistant.pay_saved(assistant.create())["status"] == "completed"
+    typed = assistant.cart(3, shipping_address=buyer.ADDRESS)
+    assert assistant.pay_saved(typed)["error"]["code"] == "checkout_not_ready"
+    assistant.call("update_checkout", checkout_id=typed, buyer={"phone": BUYER["phone"]})
+    assert assistant.pay_saved(typed)["status"] == "completed"
+
+
+def test_the_payment_page_asks_for_a_downloads_name(shop, woo):
+    woo.edit_product("MUG", virtual=True)
+    tab = buyer.Tab(shop, open_cart(shop))
+    assert not tab.can_pay
+
+    tab.submit(**BUYER, country="IE", line1="")
+
+    assert not tab.pay(tab.card())["error"]
+    assert len(shop.orders()) == 1
