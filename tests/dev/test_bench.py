@@ -50,6 +50,7 @@ LINES = (
             "CPU with OAuth / with an API key, cached",
             "CPU with OAuth / with an API key, not cached",
             "CPU, purchase from a budget / with a token",
+            "wait in search, cart and completion / shop's delay",
             "web memory after 60 requests",
             "web memory growth since request 20",
         )

@@ -21,6 +21,7 @@ from sarvex.dev.bench import (
     protocols,
     redis_away,
     scale,
+    slow_shop,
     spending,
     store_sync,
     throughput,
@@ -39,7 +40,17 @@ from sarvex.dev.console import progress, say
 BURST = 50
 PROVIDER_MS = 250
 HEADLINE = ("cpu", "idemkit", "latency", "list", "idle-memory")
-TARGETS = (*HEADLINE, "throughput", "duplicates", "scale", "memory", "search", "oauth", "budget")
+TARGETS = (
+    *HEADLINE,
+    "throughput",
+    "duplicates",
+    "scale",
+    "memory",
+    "search",
+    "oauth",
+    "budget",
+    "shop",
+)
 WHOLE_STACK = {"cpu", "latency", "idle-memory"}
 # Each has its own option. A full run measures them in this order.
 PARTS = {
@@ -85,6 +96,7 @@ class Figures:
     searches: product_search.Searches | None = None
     tokens: list[oauth.Pair] = field(default_factory=list)
     budgets: budget.Costs | None = None
+    shop: slow_shop.Purchase | None = None
     without_redis: list[redis_away.Row] = field(default_factory=list)
     deliveries: outbox.Deliveries | None = None
     webhooks: webhooks.Webhooks | None = None
@@ -161,6 +173,9 @@ def _targets(
     if "budget" in names:
         with progress("measuring purchases from a budget"):
             figures.budgets = budget.measure(stack, sandbox, size)
+    if "shop" in names:
+        with progress("measuring purchases at a slow shop"):
+            figures.shop = slow_shop.measure(stack, web, sandbox, size)
 
 
 def measure_part(stack: Stack, size: Size, name: str) -> Figures:

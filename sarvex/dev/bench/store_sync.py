@@ -54,19 +54,26 @@ class Merchant:
         self.store.add_tax_rate("8.25", country="US", state="CA", shipping=True)
         self.store.add_shipping("Standard", "5.00", regions=["US"])
         keys = stack.call("shops.with_store", sandbox.url, name)
+        self._products = f"/merchants/{name}/products"
         self._authorization = f"Bearer {keys['merchant']}"
         self._http = urllib3.HTTPConnectionPool("127.0.0.1", web.port, maxsize=BUYERS, timeout=60)
 
+    def search(self, query: str) -> Any:
+        return self._call("GET", self._products, fields={"q": query})["data"]
+
     def buy(self, cart: dict[str, Any]) -> tuple[str, float]:
         """Return the new order's id, and when the response arrived."""
-        checkout = self._post("/checkout", {**cart, "buyer": BUYER})
+        checkout = self._post("/checkout", {"buyer": BUYER, **cart})
         return self._post(f"/checkout/{checkout['id']}/complete", PAYMENT)["order_id"], time.time()
 
     def _post(self, path: str, body: dict[str, Any]) -> Any:
+        return self._call("POST", path, json=body)
+
+    def _call(self, method: str, path: str, **content: Any) -> Any:
         headers = {"Authorization": self._authorization, "Idempotency-Key": uuid6.uuid7().hex}
-        response = self._http.request("POST", path, json=body, headers=headers, retries=False)
+        response = self._http.request(method, path, headers=headers, retries=False, **content)
         if response.status not in (200, 201):
-            raise Refused(f"POST {path} returned {response.status}: {response.data.decode()}")
+            raise Refused(f"{method} {path} returned {response.status}: {response.data.decode()}")
         return response.json()
 
 

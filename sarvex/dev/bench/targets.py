@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from statistics import median
 
-from sarvex.dev.bench import budget, duplicates, oauth, release, scale
+from sarvex.dev.bench import budget, duplicates, oauth, release, scale, slow_shop
 from sarvex.dev.bench.goods import FRESH, WARM
 from sarvex.dev.bench.installation import BACKGROUND
 from sarvex.dev.bench.load import Result
@@ -36,6 +36,7 @@ MAX_SCALE_RATIO = 1.2
 MAX_SEARCH_MS = 50
 MAX_OAUTH_RATIO = 1.1
 MAX_BUDGET_RATIO = 1.25
+MAX_ROUND_TRIPS = 4
 MAX_MIB = 400
 MAX_GROWTH = 0.05  # of memory that counts as flat
 
@@ -96,6 +97,12 @@ def _others(figures: Figures, rows: dict[str, Row]) -> Iterator[Target]:
     yield from map(_oauth, figures.tokens)
     if figures.budgets:
         yield _budget(figures.budgets)
+    if shop := figures.shop:
+        name, waited_ms = (
+            "wait in search, cart and completion / shop's delay",
+            shop.delayed_ms - shop.prompt_ms,
+        )
+        yield _ratio(name, waited_ms, slow_shop.DELAY_MS, MAX_ROUND_TRIPS)
     if figures.memory:
         yield from _memory(figures.memory)
 
