@@ -71,6 +71,8 @@ class ItemRefund(TypedDict):
     lines: list[RefundedLine]
     shipping_amount: int
     restock: bool
+    # `shipping_amount` for each fee and then the shipping option, if the order has fees.
+    shipping_parts: NotRequired[list[int]]
     # The `id` of the failed refund that these items were first chosen for.
     replaces: NotRequired[str]
     # The amount of the entry's own refund; 0 if it has none. 0.4.0 did not store it.

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
+from orders.core.fees import charged, fees_of
 from orders.core.line_items import line_name
 from orders.handlers.payment_forms import Browser, OrderDetails
 from orders.models import CheckoutSession
@@ -52,6 +53,7 @@ def order_details(checkout: CheckoutSession, buyer: dict[str, Any], reference: s
         shipping_amount=checkout.shipping_amount,
         tax_amount=checkout.tax_amount,
         discount_amount=checkout.discount_amount,
+        fee_amount=charged(fees_of(checkout)),
     )
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from orders import currencies
-from orders.base.shares import portion
+from orders.base.shares import portion, spread
 from orders.core.order_account import Account, RefundPart, account_of
 from orders.core.price_rows import PriceLine, PriceRows, PriceSum, price_line, price_rows
 from orders.core.tax_by_rate import UNSTATED, UNTAXED, ByRate, tax_by_rate
@@ -62,12 +62,19 @@ def _captured(
             item = order.line_items[index] | {"quantity": line.quantity - released}
             lines.append(price_line(item, line.amount - listed, order.currency))
     is_shipping_named = is_itemised or uncaptured[-1] == ordered[-1]
-    shipping = max(prices.shipping_amount - uncaptured[-1] * is_shipping_named, 0)
+    released_shipping = parts[-1] if is_shipping_named else RefundPart(amount=0, tax=0)
+    shipping = _shipping_left(prices, released_shipping, step)
+    discounts = _discounts_left(prices, discount_released, step)
 
     sums = []
     for row in prices.sums:
-        amounts = {"Discount": row.amount + discount_released, "Rounding": row.amount, "Tax": 0}
-        if amount := amounts.get(row.label, shipping):
+        if row in discounts:
+            amount = discounts[row]
+        elif row.fee_index is None:
+            amount = {"Rounding": row.amount, "Tax": 0}.get(row.label, shipping[-1])
+        else:
+            amount = shipping[row.fee_index]
+        if amount:
             sums.append(_row(order, row.label, amount, row.note))
     tax = account.tax_captured
     shown = sum(line.amount for line in lines) + sum(row.amount for row in sums) + tax * on_top
@@ -79,8 +86,31 @@ def _captured(
         sums=[*sums, _row(order, "Tax", tax)] if tax and on_top else sums,
         total=_row(order, "Total", order.amount_captured),
         included=[_row(order, "Includes tax", tax)] if tax and not on_top else [],
-        shipping_amount=shipping,
+        shipping_amount=shipping[-1],
     )
+
+
+def _shipping_left(prices: PriceRows, released: RefundPart, step: int) -> dict[int, int]:
+    """Return the charged amount of each fee by its index, and of the shipping option at -1."""
+    listed = {row.fee_index: max(row.amount, 0) for row in prices.sums if row.fee_index is not None}
+    listed[-1] = prices.shipping_amount
+    on_top = not prices.includes_tax
+    if parts := released.parts:
+        shares = [parts[index].amount - parts[index].tax * on_top for index in listed]
+    else:
+        shares = spread(released.amount - released.tax * on_top, list(listed.values()), step)
+    return {key: max(listed[key] - share, 0) for key, share in zip(listed, shares, strict=True)}
+
+
+def _discounts_left(prices: PriceRows, released: int, step: int) -> dict[PriceSum, int]:
+    """Return the discount and each credit, less its share for the released units."""
+    rows = [
+        row
+        for row in prices.sums
+        if row.amount < 0 and (row.label == "Discount" or row.fee_index is not None)
+    ]
+    shares = spread(released, [-row.amount for row in rows], step)
+    return {row: row.amount + share for row, share in zip(rows, shares, strict=True)}
 
 
 def _row(order: Order, label: str, amount: int, note: str = "") -> PriceSum:

@@ -14,8 +14,9 @@ from datetime import datetime
 from orders import currencies
 from orders.base.order_items import BOUNCED, PENDING, ItemRefund, money_of, restocked
 from orders.base.shares import portion, spread
+from orders.core.fees import fees_of
 from orders.core.order_units import Units, units_of
-from orders.core.paid_amounts import Paid, paid_amounts
+from orders.core.paid_amounts import Paid, paid_amounts, shipping_parts
 from orders.models import Order
 
 UNCAPTURED, OFFLINE = "uncaptured", "offline"
@@ -23,12 +24,17 @@ UNCAPTURED, OFFLINE = "uncaptured", "offline"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RefundPart:
-    """`amount` includes `tax`. `quantity` is zero for shipping, and for money without units."""
+    """`amount` includes `tax`. `quantity` is zero for shipping, and for money without units.
+
+    The shipping of an order with fees has `parts`: each `fee` by name, and then the option.
+    """
 
     amount: int
     tax: int
     quantity: int = 0
     restocked: int = 0
+    fee: str = ""
+    parts: tuple[RefundPart, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -67,11 +73,13 @@ class Account:
     `ordered` is what the buyer agreed to pay, and `left` the price of what is neither refunded by
     item nor released. `amount_unassigned` names no units, and is not known to be goodwill.
     `history` also has pending and bounced refunds, split as if they counted.
+    `shipping_left` splits the last of `left` as `shipping_parts` does.
     """
 
     lines: list[Units]
     ordered: list[Paid]
     left: list[int]
+    shipping_left: list[int]
     amount_unassigned: int
     uncaptured: SplitRefund | None
     history: list[SplitRefund]
@@ -114,17 +122,22 @@ def account_of(order: Order, refunds: Iterable[SplitRefund] = ()) -> Account:
     """Return the account. Only `history`, `refunds`, `kept` and `unassigned` need the `refunds`."""
     ordered = paid_amounts(order.checkout).parts
     entries = [entry for entry in order.item_refunds or () if entry["status"] != BOUNCED]
-    left = [part.total for part in ordered]
+    shipping, count = shipping_parts(order.checkout), len(ordered) - 1
+    detailed = [*ordered[:-1], *shipping] if shipping else ordered
+    left = [part.total for part in detailed]
     for entry in entries:
-        left = _minus(left, _prices(entry, len(left)))
+        left = _minus(left, _prices(entry, count, left[count:]))
     uncaptured = _uncaptured(order)
     history = [*uncaptured, *sorted(refunds, key=lambda refund: (refund.at, refund.reference))]
-    history = history and list(_split(order, ordered, history))
+    history = history and list(_split(order, detailed, history))
+    if shipping:
+        history = [_with_fees_in_shipping(order, refund) for refund in history]
     unassigned = _amount_unassigned(order, entries)
     return Account(
         lines=units_of(order),
         ordered=ordered,
-        left=left,
+        left=[*left[:count], sum(left[count:])],
+        shipping_left=left[count:] if shipping else [],
         amount_unassigned=unassigned,
         uncaptured=history[0] if uncaptured else None,
         history=history[len(uncaptured) :],
@@ -188,9 +201,10 @@ def _unassigned(
 def _split(order: Order, left: list[Paid], refunds: list[SplitRefund]) -> Iterator[SplitRefund]:
     """Split each refund into parts. Unassigned money is prorated over the remaining amounts."""
     step, size = currencies.row_of(order.currency).step, len(left)
-    units = [item["quantity"] for item in order.line_items] + [0]
+    units = [item["quantity"] for item in order.line_items]
+    units += [0] * (size - len(units))
     shares = _shares(
-        order, size, step, {refund.reference for refund in refunds if not refund.counts}
+        order, left, step, {refund.reference for refund in refunds if not refund.counts}
     )
     for refund in refunds:
         share = shares.get(refund.reference, [RefundPart(amount=0, tax=0)] * size)
@@ -211,12 +225,25 @@ def _split(order: Order, left: list[Paid], refunds: list[SplitRefund]) -> Iterat
             left, units = _less(left, [split]), _minus(units, [part.quantity for part in parts])
 
 
-def _shares(order: Order, size: int, step: int, uncounted: set[str]) -> dict[str, list[RefundPart]]:
+def _with_fees_in_shipping(order: Order, refund: SplitRefund) -> SplitRefund:
+    names = [*(fee.name for fee in fees_of(order.checkout)), ""]
+    lines, parts = refund.parts[: -len(names)], refund.parts[-len(names) :]
+    shipping = RefundPart(
+        amount=sum(part.amount for part in parts),
+        tax=sum(part.tax for part in parts),
+        parts=tuple(replace(part, fee=name) for part, name in zip(parts, names, strict=True)),
+    )
+    return replace(refund, parts=(*lines, shipping))
+
+
+def _shares(
+    order: Order, ordered: list[Paid], step: int, uncounted: set[str]
+) -> dict[str, list[RefundPart]]:
     """Return each refund's assigned parts. An entry's units go to the last refund that pays it."""
     shares: dict[str, list[RefundPart]] = {}
-    empty = [RefundPart(amount=0, tax=0)] * size
+    empty, count = [RefundPart(amount=0, tax=0)] * len(ordered), len(order.line_items)
     for entry in order.item_refunds or ():
-        prices = _prices(entry, size)
+        prices = _prices(entry, count, [part.total for part in ordered[count:]])
         payers = dict(entry.get("covers", {}))
         if split := entry.get("split"):
             prices[: len(split)] = split
@@ -242,9 +269,11 @@ def _shares(order: Order, size: int, step: int, uncounted: set[str]) -> dict[str
     return shares
 
 
-def _prices(entry: ItemRefund, size: int) -> list[int]:
+def _prices(entry: ItemRefund, count: int, shipping: list[int]) -> list[int]:
+    """Return the entry's price for `count` lines, and for each part of the `shipping`."""
+    parts = entry.get("shipping_parts") or spread(entry["shipping_amount"], shipping)
     amounts = {line["index"]: line["amount"] for line in entry["lines"]}
-    return [*(amounts.get(index, 0) for index in range(size - 1)), entry["shipping_amount"]]
+    return [*(amounts.get(index, 0) for index in range(count)), *parts]
 
 
 def _amounts(amount: int, named: list[int], left: list[int], step: int) -> list[int]:

@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 from orders import currencies
 from orders.base.shares import spread
+from orders.core.fees import charged, fees_of, option_tax, quote_reference
 from orders.core.line_items import line_subtotal
 from orders.models import CheckoutSession
 
@@ -45,6 +46,23 @@ def paid_amounts(checkout: CheckoutSession) -> PaidAmounts:
     return PaidAmounts(parts[:-1], parts[-1])
 
 
+def shipping_parts(checkout: CheckoutSession) -> list[Paid]:
+    """Split the shipping into each fee, and then the shipping option. A credit's part is zero.
+
+    Empty without fees. It is also empty for a quote of an earlier release, whose refunds and
+    reports have treated the shipping and fees as one amount.
+    """
+    if "line_taxes" not in quote_reference(checkout):
+        return []
+    fees, whole = fees_of(checkout), paid_amounts(checkout).shipping
+    step = currencies.row_of(checkout.currency).step
+    nets = [*(max(fee.amount, 0) for fee in fees), checkout.shipping_amount - charged(fees)]
+    taxes = [*(max(fee.tax, 0) for fee in fees), option_tax(checkout)]
+    taxes = spread(whole.tax, taxes if any(taxes) else nets, step)
+    nets = spread(whole.total - whole.tax, nets, step)
+    return [Paid(net + tax, tax) for net, tax in zip(nets, taxes, strict=True)]
+
+
 def _quoted(checkout: CheckoutSession, field: str) -> list[int]:
     if checkout.pricing is None:
         return [0] * len(checkout.line_items)
@@ -67,9 +85,10 @@ def _nets(checkout: CheckoutSession, subtotals: list[int], step: int) -> list[in
 
 def _taxes(checkout: CheckoutSession, nets: list[int], step: int) -> list[int]:
     """Return the tax in each of `nets`. Tax that a store assigned to no line is shipping tax."""
-    taxes = _quoted(checkout, "tax")
+    stated = quote_reference(checkout).get("line_taxes")
+    taxes = stated or _quoted(checkout, "tax")
     remainder = checkout.tax_amount - sum(taxes)
-    is_by_line = any(taxes) or bool(checkout.pricing and not checkout.pricing_store_id)
+    is_by_line = stated or any(taxes) or (checkout.pricing and not checkout.pricing_store_id)
     if is_by_line and remainder >= 0 and (nets[-1] or not remainder):
         return [*taxes, remainder]
     weights = [*(taxes if any(taxes) else nets[:-1]), 0]

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from orders import currencies
+from orders.core.fees import charged, credited, fees_of, option_tax
 from orders.core.line_items import line_name, line_subtotal
-from orders.core.paid_amounts import paid_amounts
+from orders.core.paid_amounts import Paid, PaidAmounts, paid_amounts
 from orders.core.shipments import paid_option
 from orders.currencies import format_amount
 from orders.models import CheckoutSession
@@ -33,6 +34,7 @@ class PriceSum:
     note: str
     text: str
     amount: int
+    fee_index: int | None = None
 
     @property
     def title(self) -> str:
@@ -76,22 +78,30 @@ def price_rows(checkout: CheckoutSession) -> PriceRows:
 
     amounts = [line_subtotal(item) for item in checkout.line_items]
     shipping, tax, included = checkout.shipping_amount, checkout.tax_amount, []
+    fees = fees_of(checkout)
+    shipping, discount = shipping - charged(fees), checkout.discount_amount - credited(fees)
+    fee_rows = [
+        replace(row(fee.name, fee.amount + fee.tax * includes_tax), fee_index=index)
+        for index, fee in enumerate(fees)
+    ]
     if includes_tax:
-        paid = paid_amounts(checkout)
+        paid = _before_fees(checkout, quote, shipping) if fees else paid_amounts(checkout)
         included, tax = [row("Includes tax", tax)], 0
         if listed and None not in listed:
             amounts, shipping = listed, shipping + paid.shipping.tax
         else:
             amounts, shipping = [line.total for line in paid.lines], paid.shipping.total
-            included.append(row("Includes discount before tax", -checkout.discount_amount, codes))
+            included.append(row("Includes discount before tax", -discount, codes))
     residual = checkout.amount_total - sum(amounts) - shipping - tax
-    is_discount = checkout.discount_amount and residual < 0
-    if not is_discount and shipping and shipping + residual > 0:  # the store rounds each part
-        shipping, residual = shipping + residual, 0
+    residual -= sum(fee.amount for fee in fee_rows)
+    is_discount = discount and residual < 0
+    if not (is_discount or fees) and shipping and shipping + residual > 0:
+        shipping, residual = shipping + residual, 0  # the store rounds each part
     label, option = _delivery(checkout)
     sums = [
         row("Discount", residual, codes) if is_discount else row("Rounding", residual),
         row(label, shipping, option),
+        *fee_rows,
         row("Tax", tax),
     ]
     return PriceRows(
@@ -122,11 +132,18 @@ def price_line(item: dict[str, Any], amount: int, currency: str) -> PriceLine:
     )
 
 
+def _before_fees(checkout: CheckoutSession, quote: dict[str, Any], shipping: int) -> PaidAmounts:
+    """Return the lines and the shipping option as quoted, without any fee or credit."""
+    lines = [
+        Paid(line["subtotal"] - line["discount"] + line["tax"], line["tax"])
+        for line in quote["lines"]
+    ]
+    tax = option_tax(checkout)
+    return PaidAmounts(lines, Paid(shipping + tax, tax))
+
+
 def _delivery(checkout: CheckoutSession) -> tuple[str, str]:
     """Return the label of the shipping row and the chosen option's name."""
     option = paid_option(checkout)
     label = "Pickup" if option and option.pickup else "Shipping"
-    reference = checkout.pricing["quote"].get("reference", {}) if checkout.pricing else {}
-    if any(fee["amount"] > 0 for fee in reference.get("fees", ())):
-        label = f"{label} and fees" if option else "Fees"
     return label, option.name if option else ""

@@ -14,8 +14,9 @@ from django.utils.functional import cached_property
 
 from orders import currencies
 from orders.base.shares import fitting_rates, portion, spread
-from orders.core.order_account import Account
-from orders.core.paid_amounts import Paid
+from orders.core.fees import quote_reference
+from orders.core.order_account import Account, SplitRefund
+from orders.core.paid_amounts import Paid, shipping_parts
 from orders.models import CheckoutSession
 
 
@@ -49,11 +50,17 @@ class OrderRates:
 
 def tax_by_rate(checkout: CheckoutSession, account: Account) -> OrderRates:
     """Return the amounts charged and refunded at each rate. A full refund clears every rate."""
-    sale = _Sale(checkout, account.ordered)
-    captured = sale.split(account.captured) if account.uncaptured else sale.stated
+    ordered = [*account.ordered[:-1], *(shipping_parts(checkout) or account.ordered[-1:])]
+    sale = _Sale(checkout, ordered)
+    captured = sale.stated
+    if account.uncaptured:
+        pairs = zip(ordered, _parts_of(account.uncaptured), strict=True)
+        captured = sale.split(
+            [Paid(paid.total - off.total, paid.tax - off.tax) for paid, off in pairs]
+        )
     left, amount_left, refunds = captured, sum(part.total for part in account.captured), {}
     for refund in account.history:
-        parts = [Paid(part.amount, part.tax) for part in refund.parts]
+        parts = _parts_of(refund)
         refunds[refund.id] = left if refund.amount >= amount_left else sale.split(parts)
         if refund.counts:
             left, amount_left = less(left, refunds[refund.id]), amount_left - refund.amount
@@ -97,12 +104,13 @@ def less(rates: ByRate, *others: ByRate) -> ByRate:
 
 
 class _Sale:
-    """An order as it was quoted. Lists have an entry for each line, and then the shipping."""
+    """An order as it was quoted. Lists have each line and fee, and then the shipping."""
 
     def __init__(self, checkout: CheckoutSession, ordered: list[Paid]) -> None:
-        reference = checkout.pricing["quote"].get("reference", {}) if checkout.pricing else {}
+        reference = quote_reference(checkout)
         self._lines = reference.get("_added", {}).get("tax_lines", ())  # see `Quote.dump`
         self._line_rates: list[list[int]] | None = reference.get("line_rates")
+        self._part_rates: list[list[int]] = reference.get("part_rates") or []
         self._step = currencies.row_of(checkout.currency).step
         self._parts = [_taxed([part]) for part in ordered]
         self._whole = _taxed(ordered)
@@ -132,6 +140,9 @@ class _Sale:
         if self._line_rates is not None:
             lines = list(map(self._at_rates, self._parts, self._line_rates))
             return [*lines, less(self.stated, *lines)]
+        known = list(zip(self._parts, self._part_rates, strict=False))
+        if known and all(positions or not part.tax for part, positions in known):
+            return [self._at_rates(*pair) for pair in known]
         if not (self._whole.tax and self._lines and all(line["rate"] for line in self._lines)):
             return None
         # A store does not say which line has which rate. Accept only a match that fits every sum.
@@ -155,6 +166,10 @@ class _Sale:
         weights = [int(Decimal(rate.percentage).scaleb(6)) for rate in rates]
         taxes = zip(rates, spread(part.tax, weights, self._step), strict=True)
         return _summed((rate, Taxed(part.net * rate.has_net, tax)) for rate, tax in taxes)
+
+
+def _parts_of(refund: SplitRefund) -> list[Paid]:
+    return [Paid(each.amount, each.tax) for part in refund.parts for each in part.parts or [part]]
 
 
 def _rate_of(line: Mapping[str, Any]) -> Rate:

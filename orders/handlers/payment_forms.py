@@ -35,6 +35,7 @@ class OrderDetails:
     shipping_amount: int = 0
     tax_amount: int = 0
     discount_amount: int = 0
+    fee_amount: int = 0  # the store's fees, which `shipping_amount` includes
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

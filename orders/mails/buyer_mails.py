@@ -160,7 +160,11 @@ def _items_of(order: Order, reference: str) -> ItemRefund | None:
     ]
     lines = [line for entry in entries for line in entry["lines"]]
     shipping = sum(entry["shipping_amount"] for entry in entries)
-    return {**entries[0], "lines": lines, "shipping_amount": shipping} if entries else None
+    splits = (entry.get("shipping_parts", ()) for entry in entries)
+    parts = [sum(amounts) for amounts in zip(*splits, strict=False)]
+    if not entries:
+        return None
+    return {**entries[0], "lines": lines, "shipping_amount": shipping, "shipping_parts": parts}
 
 
 def _removal(order: Order, items_id: str) -> Due | None:

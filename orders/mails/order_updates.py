@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import Any
 
 from orders.base.order_items import RELEASED, ItemQuantity, ItemRefund, Parcel, price_of
+from orders.core.fees import shipping_rows
 from orders.core.order_units import digital_lines, parcels_of, units_of
 from orders.core.owed_units import owed_units
 from orders.core.shipments import is_pickup, item_names
@@ -125,7 +126,9 @@ def _refunded_items(order: Order, amount: int, items: ItemRefund) -> list[str]:
     names = item_names(order, items["lines"])
     amounts = [line["amount"] for line in items["lines"]]
     if items["shipping_amount"]:
-        names, amounts = [*names, "Shipping"], [*amounts, items["shipping_amount"]]
+        split = items.get("shipping_parts", ())
+        for name, part in shipping_rows(order.checkout, items["shipping_amount"], split):
+            names, amounts = [*names, name], [*amounts, part]
     if sum(amounts) != amount:
         return names
     parts = zip(names, amounts, strict=True)

@@ -6,6 +6,7 @@ from typing import Any
 from zoneinfo import ZoneInfo
 
 from orders.core.charged_prices import charged_prices
+from orders.core.fees import charged, credited, fees_of
 from orders.core.line_items import line_name, line_subtotal
 from orders.core.money import money_position
 from orders.core.operation_messages import (
@@ -55,11 +56,12 @@ def receipt(order: Order) -> Letter:
 def basket_lines(checkout: CheckoutSession, order: Order | None = None) -> dict[str, Any]:
     """Return the formatted `items`, `extras` and `total`."""
     purchase = order or checkout
-    currency = purchase.currency
+    currency, fees = purchase.currency, fees_of(checkout)
     extras = [
-        ("Shipping", checkout.shipping_amount),
+        ("Shipping", checkout.shipping_amount - charged(fees)),
+        *((fee.name, fee.amount) for fee in fees),
         ("Tax", checkout.tax_amount),
-        ("Discount", -checkout.discount_amount),
+        ("Discount", credited(fees) - checkout.discount_amount),
     ]
     return {
         "items": [

@@ -7,6 +7,7 @@ from datetime import datetime
 from zoneinfo import ZoneInfo
 
 from orders.base.order_items import Parcel
+from orders.core.fees import shipping_rows
 from orders.core.line_items import line_name
 from orders.core.operation_messages import payment_method_name
 from orders.core.order_account import SplitRefund
@@ -101,7 +102,8 @@ def _refunded_items(order: Order, refund: SplitRefund) -> list[str]:
         if part.quantity
     ]
     if shipping.amount and (items or shipping.amount == refund.amount):
-        items.append(("Shipping", shipping.amount))
+        parts = [part.amount for part in shipping.parts]
+        items += shipping_rows(order.checkout, shipping.amount, parts)
     if items and (remainder := refund.amount - sum(amount for _, amount in items)):
         items.append(("Other", remainder))
     return [f"{name} ({format_amount(amount, order.currency)})" for name, amount in items]

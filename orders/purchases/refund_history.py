@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from audit.models import MutationAttempt
 from orders.base.order_items import restocked
+from orders.core.fees import shipping_rows
 from orders.core.purchase_status.progress import count_items
 from orders.core.rules.item_rules import ItemChoice
 from orders.core.shipments import item_names
@@ -17,8 +18,9 @@ def refunded_items(operation: Operation, checkout: CheckoutSession, *, is_done: 
     if operation.type != Operation.Type.REFUND or not items or operation.order is None:
         return ""
     parts = item_names(operation.order, items["lines"])
-    if amount := items["shipping_amount"]:
-        parts.append(f"{format_amount(amount, operation.currency)} of shipping")
+    split = items.get("shipping_parts", ())
+    for name, amount in shipping_rows(checkout, items["shipping_amount"], split, in_sentence=True):
+        parts.append(f"{format_amount(amount, operation.currency)} of {name}")
     text = f"For {', '.join(parts)}." if parts else ""
     units = sum(restocked(items).values())
     if not units or not is_done:

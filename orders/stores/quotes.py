@@ -8,6 +8,7 @@ from typing import Any
 
 import orjson
 
+from orders.core.fees import Fee, charged, fees_in
 from orders.core.line_items import with_options
 
 # Fields that release 0.3.0 cannot load. They are stored inside `reference`, which it passes on.
@@ -191,6 +192,15 @@ class Quote:
     @property
     def total(self) -> int:
         return self.subtotal + self.shipping_amount + self.tax_amount - self.discount_amount
+
+    @property
+    def fees(self) -> list[Fee]:
+        """They are part of `shipping_amount`, or of `discount_amount` if negative."""
+        return fees_in(self.reference)
+
+    @property
+    def shipping_option_amount(self) -> int:
+        return self.shipping_amount - charged(self.fees)
 
     @property
     def is_pickup(self) -> bool:

@@ -18,10 +18,14 @@ def render_options(checkout: CheckoutSession, quote: Quote) -> tuple[list[dict[s
     """Return the options, and the id of the selected one or an empty string."""
     if not _has_no_choice(quote):
         return [_option(rate) for rate in quote.shipping_options], quote.shipping_option
-    if has_goods(quote) and (checkout.shipping_address or quote.shipping_amount):
-        rate = ShippingRate(id=STANDARD, name="Standard delivery", amount=quote.shipping_amount)
+    if has_goods(quote) and (checkout.shipping_address or quote.shipping_option_amount):
+        rate = ShippingRate(
+            id=STANDARD, name="Standard delivery", amount=quote.shipping_option_amount
+        )
         return [_option(rate)], STANDARD
-    rate = ShippingRate(id=DIGITAL, name="No shipping required", amount=quote.shipping_amount)
+    rate = ShippingRate(
+        id=DIGITAL, name="No shipping required", amount=quote.shipping_option_amount
+    )
     return [_option(rate, kind="digital")], DIGITAL
 
 

@@ -16,6 +16,7 @@ from orders.api.protocols.orders import (
 )
 from orders.base.json_documents import time_text
 from orders.checkouts.delivery import delivery_method
+from orders.core.fees import credited
 from orders.core.order_units import units_of
 from orders.models import Order
 from orders.stores.quotes import QuotedLine
@@ -134,8 +135,9 @@ def _totals(placed: PlacedOrder) -> list[dict[str, Any]]:
         ("items_base_amount", "Items", quote.subtotal),
         ("items_discount", "Item discounts", items_discount),
         ("subtotal", "Subtotal", quote.subtotal - items_discount),
-        ("discount", "Discount", quote.discount_amount - items_discount),
-        ("fulfillment", "Shipping", quote.shipping_amount),
+        ("discount", "Discount", quote.discount_amount - items_discount - credited(quote.fees)),
+        ("fulfillment", "Shipping", quote.shipping_option_amount),
+        *((fee.total_type, fee.name, abs(fee.amount)) for fee in quote.fees),
         ("tax", "Tax", quote.tax_amount),
         ("total", "Total", placed.order.amount_total),
         ("amount_refunded", "Refunded", refunded),

@@ -16,6 +16,7 @@ from orders.api.acp.sellers import render_handlers, render_links, seller_of
 from orders.api.protocols.sessions import Session, Status
 from orders.api.protocols.shops import Shop
 from orders.base.json_documents import time_text
+from orders.core.fees import credited
 from orders.models import CheckoutSession, Order
 from orders.stores.quotes import Message, Quote, QuotedLine
 
@@ -122,14 +123,15 @@ def _line_item(number: int, line: QuotedLine) -> Fields:
 def _totals(quote: Quote, *, has_shipping: bool) -> list[Fields]:
     """Discounts are positive. `subtotal` is after the items' discounts and before the order's."""
     items_off = sum(line.discount for line in quote.lines)
-    order_off = quote.discount_amount - items_off
-    shipping = _total("fulfillment", "Shipping", quote.shipping_amount)
+    order_off = quote.discount_amount - items_off - credited(quote.fees)
+    shipping = _total("fulfillment", "Shipping", quote.shipping_option_amount)
     return [
         _total("items_base_amount", "Items", quote.subtotal),
         *([_total("items_discount", "Item discounts", items_off)] if items_off else []),
         _total("subtotal", "Subtotal", quote.subtotal - items_off),
         *([_total("discount", "Discount", order_off)] if order_off else []),
-        *([shipping] if has_shipping or quote.shipping_amount else []),
+        *([shipping] if has_shipping or quote.shipping_option_amount else []),
+        *(_total(fee.total_type, fee.name, abs(fee.amount)) for fee in quote.fees),
         _total("tax", "Tax", quote.tax_amount),
         _total("total", "Total", quote.total),
     ]

@@ -32,7 +32,7 @@ def option_prices(quote: Quote, prices: PriceRows) -> list[tuple[ShippingRate, s
             return "Free"
         if not prices.includes_tax:
             return format_amount(rate.amount, quote.currency)
-        if rate.id == quote.shipping_option and rate.amount == quote.shipping_amount:
+        if rate.id == quote.shipping_option and rate.amount == quote.shipping_option_amount:
             return format_amount(prices.shipping_amount, quote.currency)
         if rate.amount_with_tax is None:
             return f"{format_amount(rate.amount, quote.currency)} before tax"

@@ -42,6 +42,10 @@ CANCEL_CHALLENGE = (
     " get_checkout has that link. Afterwards, call cancel_checkout again if they no longer want the"
     " items. Do not create another checkout."
 )
+FEES = (
+    "Show the buyer each of `fees` by name, and `shipping_option_amount` as the shipping."
+    " `shipping_amount` already includes the fees, and `discount_amount` the negative ones."
+)
 NEEDS_BUYER = (
     "The buyer must approve this payment. Give them `action_url` to open in a browser. Afterwards,"
     " call complete_checkout again with the same arguments to get the order, or get_checkout if"

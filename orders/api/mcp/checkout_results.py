@@ -91,6 +91,8 @@ def payment_advice(caller: Caller, checkout: dict[str, Any]) -> dict[str, Any]:
             steps = [budget.next_step]
         elif has_page and not budget.handler:
             steps = [advice.NOT_READY if errors else "", budget.next_step]
+    if "fees" in checkout:
+        steps.insert(0, advice.FEES)
     result: dict[str, Any] = {"payment_handlers": handlers}
     if repeat := _repeat(caller, checkout, shop):
         result["repeat_of"] = repeat.reference

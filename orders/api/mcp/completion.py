@@ -140,7 +140,8 @@ def _as_first_returned(result: dict[str, Any], stored: dict[str, Any]) -> dict[s
     """Replay an earlier release's result without the fields and advice that were added since."""
     if "order" not in result:
         return result
-    added = {"livemode", "number", "shipments", "shipping_option", "shipping_holds"} - stored.keys()
+    added = {"livemode", "number", "shipments", "shipping_option", "shipping_holds"}
+    added = (added | {"fees", "shipping_option_amount"}) - stored.keys()
     order = {name: value for name, value in result["order"].items() if name not in added}
     if "number" in stored:
         return result | {"order": order}

@@ -34,7 +34,7 @@ from orders.api.validation.order_inputs import (
     ShippingInput,
 )
 from orders.core import access
-from orders.core.rules.item_rules import ItemChoice, are_free, quantities_of
+from orders.core.rules.item_rules import ItemChoice, are_free, quantities_of, with_fees
 from orders.errors import Invalid
 from orders.fulfilment.capture_order import capture_order
 from orders.fulfilment.confirm_order import confirm_order
@@ -150,7 +150,7 @@ class CaptureOrder(OrderVerb):
         fields, items = request.fields, None
         if "line_items" in fields:
             defaults = {"shipping_amount": request.order.amount_total, "restock": True}
-            items = _items(defaults | fields)
+            items = _items(request.order, defaults | fields)
         elif fields.keys() & {"shipping_amount", "restock"}:
             message = "Name the items to capture, or omit shipping_amount and restock."
             raise Invalid(message, errors={"line_items": [message]})
@@ -185,7 +185,7 @@ class RefundOrder(OrderVerb):
         if fields.get("currency", currency) != currency:
             message = f"The refund currency must match the order's currency, {currency}."
             raise Invalid(message, errors={"currency": [message]})
-        items = _item_choice(fields)
+        items = _item_choice(request.order, fields)
         if items and are_free(request.order, items) and "amount" not in fields:
             return remove_free_items(claim=request.claim, items=items, now=request.now)
         return refund_order(
@@ -210,15 +210,15 @@ class AssignAmount(OrderVerb):
         return assign_amount(
             claim=request.claim,
             refund=request.fields.get("refund", ""),
-            items=_items(request.fields),
+            items=_items(request.order, request.fields),
             despite_shortfall=request.fields.get("despite_shortfall", False),
             now=request.now,
         )
 
 
-def _items(fields: dict[str, Any]) -> ItemChoice:
+def _items(order: Order, fields: dict[str, Any]) -> ItemChoice:
     items = fields.get("line_items", ())
-    return ItemChoice(
+    choice = ItemChoice(
         quantities=quantities_of(items),
         returned=quantities_of(items, "quantity_returned"),
         shipping=fields.get("shipping_amount", 0),
@@ -227,11 +227,12 @@ def _items(fields: dict[str, Any]) -> ItemChoice:
         is_goodwill=fields.get("goodwill", False),
         despite_unassigned=fields.get("despite_unassigned", False),
     )
+    return with_fees(order, choice, fields["fees"]) if "fees" in fields else choice
 
 
-def _item_choice(fields: dict[str, Any]) -> ItemChoice | None:
+def _item_choice(order: Order, fields: dict[str, Any]) -> ItemChoice | None:
     """Return None for a refund by amount. An empty choice must not become a full refund."""
-    choice = _items(fields)
+    choice = _items(order, fields)
     if choice.is_everything and fields.keys() & {"line_items", "shipping_amount"}:
         message = "Name an item or a shipping amount, or omit both fields to refund by amount."
         raise Invalid(message, errors={"line_items": [message]})

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping
 from itertools import count
 from typing import Any
 
+from orders.core.fees import credited
 from orders.models import CheckoutSession
 from orders.stores.quotes import Quote
 
@@ -54,17 +55,22 @@ def totals(quote: Quote) -> list[dict[str, Any]]:
     amounts = {
         "subtotal": quote.subtotal,
         "items_discount": -items_discount,
-        "discount": items_discount - quote.discount_amount,
-        "fulfillment": quote.shipping_amount,
+        "discount": items_discount + credited(quote.fees) - quote.discount_amount,
+        "fulfillment": quote.shipping_option_amount,
         "tax": quote.tax_amount,
         "total": quote.total,
     }
     shown_at_zero = ("subtotal", "total", "fulfillment" if quote.shipping_option else "")
-    return [
-        {"type": kind, "amount": amount}
-        for kind, amount in amounts.items()
-        if amount or kind in shown_at_zero
-    ]
+    entries: list[dict[str, Any]] = []
+    for kind, amount in amounts.items():
+        if amount or kind in shown_at_zero:
+            entries.append({"type": kind, "amount": amount})
+        if kind == "fulfillment":
+            entries += [
+                {"type": fee.total_type, "display_text": fee.name, "amount": fee.amount}
+                for fee in quote.fees
+            ]
+    return entries
 
 
 def applied_discounts(quote: Quote) -> list[dict[str, Any]]:
@@ -73,7 +79,12 @@ def applied_discounts(quote: Quote) -> list[dict[str, Any]]:
         {"code": discount.code, "title": f"Code {discount.code}", "amount": discount.amount}
         for discount in quote.discounts
     ]
-    remainder = quote.discount_amount - sum(discount.amount for discount in quote.discounts)
+    applied += [
+        {"title": fee.name, "amount": -fee.amount, "automatic": True}
+        for fee in quote.fees
+        if fee.amount < 0
+    ]
+    remainder = quote.discount_amount - sum(discount["amount"] for discount in applied)
     if remainder > 0:
         applied.append({"title": "Discount", "amount": remainder, "automatic": True})
     if _items_discount(quote):

@@ -197,7 +197,7 @@ def _delivery_rates(
         ], quote.shipping_option
     name = "Delivery" if has_goods(quote) else "No shipping required"
     return [
-        ShippingRate(id=DEFAULT_OPTION, name=name, amount=quote.shipping_amount)
+        ShippingRate(id=DEFAULT_OPTION, name=name, amount=quote.shipping_option_amount)
     ], DEFAULT_OPTION
 
 

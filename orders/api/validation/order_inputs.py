@@ -96,6 +96,14 @@ class RefundedItemsInput(Members):
     shipping_amount = Amount(
         required=False, help_text="As in the checkout, before tax. Its tax is refunded too."
     )
+    fees = serializers.ListField(
+        child=Integer(min_value=0, max_value=1_000_000),
+        required=False,
+        allow_empty=False,
+        max_length=100,
+        error_messages=OF_LISTS,
+        help_text="Positions in the order's fees, counted from 0. Each is taken whole, with tax.",
+    )
     restock = Truth(required=False)
 
 

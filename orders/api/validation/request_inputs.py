@@ -43,7 +43,9 @@ class AcceptRequestInput(DeclineRequestInput):
     restock = Truth(
         required=False, help_text="Defaults to true for a cancellation, and false for a return."
     )
-    refund_shipping = Truth(required=False, help_text="For a return: refund the shipping too.")
+    refund_shipping = Truth(
+        required=False, help_text="For a return: refund the shipping and any fees too."
+    )
     deduct_unassigned = Truth(
         required=False,
         help_text="Whether money that names no items was for these. If that changes the refund,"

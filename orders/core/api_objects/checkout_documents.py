@@ -17,6 +17,7 @@ from orders.core.api_objects.documents import (
     SentKey,
     StatusDetail,
 )
+from orders.core.api_objects.fee_documents import Fees, OptionAmount, fee_fields
 from orders.core.api_objects.operation_documents import OperationDocument, operation_document
 from orders.core.api_objects.order_documents import OrderDocument
 from orders.models import CheckoutSession, Operation
@@ -77,7 +78,7 @@ class CheckoutSessionDocument(Document):
     capture: CheckoutSession.Capture
     line_items: list[LineItem]
     amount_subtotal: Amount
-    shipping_amount: Amount
+    shipping_amount: Annotated[int, "In minor units of the currency. Includes a store's fees."]
     tax_amount: Amount
     discount_amount: Amount
     amount_total: Amount
@@ -108,6 +109,8 @@ class CheckoutSessionDocument(Document):
     discount_codes: Annotated[list[str], "The codes that were submitted."] = OPTIONAL
     discounts: list[AppliedDiscountDocument] = OPTIONAL
     messages: list[CheckoutMessageDocument] = OPTIONAL
+    fees: Fees = OPTIONAL
+    shipping_option_amount: OptionAmount = OPTIONAL
 
 
 def checkout_document(
@@ -139,6 +142,7 @@ def checkout_document(
             "discount_codes": checkout.pricing["discount_codes"],
             "discounts": quote["discounts"],
             "messages": checkout.pricing["messages"],
+            **fee_fields(checkout),
         }
     return document
 

@@ -88,7 +88,7 @@ class OperationDocument(Document):
         datetime | None, "Refunds only. The time when the refund was reversed."
     ] = OPTIONAL
     line_items: Annotated[list[RefundedItemDocument], "Refunds by item only."] = OPTIONAL
-    shipping_amount: Annotated[int, "Refunds by item only. Includes its tax."] = OPTIONAL
+    shipping_amount: Annotated[int, "Refunds by item only. Includes its tax, and fees."] = OPTIONAL
     restock: Annotated[bool, "Refunds by item only."] = OPTIONAL
 
 

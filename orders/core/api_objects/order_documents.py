@@ -16,6 +16,7 @@ from orders.core.api_objects.documents import (
     Metadata,
     StatusDetail,
 )
+from orders.core.api_objects.fee_documents import Fees, OptionAmount, fee_fields
 from orders.core.order_account import Account, account_of
 from orders.core.shipments import paid_option, shipments_of
 from orders.core.shipping_holds import Code, Hold, shipping_holds
@@ -114,6 +115,8 @@ class OrderDocument(Document):
         "Empty if nothing is in the way. Agents, and the response that completes a checkout, get"
         " only those that a buyer may know of.",
     ] = OPTIONAL
+    fees: Fees = OPTIONAL
+    shipping_option_amount: OptionAmount = OPTIONAL
     fraud_warning: Annotated[
         str, "Not returned to agents. Check before shipping. Values: review, early_fraud_warning."
     ] = OPTIONAL
@@ -164,6 +167,7 @@ def order_document(
         ],
         shipping_holds=[{"code": hold.code.value, "message": hold.message} for hold in holds],
         shipping_option=option and PaidShippingOptionDocument.of(option),
+        **fee_fields(order.checkout),
         **given,
     )
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import secrets
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from django.utils.text import get_text_list
@@ -13,10 +13,11 @@ from django.utils.text import get_text_list
 from orders import currencies
 from orders.base.order_items import PENDING, ItemRefund, RefundedLine, price_of
 from orders.base.shares import portion
+from orders.core.fees import fees_of, shipping_rows
 from orders.core.line_items import line_name
-from orders.core.order_account import account_of
+from orders.core.order_account import Account, account_of
 from orders.core.order_units import Units, parcels_of, units_of
-from orders.core.paid_amounts import Paid, paid_amounts
+from orders.core.paid_amounts import Paid, paid_amounts, shipping_parts
 from orders.core.rules.order_rules import InvalidTransition, RefundExceedsCaptured
 from orders.currencies import format_amount
 from orders.errors import Invalid
@@ -34,6 +35,9 @@ class ItemChoice:
     those in `returned`. `shipping` includes its tax, unless `adds_shipping_tax`. A refund is
     rejected once its `unshipped` units have shipped, or anything has if it `cancels` the order.
 
+    `shipping_parts` splits `shipping` into each fee and then the shipping option, with tax. Without
+    it, the option is taken first and then the fees.
+
     `covers` is unassigned money that counts towards the items. A choice that `is_goodwill` can be
     empty. `despite_unassigned` confirms that other unassigned money was not for the items.
 
@@ -45,6 +49,7 @@ class ItemChoice:
     returned: Mapping[int, int] = field(default_factory=dict)
     unshipped: Mapping[int, int] = field(default_factory=dict)
     shipping: int = 0
+    shipping_parts: list[int] = field(default_factory=list)
     adds_shipping_tax: bool = False
     restock: bool = False
     cancels: bool = False
@@ -67,6 +72,7 @@ class ItemChoice:
             quantities={line["index"]: line["quantity"] for line in lines},
             returned={line["index"]: line["quantity"] - line["unshipped"] for line in lines},
             shipping=refund["shipping_amount"],
+            shipping_parts=refund.get("shipping_parts", []),
             restock=refund["restock"],
             covers=refund.get("covers", {}),
             split=refund.get("split", ()),
@@ -82,12 +88,23 @@ class ItemChoice:
             f"{quantity} × {line_name(order.line_items[index])}"
             for index, quantity in sorted(self.quantities.items())
         ]
-        names += ["shipping"] * bool(self.shipping) + ["goodwill"] * self.is_goodwill
+        if self.shipping:
+            parts = _shipping_parts(order, self)
+            rows = shipping_rows(order.checkout, self.shipping, parts, in_sentence=True)
+            names += [name for name, _ in rows]
+        names += ["goodwill"] * self.is_goodwill
         return str(get_text_list([*names], "and")) or "goodwill"
 
     def dump(self) -> dict[str, Any]:
         """Return the choice as JSON, for `load`. 0.4.0 can load it unless it uses newer fields."""
-        newer = ("covers", "is_goodwill", "despite_unassigned", "skips_bounced", "split")
+        newer = (
+            "covers",
+            "is_goodwill",
+            "despite_unassigned",
+            "skips_bounced",
+            "split",
+            "shipping_parts",
+        )
         return {
             "quantities": sorted(map(list, self.quantities.items())),
             "returned": sorted(map(list, self.returned.items())),
@@ -122,6 +139,19 @@ def require_lines(order: Order, indexes: Iterable[int]) -> None:
             raise Invalid(message, errors={"line_items": [message]})
 
 
+def with_fees(order: Order, choice: ItemChoice, indexes: Iterable[int]) -> ItemChoice:
+    """Add whole fees to a choice. Raises `Invalid` unless each can be refunded on its own."""
+    paid = shipping_parts(order.checkout)
+    parts = _shipping_parts(order, choice) if choice.shipping else [0] * len(paid)
+    for index in indexes:
+        if index >= len(paid) - 1 or not paid[index].total:
+            message = f"The order has no fee with index {index} that can be refunded on its own."
+            raise Invalid(message, errors={"fees": [message]})
+        parts[index] = paid[index].total
+    total = max(sum(parts), choice.shipping)  # too much shipping is still rejected
+    return replace(choice, shipping=total, shipping_parts=parts, adds_shipping_tax=False)
+
+
 def plan_item_refund(order: Order, choice: ItemChoice, *, is_made: bool = False) -> ItemRefund:
     """Price the chosen items. Units share what is left of their line, so the last one is exact.
 
@@ -135,7 +165,8 @@ def plan_item_refund(order: Order, choice: ItemChoice, *, is_made: bool = False)
     require_lines(order, choice.quantities)
     if choice.cancels and parcels_of(order) and not is_made:
         raise _has_shipped(order, "cancelled", HAS_SHIPPED)
-    left, lines = amounts_left(order), []
+    account, lines = account_of(order), []
+    left = account.left
     step = currencies.row_of(order.currency).step
     for units in units_of(order):
         wanted = units.refundable if choice.is_everything else choice.quantities.get(units.index, 0)
@@ -144,10 +175,9 @@ def plan_item_refund(order: Order, choice: ItemChoice, *, is_made: bool = False)
         if quantity := min(wanted, units.refundable):
             amount = _price(left[units.index], quantity, units.refundable, step)
             lines.append(_line(units, quantity, amount, choice))
-    if choice.shipping > left[-1] and not is_made:
-        limit, wanted_text = (format_amount(n, order.currency) for n in (left[-1], choice.shipping))
-        raise _exceeds(order, f"{limit} of the shipping can be refunded, not {wanted_text}.")
-    return ItemRefund(
+    if not is_made:
+        _require_shipping(order, choice, account)
+    refund = ItemRefund(
         id=secrets.token_hex(8),
         status=PENDING,
         refund="",
@@ -155,6 +185,9 @@ def plan_item_refund(order: Order, choice: ItemChoice, *, is_made: bool = False)
         shipping_amount=_shipping(choice, paid_amounts(order.checkout).shipping, left[-1], step),
         restock=choice.restock,
     )
+    if parts := _shipping_parts(order, choice, account.shipping_left):
+        refund["shipping_amount"], refund["shipping_parts"] = sum(parts), parts
+    return refund
 
 
 def amounts_left(order: Order) -> list[int]:
@@ -183,8 +216,14 @@ def released_by(order: Order, captured: ItemChoice) -> ItemChoice:
             omitted[index] = item["quantity"] - wanted
     paid, step = paid_amounts(order.checkout).shipping, currencies.row_of(order.currency).step
     shipping = paid.total - _shipping(captured, paid, paid.total, step)
+    pairs = zip(shipping_parts(order.checkout), _shipping_parts(order, captured), strict=True)
+    parts = [whole.total - part for whole, part in pairs]
     return ItemChoice(
-        quantities=omitted, shipping=shipping, restock=captured.restock, is_goodwill=True
+        quantities=omitted,
+        shipping=sum(parts) if parts else shipping,
+        shipping_parts=parts if any(parts) else [],
+        restock=captured.restock,
+        is_goodwill=True,
     )
 
 
@@ -252,6 +291,15 @@ def _require_units(order: Order, units: Units, wanted: int, unshipped: int) -> N
         raise _has_shipped(order, "refunded", violation)
 
 
+def _require_shipping(order: Order, choice: ItemChoice, account: Account) -> None:
+    names = [*(fee.name for fee in fees_of(order.checkout)), "the shipping"]
+    parts = zip(names, choice.shipping_parts, account.shipping_left, strict=False)
+    for name, wanted, left in (*parts, (names[-1], choice.shipping, account.left[-1])):
+        if wanted > left:
+            limit, wanted_text = (format_amount(n, order.currency) for n in (left, wanted))
+            raise _exceeds(order, f"{limit} of {name} can be refunded, not {wanted_text}.")
+
+
 def _price(left: int, quantity: int, refundable: int, step: int) -> int:
     return left if quantity == refundable else min(portion(left, quantity, refundable, step), left)
 
@@ -274,6 +322,24 @@ def _shipping(choice: ItemChoice, paid: Paid, left: int, step: int) -> int:
     net = paid.total - paid.tax
     is_last = choice.shipping >= portion(left, net, paid.total, step)
     return left if is_last else min(portion(choice.shipping, paid.total, net, step), left)
+
+
+def _shipping_parts(order: Order, choice: ItemChoice, left: list[int] | None = None) -> list[int]:
+    """Return the chosen amount of each of `shipping_parts`. By default, all of each is `left`."""
+    paid, step = shipping_parts(order.checkout), currencies.row_of(order.currency).step
+    left = left or [part.total for part in paid]
+    if choice.is_everything or not paid:
+        return left
+    if choice.shipping_parts:
+        return [min(pair) for pair in zip(choice.shipping_parts, left, strict=True)]
+    parts, wanted = [0] * len(paid), choice.shipping
+    for index in range(-1, len(paid) - 1):
+        if wanted > 0:
+            whole = paid[index]
+            parts[index] = _shipping(replace(choice, shipping=wanted), whole, left[index], step)
+            price = whole.total - whole.tax * choice.adds_shipping_tax
+            wanted -= portion(left[index], price, whole.total, step)
+    return parts
 
 
 def _has_shipped(order: Order, action: str, violation: str) -> InvalidTransition:

@@ -80,7 +80,8 @@ def doubt_about(order: Order, choice: ItemChoice, *, is_strict: bool) -> str:
 def _fits(amount: int, items: ItemRefund, account: Account) -> bool:
     """Whether it is the price of the items or of units of one line, with or without shipping."""
     prices = {price_of(items), price_of(items) - items["shipping_amount"]}
-    amounts = {value for value in (amount, amount - account.ordered[-1].total) if value > 0}
+    shipping = (0, account.ordered[-1].total, *account.shipping_left[-1:])
+    amounts = {amount - part for part in shipping if amount > part}
     for line in items["lines"]:
         total, ordered = account.ordered[line["index"]].total, account.lines[line["index"]].ordered
         counts = (min(portion(value, ordered, total), ordered) for value in amounts)

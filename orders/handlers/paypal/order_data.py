@@ -25,7 +25,8 @@ def basket(order: OrderDetails, amount: int, currency: str) -> dict[str, Any]:
     """Return a purchase unit's `items` and `amount`, if the breakdown adds up exactly."""
     parts = {
         "item_total": sum(map(_subtotal, order.line_items)),
-        "shipping": order.shipping_amount,
+        "shipping": order.shipping_amount - order.fee_amount,
+        **({"handling": order.fee_amount} if order.fee_amount else {}),
         "tax_total": order.tax_amount,
     }
     if not order.line_items or sum(parts.values()) - order.discount_amount != amount:

@@ -68,6 +68,31 @@ class Pricing:
         self.rates = [Rate(name, method, self._cost(method)) for name, method in methods.items()]
         chosen = (rate.cost for rate in self.rates if rate.id == cart.chosen_rate)
         self.shipping = next(chosen, Amount(ZERO, {}))
+        self.fees = self._price_fees() if self.lines else {}
+
+    def _price_fees(self) -> dict[str, Amount]:
+        """Fees are entered without tax. A negative one lowers each class's tax in proportion."""
+        costs: list[tuple[str | None, Decimal]] = [
+            (line.product["tax_class"] if self._rates(line.product) else None, self.total(line).net)
+            for line in self.lines
+        ]
+        costs.append((self.lines[0].product["tax_class"], self.shipping.net))
+        fees, left = {}, total_of(cost for _, cost in costs)
+        for fee in sorted(self.shop.all("fees"), key=lambda fee: -Decimal(fee["cost"])):
+            net = max(Decimal(fee["cost"]), -left)
+            left += net
+            if net < 0:
+                whole = total_of(cost for _, cost in costs)
+                shares = [(name, net * cost / whole) for name, cost in costs]
+            else:
+                shares = [(fee["tax_class"], net)]
+                costs += shares
+            amount = fees[fee["name"]] = Amount(net, {})
+            for name, share in shares:
+                rates = [] if name is None else taxes.find_rates(self.shop, self.address, name)
+                for key, tax in taxes.added_to(share, rates).items():
+                    amount.taxes[key] = amount.taxes.get(key, ZERO) + tax
+        return fees
 
     def _price_items(self) -> None:
         shop, cart = self.shop, self.cart

@@ -6,7 +6,7 @@ import hashlib
 from decimal import ROUND_HALF_DOWN, Decimal
 
 from . import attributes, products
-from .cart import Cart, Pricing, Rate
+from .cart import Amount, Cart, Pricing, Rate
 from .coupons import Discountable
 from .order_rendering import SYMBOLS
 from .shop import PRECISION, ZERO, Record, Shop, rounded, total_of
@@ -53,7 +53,7 @@ def render_cart(shop: Shop, cart: Cart) -> Record:
     return {
         "items": [_item(pricing, line) for line in pricing.lines],
         "coupons": [_coupon(pricing, coupon) for coupon in pricing.coupons],
-        "fees": [],
+        "fees": [_fee(shop, name, fee) for name, fee in pricing.fees.items()],
         "totals": totals,
         "shipping_address": dict(cart.customer["shipping"]),
         "billing_address": dict(cart.customer["billing"]),
@@ -80,24 +80,27 @@ def _totals(pricing: Pricing) -> Record:
     # The cart rounds half a cent of shipping tax up, where an order may round it down.
     shipping_tax = total_of(map(shop.line_amount, shipping.taxes.values()))
     net = total_of(shop.line_amount(amount.net) for amount in totals) + shipping.net
+    fees = pricing.fees.values()
+    fees_net = total_of(fee.net for fee in fees)
+    fees_tax = total_of(shop.line_tax(fee.taxes.values()) for fee in fees)
     discount, discount_tax = pricing.discount(pricing.cart.codes)
     amounts = _money(
         shop,
         total_items=total_of(shop.line_amount(amount.net) for amount in subtotals),
         total_items_tax=total_of(shop.line_tax(amount.taxes.values()) for amount in subtotals),
-        total_fees=ZERO,
-        total_fees_tax=ZERO,
+        total_fees=fees_net,
+        total_fees_tax=fees_tax,
         total_discount=discount,
         total_discount_tax=discount_tax,
         total_shipping=shipping.net if calculated else None,
         total_shipping_tax=shipping_tax if calculated else None,
-        total_price=net + items_tax + shipping_tax,
-        total_tax=shop.round_tax(items_tax + shop.round(shipping_tax)),
+        total_price=net + items_tax + shipping_tax + fees_net + fees_tax,
+        total_tax=shop.round_tax(items_tax + shop.round(shipping_tax + fees_tax)),
     )
     tax_lines = []
     for rate in shop.all("tax_rates"):
         key = str(rate["id"])
-        if any(parts := [amount.taxes.get(key, ZERO) for amount in (*totals, shipping)]):
+        if any(parts := [amount.taxes.get(key, ZERO) for amount in (*totals, *fees, shipping)]):
             price, percent = _minor(shop.line_tax(parts), shop.decimals), float(rate["rate"])
             tax_lines.append({"name": rate["name"], "price": price, "rate": f"{percent:g}%"})
     return amounts | {"tax_lines": tax_lines}
@@ -152,6 +155,15 @@ def _item(pricing: Pricing, line: Discountable) -> Record:
             line_total_tax=shop.line_tax(total.taxes.values()),
         ),
         "extensions": {},
+    }
+
+
+def _fee(shop: Shop, name: str, fee: Amount) -> Record:
+    tax = rounded(shop.line_tax(fee.taxes.values()), shop.decimals, ROUND_HALF_DOWN)
+    return {
+        "key": name.lower().replace(" ", "-"),
+        "name": _html(name),
+        "totals": _money(shop, total=fee.net, total_tax=tax),
     }
 
 

@@ -66,12 +66,12 @@ def write_lines(shop: Shop, order: Record, params: Params) -> None:
                 continue
             for name in posted.keys() & names:
                 line[name] = parse_amount(posted[name]) if name in AMOUNTS else posted[name]
-            _check_line(kind, line, posted)
+            _check_line(shop, kind, line, posted)
             write_meta(shop, line, Params(posted), "item_meta")
 
 
-def _check_line(kind: str, line: Record, posted: Record) -> None:
-    if line.get("tax_class", "") not in taxes.CLASSES:
+def _check_line(shop: Shop, kind: str, line: Record, posted: Record) -> None:
+    if line.get("tax_class", "") not in taxes.classes_of(shop):
         owner = "product" if kind == "line_items" else "fee"
         raise ApiError(400, f"order_item_{owner}_invalid_tax_class", "Invalid tax class")
     # A total raises a lower subtotal, but a subtotal that was sent is written after it.

@@ -51,6 +51,7 @@ ROUTES: list[tuple[str, str, Callable[..., Reply]]] = [
     ("GET", "customers", customers_api.list_customers),
     ("GET", "coupons", settings_api.list_coupons),
     ("GET", "taxes", settings_api.list_tax_rates),
+    ("GET", "taxes/classes", settings_api.list_tax_classes),
 ]
 FORBIDDEN = {
     "GET": ("view", "list resources"),

@@ -9,6 +9,7 @@ from .addresses import STATES, state_name
 from .lifecycle import STATUSES
 from .order_rendering import SYMBOLS
 from .shop import Record, Shop
+from .taxes import classes_of
 from .wire import ApiError, Params, Reply, list_posts, paginate
 
 # The option behind each setting, by group.
@@ -124,6 +125,10 @@ def list_coupons(shop: Shop, params: Params) -> Reply:
     code = params.text("code").lower()
     found = [coupon for coupon in shop.all("coupons") if code in ("", coupon["code"])]
     return list_posts(shop, params, found, render)
+
+
+def list_tax_classes(shop: Shop, params: Params) -> Reply:
+    return Reply([{"slug": name or "standard"} for name in classes_of(shop)])
 
 
 def list_tax_rates(shop: Shop, params: Params) -> Reply:

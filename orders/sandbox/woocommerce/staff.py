@@ -136,12 +136,25 @@ class StaffActions:
         return Shop(account, self.origin).add("attributes", record, "attribute")
 
     @action
-    def add_tax_rate(self, account: Account, rate: str, **fields: Any) -> Record:
-        """Add a rate in percent, and turn taxes on."""
+    def add_tax_rate(
+        self, account: Account, rate: str, new_class: str = "", **fields: Any
+    ) -> Record:
+        """Add a rate in percent, and turn taxes on. `new_class` is a custom class for fees."""
         record = _merged({"rate": "", **TAX_RATE}, {"rate": rate, **fields})
-        record["class"] = record.pop("tax_class")
+        tax_class = record.pop("tax_class")
+        record["class"] = new_class or tax_class
         account.configure({"calc_taxes": True})
         return Shop(account, self.origin).add("tax_rates", record, "tax_rate")
+
+    @action
+    def add_fee(
+        self, account: Account, title: str, cost: str, tax_class: str | None = None
+    ) -> Record:
+        """Add a fee to every cart, as a plugin does. Without a `tax_class`, it is untaxed."""
+        if not re.fullmatch(r"-?\d+(\.\d+)?", cost):
+            raise ValueError('cost must be a decimal string, such as "2.50"')
+        record = {"name": title, "cost": cost, "tax_class": tax_class}
+        return Shop(account, self.origin).add("fees", record, "fee")
 
     @action
     def add_shipping(self, account: Account, title: str, cost: str, **fields: Any) -> Record:

@@ -14,6 +14,10 @@ PLACES = ("country", "state", "postcode", "city")
 PICKUP_METHODS = frozenset({"local_pickup", "pickup_location"})
 
 
+def classes_of(shop: Shop) -> list[str]:
+    return sorted({*CLASSES, *(rate["class"] for rate in shop.all("tax_rates"))})
+
+
 def taxed_address(shop: Shop, customer: Record, methods: Iterable[str] = ()) -> Record:
     """Choose among the `billing` and `shipping` of an order or a cart, and the shop's address."""
     based_on = shop.options["tax_based_on"]
@@ -49,7 +53,7 @@ def _covers(patterns: str, value: str) -> bool:
 
 def shipping_rates(shop: Shop, address: Record, item_classes: Iterable[str]) -> list[Record]:
     """Shipping takes the first tax class among the taxable items, and has no tax without one."""
-    classes = sorted(item_classes, key=CLASSES.index)
+    classes = sorted(item_classes)
     rates = find_rates(shop, address, classes[0]) if classes else []
     return [rate for rate in rates if rate["shipping"]]
 

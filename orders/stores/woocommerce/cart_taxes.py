@@ -5,14 +5,16 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
-from decimal import Decimal
+from decimal import ROUND_HALF_DOWN, ROUND_HALF_UP, Decimal
 from typing import Any
 
-from orders.base.shares import fitting_rates
+from orders.base.shares import fitting_rates, portion, spread
+from orders.currencies import row_of
 from orders.stores.quotes import PERCENTAGE, Quote, QuotedLine, TaxLine
 from orders.stores.woocommerce.values import plain_text
 
 Price = Callable[[object], int]
+Positions = tuple[int, ...]
 
 
 def with_taxes(
@@ -26,16 +28,16 @@ def with_taxes(
         replace(line, subtotal_with_tax=amount if includes_tax else None)
         for line, (amount, _) in zip(quote.lines, listed, strict=True)
     )
-    taxed = [(line.subtotal - line.discount, line.tax) for line in lines]
-    taxed += [
-        (part["amount"], part["tax"])
-        for part in (*quote.reference["shipping"], *quote.reference["fees"])
-    ]
     stated = [_tax_line(line, price) for line in totals.get("tax_lines") or ()]
-    tax_lines = _with_bases(stated, [part for part in taxed if part[1]], max(price(1), 1))
+    tax_lines, part_rates = _with_bases(stated, quote, max(price(1), 1))
+    reference = dict(quote.reference)
+    if quote.fees:
+        reference["line_taxes"] = _line_taxes(quote)
+        reference["part_rates"] = part_rates if quote.tax_amount else None
     return replace(
         quote,
         lines=lines,
+        reference=reference,
         shipping_options=tuple(
             rate if includes_tax else replace(rate, amount_with_tax=None)
             for rate in quote.shipping_options
@@ -70,21 +72,58 @@ def _tax_line(line: Mapping[str, Any], price: Price) -> TaxLine:
     )
 
 
-def _with_bases(lines: list[TaxLine], taxed: Sequence[tuple[int, int]], unit: int) -> list[TaxLine]:
+def _line_taxes(quote: Quote) -> list[int]:
+    taxes = [line.tax for line in quote.lines]
+    credit = sum(fee.tax for fee in quote.fees if fee.amount < 0)
+    return spread(max(sum(taxes) + credit, 0), taxes, row_of(quote.currency).step) if taxes else []
+
+
+def _with_bases(
+    lines: list[TaxLine], quote: Quote, unit: int
+) -> tuple[list[TaxLine], list[Positions] | None]:
     """Add each rate's base, which the cart does not state, if the amounts allow only one.
 
-    Each (net, tax) pair must fit exactly one rate, or all rates together, to within rounding.
+    Each taxed part must fit exactly one rate, or all rates together, to within rounding. The store
+    shares a credit among the other parts. The second result is the quote's `part_rates`.
     """
     if not all(line.rate for line in lines):
-        return lines
+        return lines, None
     rates = [Decimal(line.rate) / 100 for line in lines]
-    bases = [0] * len(lines)
-    for net, tax in taxed:
-        if (fitting := fitting_rates(net, tax, rates, unit)) is None:
-            return lines
+    parts = [(line.subtotal - line.discount, line.tax) for line in quote.lines]
+    parts += [(fee.amount, fee.tax) for fee in quote.fees]
+    fees = range(len(quote.lines), len(parts))
+    parts += [(package["amount"], package["tax"]) for package in quote.reference["shipping"]]
+    fits: list[Positions] = []
+    bases, shared_credit = [0] * len(lines), 0
+    for number, (net, tax) in enumerate(parts):
+        fitting = fitting_rates(net, tax, rates, unit) if tax else ()
+        if fitting is None and net < 0:
+            fitting, shared_credit = (), shared_credit - net
+        elif fitting is None and number in fees:
+            fitting = _exact_rates(net, tax, rates, unit)
+        if fitting is None:
+            return lines, None
+        fits.append(fitting)
         for index in fitting:
             bases[index] += net
+    whole = sum(net for net, _ in parts) + shared_credit
+    bases = [base - portion(shared_credit, base, whole, unit) for base in bases]
     triples = list(zip(lines, bases, rates, strict=True))
-    if any(abs(base * rate - line.amount) > unit * len(taxed) for line, base, rate in triples):
-        return lines
-    return [replace(line, base=base) for line, base, _ in triples]
+    tolerance = unit * sum(bool(tax) for _, tax in parts)
+    if any(abs(base * rate - line.amount) > tolerance for line, base, rate in triples):
+        return lines, None
+    shipping = set(fits[fees.stop :]) or {()}
+    part_rates = [*fits[: fees.stop], *shipping] if len(shipping) == 1 else None
+    return [replace(line, base=base) for line, base, _ in triples], part_rates
+
+
+def _exact_rates(net: int, tax: int, rates: Sequence[Decimal], unit: int) -> Positions | None:
+    """A small fee, such as a deposit, is within a cent of several rates but has only one's tax."""
+    choices = {*((index,) for index in range(len(rates))), tuple(range(len(rates)))}
+    exact = {
+        choice
+        for choice in choices
+        for mode in (ROUND_HALF_UP, ROUND_HALF_DOWN)  # down if prices include tax
+        if sum((net * rates[index] / unit).quantize(1, mode) for index in choice) * unit == tax
+    }
+    return exact.pop() if len(exact) == 1 else None

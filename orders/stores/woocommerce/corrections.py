@@ -53,6 +53,12 @@ def can_match_tax(order: OrderSnapshot, record: Record) -> bool:
     )
 
 
+def taxed_fees(order: OrderSnapshot, record: Record) -> list[Pair]:
+    """Return the fees whose tax depends on their class. A credit's follows the other lines."""
+    pairs = [] if _is_exempt(record) else _pairs(order, record)
+    return [(line, stored) for line, stored in pairs if line.kind == FEES and line.tax > 0]
+
+
 def _drop_tax_fee(order: OrderSnapshot, record: Record) -> Record:
     """If the store calculates the same tax as the merchant, keep the store's tax lines."""
     is_doubled = shortfall(order, record) == -major(order.tax_amount, order.currency)

@@ -33,6 +33,7 @@ from orders.stores.woocommerce.corrections import (
     corrections_for,
     restore_subtotals,
 )
+from orders.stores.woocommerce.fee_classes import classify_fees
 from orders.stores.woocommerce.refund_lines import (
     KINDS,
     refund_lines,
@@ -267,6 +268,7 @@ class OrderWriter:
         return record
 
     def _correct(self, order: OrderSnapshot, record: Record) -> Record:
+        record = classify_fees(self._client, order, record, self._apply)
         return self._apply(order, record, corrections_for(order))
 
     def _apply(

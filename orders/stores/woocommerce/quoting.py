@@ -7,6 +7,11 @@ The quote's `reference` has the order data beyond the quoted lines:
     fees      the name, amount and tax of each fee, negative for a credit
     rounding  by SKU, the amount added to a line's net amount so that the quote adds up
     state     the store's code for the address's state
+
+A quote with fees also has what Sarvex needs to refund each fee separately:
+
+    line_taxes  each line's tax, less its share of the credits' tax
+    part_rates  the positions in `tax_lines` of each line, each fee and the shipping, if known
 """
 
 from __future__ import annotations
@@ -57,7 +62,7 @@ class _Prices:
 def build_quote(cart: Cart, products: Mapping[str, Product], store_cart: StoreCart) -> Quote:
     """Return a quote with the cart's total, plus any lines that the cart rejected.
 
-    A quote has no fees, so they count as shipping, and credits as a discount.
+    Fees count towards its shipping, and credits towards its discount.
     """
     if unknown := [
         sku

@@ -18,6 +18,7 @@ from orders.stores.adjustments import restocks
 from orders.stores.base import StoreUnavailable
 from orders.stores.records import OrderSnapshot, Refund, StaffEdits, StoredOrder
 from orders.stores.woocommerce import copies
+from orders.stores.woocommerce.fee_refunds import shipping_shares
 from orders.stores.woocommerce.lines import FEES, ITEMS, SHIPPING, TAX_FEE, lines_of
 from orders.stores.woocommerce.refund_markers import refund_reference
 from orders.stores.woocommerce.values import decimal, major, minor
@@ -222,9 +223,10 @@ def _take_amounts(
         if index in items:
             items[index].take(part.amount, part.tax, currency)
     if others := [line for line in others if line.gross(currency)]:
-        shares = spread(parts[-1].amount, [line.gross(currency) for line in others], step)
+        balances = [(line.record, line.gross(currency)) for line in others]
+        shares = shipping_shares(parts[-1], refund.parts[-1].parts, balances, step)
         for line, share in zip(others, shares, strict=True):
-            line.take(share, portion(parts[-1].tax, share, parts[-1].amount, step), currency)
+            line.take(*share, currency)
 
 
 def _take_units(

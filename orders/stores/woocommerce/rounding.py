@@ -100,9 +100,9 @@ class Rounding:
         return target.amount
 
     def _around(self, target: Target, amount: Decimal) -> Iterator[Decimal]:
-        if target.kind != FEES and target.amount:
+        if target.amount and (target.kind != FEES or target.tax):
             nets = ((amount + offset * self.unit).quantize(PRECISION) for offset in OFFSETS)
-            yield from (net for net in nets if net >= 0)
+            yield from (net for net in nets if net * target.amount >= 0)
 
     def _share(self, target: Target, net: Decimal) -> tuple[Decimal, Decimal]:
         taxes = ((net * rate).quantize(PRECISION, ROUND_HALF_UP) for rate in target.rates)

@@ -8,6 +8,7 @@ from django import forms
 from django.utils import timezone
 
 from idempotency.responses import Answer, Claim
+from orders.core.fees import shipping_label
 from orders.core.line_items import line_name
 from orders.core.order_account import account_of
 from orders.core.request_results import latest_operations
@@ -62,12 +63,13 @@ class AcceptForm(MessageForm):
         self.ask_only_if("restock", is_asked=has_stock and not action.is_resend)
         self.ask_only_if("refund_shipping", is_asked=action.with_shipping > action.plan.amount)
         total = action.money(action.with_shipping)
-        self.fields["refund_shipping"].label = f"Refund the shipping too: {total} in total"
+        label = f"Refund the {shipping_label(action.row.checkout).lower()} too"
+        self.fields["refund_shipping"].label = f"{label}: {total} in total"
         self.expected = units_to_return(action.request)
         has_several = is_new and sum(self.expected.values()) > 1
         if has_several or action.plan.needs_choice:  # the total depends on other fields
             shipping = action.money(action.with_shipping - action.plan.amount)
-            self.fields["refund_shipping"].label = f"Refund the shipping too: {shipping}"
+            self.fields["refund_shipping"].label = f"{label}: {shipping}"
         names = {f"{RECEIVED}{item['index']}": item["index"] for item in action.request.line_items}
         for name, index in names.items():
             maximum = self.expected.get(index, 0)

@@ -15,7 +15,7 @@ from orders.core.rules.item_rules import amount_to_capture, released_by
 from orders.currencies import decimal_text, format_amount
 from orders.errors import Refusal
 from orders.fulfilment.capture_order import capture_order
-from orders.ui.forms.item_fields import ItemFields, chosen_items
+from orders.ui.forms.item_fields import ItemFields, chosen_items, shipping_fields
 from orders.ui.forms.order_steps import Capture, Void
 from orders.ui.forms.step_forms import StepForm
 from orders.ui.forms.steps import Button
@@ -49,7 +49,10 @@ class CaptureItems(Capture):
         account = account_of(self.row)
         return {
             **{f"unshipped_{line.index}": line.ordered for line in account.lines},
-            "shipping": decimal_text(account.left[-1], self.row.currency),
+            **{
+                name: decimal_text(amount, self.row.currency)
+                for name, amount in shipping_fields(account).items()
+            },
             "restock": True,
         }
 

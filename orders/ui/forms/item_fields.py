@@ -6,9 +6,11 @@ from typing import Any, NamedTuple
 
 from django import forms
 
+from orders.core.fees import fees_of, shipping_label
 from orders.core.line_items import line_name
-from orders.core.order_account import account_of
+from orders.core.order_account import Account, account_of
 from orders.core.order_units import Units, digital_lines
+from orders.core.paid_amounts import shipping_parts
 from orders.core.rules.item_rules import ItemChoice
 from orders.core.shipments import shipped_word
 from orders.currencies import format_amount
@@ -44,13 +46,15 @@ class ItemFields(RestockForm):
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         order: Order = self.step.row
+        self.account = account_of(order)
+        self._add_shipping(order)
         for field in self.fields.values():
             if isinstance(field, AmountField):
                 field.in_currency(order.currency)
-        self.account = account_of(order)
+        for name, amount in shipping_fields(self.account).items():
+            self.fields[name].help_text = f"Up to {format_amount(amount, order.currency)}."
+            self.ask_only_if(name, is_asked=amount > 0)
         left = [format_amount(amount, order.currency) for amount in self.account.left]
-        self.fields["shipping"].help_text = f"Up to {left[-1]}."
-        self.ask_only_if("shipping", is_asked=self.account.left[-1] > 0)
         self.lines = [
             LineFields(
                 name=line_name(order.line_items[units.index]),
@@ -62,7 +66,16 @@ class ItemFields(RestockForm):
         ]
 
     def other_fields(self) -> list[forms.BoundField]:
-        return [field for field in self.visible_fields() if field.name in self.base_fields]
+        names = {*self.base_fields, *shipping_fields(self.account)}
+        return [field for field in self.visible_fields() if field.name in names]
+
+    def _add_shipping(self, order: Order) -> None:
+        if not self.account.shipping_left:
+            self.fields["shipping"].label = shipping_label(order.checkout)
+            return
+        for index, fee in enumerate(fees_of(order.checkout)):
+            self.fields[f"fee_{index}"] = AmountField(label=fee.name, required=False)
+        self.order_fields(list(shipping_fields(self.account)))
 
     def _add_quantities(self, units: Units) -> list[forms.BoundField]:
         added = []
@@ -95,17 +108,26 @@ class ItemFields(RestockForm):
         return {name: value for name, value in values if value or not name.startswith(optional)}
 
 
+def shipping_fields(account: Account) -> dict[str, int]:
+    """Return the amount that is left for the shipping's field, and for each fee's."""
+    *fees, shipping = account.shipping_left or account.left[-1:]
+    return {"shipping": shipping, **{f"fee_{index}": left for index, left in enumerate(fees)}}
+
+
 def chosen_items(order: Order, form_data: dict[str, Any]) -> ItemChoice:
     downloads = digital_lines(order)
     counts = {
         index: (form_data.get(f"unshipped_{index}") or 0, form_data.get(f"returned_{index}") or 0)
         for index in range(len(order.line_items))
     }
+    fees = [f"fee_{index}" for index in range(len(shipping_parts(order.checkout)) - 1)]
+    parts = [form_data.get(name) or 0 for name in (*fees, "shipping")]
     return ItemChoice(
         quantities={index: sum(pair) for index, pair in counts.items() if any(pair)},
         returned={index: pair[1] for index, pair in counts.items() if pair[1]},
         unshipped={i: pair[0] for i, pair in counts.items() if pair[0] and i not in downloads},
-        shipping=form_data.get("shipping") or 0,
+        shipping=sum(parts),
+        shipping_parts=parts if fees and any(parts) else [],
         restock=form_data["restock"],
         is_goodwill=form_data.get("goodwill", False),
         despite_unassigned=form_data.get("despite_unassigned", False),

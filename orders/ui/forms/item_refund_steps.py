@@ -9,6 +9,7 @@ from django import forms
 from django.utils import timezone
 
 from idempotency.responses import Answer, Claim
+from orders.core.fees import shipping_label
 from orders.core.order_account import account_of
 from orders.core.order_units import parcels_of, units_of
 from orders.core.rules.item_rules import (
@@ -153,7 +154,8 @@ class RefundItems(ItemStep):
             return ""
         unused = min(amounts_left(order)[-1] - items.shipping, order.amount_refundable - amount)
         money = format_amount(unused, order.currency)
-        return f" Nothing will ship, but {money} of shipping is not refunded." if unused else ""
+        name = shipping_label(order.checkout).lower()
+        return f" Nothing will ship, but {money} of {name} is not refunded." if unused else ""
 
 
 class CancelOrder(ItemStep):

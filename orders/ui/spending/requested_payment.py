@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from orders.checkouts.delivery import destinations
+from orders.core.fees import charged, credited, fees_of
 from orders.core.line_items import with_options
 from orders.core.payment_approvals import checkout_of
 from orders.currencies import format_amount
@@ -50,10 +51,12 @@ def _cart(checkout: CheckoutSession) -> Facts:
         subtotal = item.get("amount_subtotal", item["quantity"] * item["unit_amount"])
         price = format_amount(subtotal, checkout.currency)
         facts.append(("Item", f"{item['quantity']} \N{MULTIPLICATION SIGN} {name}: {price}"))
+    fees = fees_of(checkout)
     for label, amount in (
-        ("Shipping", checkout.shipping_amount),
+        ("Shipping", checkout.shipping_amount - charged(fees)),
+        *((fee.name, fee.amount) for fee in fees),
         ("Tax", checkout.tax_amount),
-        ("Discount", checkout.discount_amount),
+        ("Discount", checkout.discount_amount - credited(fees)),
     ):
         if amount:
             facts.append((label, format_amount(amount, checkout.currency)))
