@@ -86,7 +86,7 @@ def _with_bases(
     Each taxed part must fit exactly one rate, or all rates together, to within rounding. The store
     shares a credit among the other parts. The second result is the quote's `part_rates`.
     """
-    if not all(line.rate for line in lines):
+    if not (lines and all(line.rate for line in lines)):
         return lines, None
     rates = [Decimal(line.rate) / 100 for line in lines]
     parts = [(line.subtotal - line.discount, line.tax) for line in quote.lines]
@@ -94,27 +94,38 @@ def _with_bases(
     fees = range(len(quote.lines), len(parts))
     parts += [(package["amount"], package["tax"]) for package in quote.reference["shipping"]]
     fits: list[Positions] = []
-    bases, shared_credit = [0] * len(lines), 0
+    credit = 0
     for number, (net, tax) in enumerate(parts):
         fitting = fitting_rates(net, tax, rates, unit) if tax else ()
         if fitting is None and net < 0:
-            fitting, shared_credit = (), shared_credit - net
+            fitting, credit = (), credit - net
         elif fitting is None and number in fees:
             fitting = _exact_rates(net, tax, rates, unit)
         if fitting is None:
             return lines, None
         fits.append(fitting)
-        for index in fitting:
-            bases[index] += net
-    whole = sum(net for net, _ in parts) + shared_credit
-    bases = [base - portion(shared_credit, base, whole, unit) for base in bases]
-    triples = list(zip(lines, bases, rates, strict=True))
-    tolerance = unit * sum(bool(tax) for _, tax in parts)
-    if any(abs(base * rate - line.amount) > tolerance for line, base, rate in triples):
+    nets = [net for net, _ in parts]
+
+    def sums(positions: list[Positions]) -> list[int]:
+        pairs = list(zip(nets, positions, strict=True))
+        return [sum(net for net, fit in pairs if index in fit) for index in range(len(lines))]
+
+    def less_credit(weights: list[int]) -> list[int]:
+        shares = (portion(credit, weight, sum(nets) + credit, unit) for weight in weights)
+        return [base - share for base, share in zip(sums(fits), shares, strict=True)]
+
+    def error(bases: list[int]) -> Decimal:
+        triples = zip(lines, bases, rates, strict=True)
+        return max(abs(base * rate - line.amount) for line, base, rate in triples)
+
+    # For a credit, shipping without a class of its own counts at the first item's rates.
+    inherited = fits[: fees.stop] + fits[:1] * (len(fits) - fees.stop)
+    bases = min(less_credit(sums(fits)), less_credit(sums(inherited)), key=error)
+    if error(bases) > unit * sum(bool(tax) for _, tax in parts):
         return lines, None
     shipping = set(fits[fees.stop :]) or {()}
     part_rates = [*fits[: fees.stop], *shipping] if len(shipping) == 1 else None
-    return [replace(line, base=base) for line, base, _ in triples], part_rates
+    return [replace(line, base=base) for line, base in zip(lines, bases, strict=True)], part_rates
 
 
 def _exact_rates(net: int, tax: int, rates: Sequence[Decimal], unit: int) -> Positions | None:

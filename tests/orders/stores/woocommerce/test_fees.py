@@ -92,6 +92,15 @@ def test_are_written_in_their_tax_classes(woo, store, fees, is_inclusive):
     assert all(tax.base for tax in order.quote.tax_lines)
 
 
+def test_a_credit_is_shared_as_if_the_shipping_had_the_first_items_rate(woo, store):
+    woo.add_product("TEA", "20.00", tax_class="reduced-rate")
+    woo.add_fee("Loyalty", "-20.00")
+
+    quote = quoted_order(store, {"TEA": 1, "MUG": 1}).quote
+
+    assert {tax.name: tax.base for tax in quote.tax_lines} == {"Full": 1250, "Reduced": 750}
+
+
 def test_are_named_in_every_list_of_totals(woo, sell):
     woo.add_fee("Loyalty", "-2.00")
     order = sell()
