@@ -50,4 +50,6 @@ def _is_payment_hold(hold: Hold, order: Order) -> bool:
     """A dispute counts if it covers, or may cover, the whole remaining payment."""
     if hold.code == Code.DISPUTED:
         return not order.amount_undisputed or hold.is_found
+    if hold.code == Code.REFUND_TO_APPROVE:  # the store's parcel left out the refunded units
+        return bool(order.store_changes) and any("source" in each for each in order.parcels or ())
     return hold.code in PAYMENT_HOLDS or hold.code == Code.CANCELLED_IN_STORE

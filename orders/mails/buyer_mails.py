@@ -44,16 +44,12 @@ def awaits_store(payload: dict[str, Any], order: Order) -> bool:
     if payload["kind"] != Kind.SHIPMENT or "correction" in payload:
         return False
     last = parcels_of(order)[-1]
-    if (
-        last["id"] != payload["parcel_id"]
-        or "replaces" in last
-        or order.status != Order.Status.SHIPPED
-    ):
+    if last["id"] != payload["parcel_id"] or not _completes(order, last):
         return False
     shipped_at = last["shipped_at"]
     is_recent = shipped_at and datetime.fromisoformat(shipped_at) > timezone.now() - STORE_WAIT
     unsynced = StoreOrder.objects.filter(order=order, synced_sequence__lt=order.event_sequence)
-    return bool(is_recent and _store_emails_buyer(order) and unsynced.exists())
+    return bool(is_recent and _connector_flag(order, "announces_parcels") and unsynced.exists())
 
 
 def _due(payload: dict[str, Any], order: Order) -> Due | None:
@@ -91,8 +87,12 @@ def _request(order: Order, payload: dict[str, Any]) -> Due | None:
 
 def _store_emails_buyer(order: Order) -> bool:
     """Whether the order's store sends its own emails about payments, refunds and its shipments."""
+    return _connector_flag(order, "emails_buyers")
+
+
+def _connector_flag(order: Order, name: str) -> bool:
     path = settings.STORE_CONNECTORS.get(store_kind(order))
-    return bool(path and getattr(import_string(path), "emails_buyers", False))
+    return bool(path and getattr(import_string(path), name, False))
 
 
 def _shipment(order: Order, parcel_id: str) -> Due | None:
@@ -106,8 +106,17 @@ def _shipment(order: Order, parcel_id: str) -> Due | None:
 
 
 def _is_announced(order: Order, parcel: Parcel) -> bool:
-    announced = StoreOrder.objects.filter(order=order, announced_parcel=parcel["id"])
-    return parcel.get("source") == "store" or announced.exists()
+    if parcel.get("source") == "store":
+        return True
+    if _connector_flag(order, "announces_parcels"):
+        return StoreOrder.objects.filter(order=order, announced_parcel=parcel["id"]).exists()
+    # Any other store reports the completed order, but without Sarvex's tracking.
+    return _completes(order, parcel) and not (parcel["tracking_number"] or parcel["tracking_url"])
+
+
+def _completes(order: Order, parcel: Parcel) -> bool:
+    is_last = order.status == Order.Status.SHIPPED and parcel == parcels_of(order)[-1]
+    return is_last and "replaces" not in parcel
 
 
 def _new_tracking(order: Order, payload: dict[str, Any]) -> Due | None:

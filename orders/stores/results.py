@@ -49,6 +49,8 @@ def record_copy(
     is_current = order.event_sequence == lease.row.order.event_sequence
     if stored is not None and stored.status != StoredStatus.DELETED:
         _apply_store_changes(order, row, stored)
+        if row.holds and order.shipping_address != snapshot.shipping_address:
+            is_current = False  # the store's address may have ended a hold
     follow_staff_changes(order, snapshot, stored, origin=_origin())
     if stored is None or stored.is_paid or stored.status != StoredStatus.OPEN:
         _end_holds(order)

@@ -53,14 +53,12 @@ class ChooseShippedStatuses(Step[Merchant]):
     @cached_property
     def listing(self) -> tuple[dict[str, str], str]:
         """The statuses' names by key, or why there are none."""
+        names: dict[str, str] = {}
         try:
-            connector = self.row.store and connector_for(self.row.store)
-            with time_limit(TIMEOUT):
-                names = (
-                    connector.list_custom_statuses()
-                    if isinstance(connector, CustomStatuses)
-                    else {}
-                )
+            connector = connector_for(self.row.store) if self.row.store else None
+            if isinstance(connector, CustomStatuses):
+                with time_limit(TIMEOUT):
+                    names = connector.list_custom_statuses()
         except StoreError as error:
             return {}, f"The store's statuses could not be read. {error}"
         return (

@@ -46,6 +46,7 @@ class WooCommerce:
     secret_names: ClassVar[tuple[str, ...]] = ("consumer_key", "consumer_secret")
     deduplicates: ClassVar[bool] = False
     emails_buyers: ClassVar[bool] = True
+    announces_parcels: ClassVar[bool] = True  # see `StoredOrder.announced_parcel`
 
     def __init__(self, *, merchant_id: str, url: str, secrets: Mapping[str, str]) -> None:
         key = secrets["consumer_key"]

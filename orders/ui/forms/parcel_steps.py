@@ -15,8 +15,9 @@ from orders.base.order_items import Parcel
 from orders.base.tracking_links import custom_link
 from orders.core.shipments import item_names, shipments_of
 from orders.errors import NotFound
-from orders.fulfilment.update_shipping import PARCEL_FIELDS, shipping_version, update_shipping
+from orders.fulfilment.update_shipping import shipping_version, update_shipping
 from orders.models import Order
+from orders.payments.effects.shipping_corrections import PARCEL_FIELDS
 from orders.ui.forms.order_steps import OrderStep
 from orders.ui.forms.parcel_form import ParcelForm, link_field
 from orders.ui.forms.step_forms import StepForm

@@ -11,12 +11,12 @@ from idempotency.responses import Answer, Claim
 from orders.core.order_units import parcels_of
 from orders.fulfilment.corrections import address_errors
 from orders.fulfilment.update_shipping import (
-    PARCEL_FIELDS,
     shipping_obstacles,
     shipping_version,
     update_shipping,
 )
 from orders.models import Order, StoreOrder
+from orders.payments.effects.shipping_corrections import PARCEL_FIELDS
 from orders.ui.forms.order_steps import OrderStep
 from orders.ui.forms.parcel_form import ParcelForm
 

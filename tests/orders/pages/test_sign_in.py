@@ -105,7 +105,6 @@ MANAGERS = (POST_ONLY - {"export"}) | {
     "disable-provider",
     "enable-provider",
     "connect-store",
-    "shipped-statuses",
     "change-role",
     "remove-member",
     "revoke-key",

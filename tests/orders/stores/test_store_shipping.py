@@ -41,6 +41,7 @@ def test_a_short_shipment_leaves_out_the_unit(acme, woo, row, edit):
     woo.complete(row.stored_id)
 
     assert poll(row).status == "confirmed"
+    assert acme.order_action(row.order_id, "ship").status == 409
     do(acme, row.order_id, "refund", line_items=[{"index": 1, "quantity": 1}])
     assert (poll(row).status, parcels(acme, row.order_id)) == ("shipped", [([3], None)])
     assert not any("fulfillments" in request["path"] for request in woo.requests())
