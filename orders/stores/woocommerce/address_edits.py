@@ -10,9 +10,8 @@ from orders.base.countries import NEEDS_STATE, country_code, fold, state_code
 from orders.stores.records import AddressEdit, OrderSnapshot, StoredOrder
 from orders.stores.woocommerce.addresses import FIELDS, address_fields
 from orders.stores.woocommerce.client import Client
+from orders.stores.woocommerce.locations import read_states
 from orders.stores.woocommerce.values import plain_name, plain_text
-
-UNKNOWN_COUNTRY = "woocommerce_rest_data_invalid_location"
 
 Address = Mapping[str, str]
 
@@ -66,8 +65,7 @@ def _edited_state(client: Client, order: OrderSnapshot, ours: Address, theirs: A
     if is_same(state.removeprefix(f"{country}-")) or (is_quoted and old and not code):
         return {}
     if country not in NEEDS_STATE:  # the store has its own codes, such as JP13
-        reply = client.get(f"data/countries/{country}", {}, allow=UNKNOWN_COUNTRY)
-        listed = () if reply.error else reply.body["states"]
+        listed = read_states(client, country)
         names = {str(item["code"]): plain_name(item["name"], most=100) for item in listed}
         state = names.get(state, state)
     is_unclear = (

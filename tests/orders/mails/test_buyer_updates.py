@@ -179,7 +179,9 @@ def test_a_parcel_with_all_goods_is_the_whole_order_despite_a_download(acme, mai
 def test_sends_only_the_emails_that_woocommerce_does_not(acme, mails, woo):
     connect(acme, woo)
     woo.add_shipping("Standard", "5.00")
-    ours, theirs, untracked = (buy_from_store(acme) for _ in range(3))
+    pickup = woo.add_shipping("Workshop", "9.00", method="local_pickup")
+    ours, theirs = (buy_from_store(acme) for _ in range(2))
+    untracked = buy_from_store(acme, shipping_option=pickup)
     sync_due()
     acme.order_action(untracked, "ship")
     acme.order_action(ours, "refund", {"amount": 100})

@@ -105,6 +105,7 @@ class TestACustomStatus:
         woo.set_status(row.stored_id, "with-courier")
         manager, path = member_of(acme, "manager"), "/orders/store/statuses"
         assert "With courier" in manager.see(path)
+        member_of(acme, "viewer").see(path, status=403)
 
         manager.do(path, statuses="with-courier")
 

@@ -32,11 +32,10 @@ TOKYO = {"country": "JP", "state": "Tokyo"}
         ({"line1": "12-3 Elm St"}, {"address_1": "123 Elm St"}, {"line1": "123 Elm St"}),
     ],
 )
-def test_formatting_is_no_edit(ours, theirs, expected):
+def test_formatting_is_no_edit(monkeypatch, ours, theirs, expected):
     address = HOME | {"country": "US"} | ours
     order = SimpleNamespace(buyer={"name": "Ada van Dyke"}, quote=None)
-    reply = SimpleNamespace(error=None, body={"states": STATES})
-    client = SimpleNamespace(get=lambda *_, **__: reply)
+    monkeypatch.setattr("orders.stores.woocommerce.address_edits.read_states", lambda *_: STATES)
     written = address_fields(address) | contact_fields(address, order.buyer)
 
-    assert edited_fields(client, order, address, recipient_of(written | theirs)) == expected
+    assert edited_fields(None, order, address, recipient_of(written | theirs)) == expected
