@@ -16,7 +16,9 @@ from orders.stores.records import StoredOrder, StoredStatus
 
 def with_shipped_status(store: Store, stored: StoredOrder) -> StoredOrder:
     is_shipped = stored.custom_status in (store.shipped_statuses or ())
-    return replace(stored, status=StoredStatus.SHIPPED) if is_shipped else stored
+    return (
+        replace(stored, status=StoredStatus.SHIPPED, holds_reference=None) if is_shipped else stored
+    )
 
 
 def set_shipped_statuses(

@@ -105,9 +105,9 @@ class _Sync:
         stored = self.stored = self._find_or_create()
         if stored is None or stored.status == StoredStatus.DELETED:
             return stored
-        stored = with_shipped_status(self._lease.row.store, stored)
         if stored.hold_status == HoldStatus.RELEASED and isinstance(connector, HoldReleases):
             stored = self._write("release", partial(connector.record_release, self.order, stored))
+        stored = with_shipped_status(self._lease.row.store, stored)
         is_open = stored.status == StoredStatus.OPEN
         update = self._database(partial(holds_update, self._lease, stored)) if is_open else None
         if update and update.holds:

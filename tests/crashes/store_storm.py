@@ -140,7 +140,7 @@ class StoreStorm:
             create_cart,
             self.shop,
             items(**purchase.quantities),
-            buyer={"email": f"{new_key()}@buyer.example"},
+            buyer={"email": f"{new_key()}@buyer.example", "name": new_key()},
             shipping_address=ADDRESS,
             discount_codes=purchase.discount_codes,
             **(
