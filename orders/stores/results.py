@@ -24,6 +24,7 @@ from orders.stores.leases import Lease
 from orders.stores.records import OrderSnapshot, StoredOrder, StoredStatus
 from orders.stores.retry_schedule import AFTER_REJECTION, backoff
 from orders.stores.shipments import apply_shipment
+from orders.stores.snapshots import snapshot_of
 from orders.stores.staff_changes import follow_staff_changes
 
 State = StoreOrder.State
@@ -108,7 +109,7 @@ def record_rejection(lease: Lease, error: str, stored: StoredOrder | None) -> No
     if is_own and stored is not None:
         _apply_store_changes(order, lease.row, stored)
     if is_own:
-        follow_staff_changes(order, None, None, origin=_origin())
+        follow_staff_changes(order, snapshot_of(order), stored, origin=_origin())
     health.record_success(lease.row.store)
 
 

@@ -20,21 +20,21 @@ from orders.stores.compare import is_closed, is_edited
 from orders.stores.records import OrderSnapshot, Progress, StoredOrder, StoredStatus
 from orders.stores.registry import connector_for
 from orders.stores.snapshots import snapshot_of
-from orders.stores.staff_entries import excess_deducted, lowered_by, staff_entries
+from orders.stores.staff_entries import doubled_refunds, excess_deducted, lowered_by, staff_entries
 from orders.stores.staff_requests import update_request
 
 READ_AGAIN_AFTER = timedelta(minutes=5)
 
 
 def follow_staff_changes(
-    order: Order, snapshot: OrderSnapshot | None, stored: StoredOrder | None, *, origin: Origin
+    order: Order, snapshot: OrderSnapshot, stored: StoredOrder | None, *, origin: Origin
 ) -> None:
     """Update the locked order's changes, request and holds, and tell its managers of new ones.
 
     Without a copy, the changes stand as last read: staff often delete an order that they cancelled.
     """
     before = changes = StoreChanges.of(order)
-    if snapshot and stored and stored.status != StoredStatus.DELETED:
+    if stored and stored.status != StoredStatus.DELETED:
         changes = _changes_in(snapshot, stored, before)
     if not (order.store_changes or changes.dump()):
         return
@@ -61,7 +61,7 @@ def has_changed_again(row: StoreOrder) -> bool:
     if isinstance(connector, OrderLines) and is_edited(snapshot, stored):
         stored = connector.read_lines(snapshot, stored)
     known = StoreChanges.of(row.order)
-    return _changes_in(snapshot, stored, known) != known
+    return _changes_in(snapshot, stored, known) != known or bool(doubled_refunds(snapshot, stored))
 
 
 def read_unsettled_again(store: Store) -> None:

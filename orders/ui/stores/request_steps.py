@@ -8,6 +8,7 @@ from django import forms
 from django.utils import timezone
 
 from idempotency.responses import Answer, Claim
+from orders.base import storable
 from orders.core.order_units import parcels_of
 from orders.currencies import format_amount
 from orders.errors import first_or_404
@@ -22,6 +23,7 @@ from orders.ui.forms.offline_refund_step import PaidAnotherWay
 from orders.ui.forms.order_steps import OrderStep
 from orders.ui.forms.refund_step import WITHOUT_LIMIT, Refund
 from orders.ui.forms.step_forms import StepForm
+from orders.ui.forms.steps import Button
 
 
 class DecisionForm(StepForm):
@@ -75,6 +77,11 @@ class SendStoreRefund(StoreRequestStep):
         """An approved refund that never reached the provider can be sent again."""
         unsent = RefundRequest.to_send_again().filter(order=self.row, asked_by=STORE)
         return super().request or unsent.last()
+
+    def button(self, form: StepForm) -> Button:
+        request = self.row.refund_requests.filter(id=storable.text(form["request"].value())).first()
+        money = format_amount(request.amount, request.currency) if request else ""
+        return Button(words=f"Refund {money}".strip())
 
     def notice(self) -> str:
         order, sentences = self.row, []

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 from django.utils import timezone
 
 from orders.anomalies.anomaly_kinds import STORE_ORDER_DOUBLED
+from orders.core.store_changes import amount_unpaid
 from orders.models import Finding, Order
 from orders.stores.adjustments import restocks
 from orders.stores.base import Adjustments
@@ -19,12 +21,16 @@ from orders.ui.stores.retry_step import PERMISSION
 from orders.ui.stores.sync_status import store_orders, sync_status
 from orders.ui.viewer import Viewer
 
+UNPAID = "A change in the store has returned no money. Settle it here, or undo it in the store."
+
 
 def sync_context(viewer: Viewer, order: Order | None) -> dict[str, Any]:
     """Return the card's context. For an order without a store it is empty, after one query."""
     if order is None or (row := store_orders().filter(order=order).first()) is None:
         return {}
     status = sync_status(row, now=timezone.now())
+    if row.state == row.State.DIFFERS and amount_unpaid(order):
+        status = replace(status, summary=UNPAID)
     findings = Finding.still_open().filter(merchant=order.merchant_id, subject=order.id)
     doubled = findings.filter(kind=STORE_ORDER_DOUBLED).values_list("detail", flat=True).first()
     return {
