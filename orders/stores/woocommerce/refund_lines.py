@@ -113,7 +113,7 @@ def with_lines(
         removed[index] = max(item["quantity"] - (int(line.record["quantity"]) if line else 0), 0)
         refunded[index] = line.units_refunded_by_staff if line else 0
     by_staff = [refund for refund in refunds if not refund_reference(refund)]
-    charged = sum(line.amount + line.tax for line in lines_of(order) if line.kind != ITEMS)
+    charged = sum(max(line.amount + line.tax, 0) for line in lines_of(order) if line.kind != ITEMS)
     left = sum(n.gross(order.currency) for n in _lines_left(record, by_staff) if n.kind != ITEMS)
     edits = StaffEdits(
         removed=removed,
