@@ -5,6 +5,8 @@ code moves or is renamed. Sarvex's own code uses only current paths.
 """
 
 ALIASES: dict[str, str] = {
+    # Paths of 0.5.0
+    "orders.pages.setup.store_step:connect_store": "orders.pages.setup.store_views:connect_store",
     # Paths of 0.3.0
     "idempotency.answers": "idempotency.responses",
     "idempotency.arrivals": "idempotency.request_log",

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import Any
 
+from django.conf import settings
 from django.http import HttpRequest
 from django.urls import reverse
 from django.utils.functional import cached_property
 from redis import RedisError
 
 from idempotency.responses import Answer, Claim
-from orders.api.public_url import optional_public_url
 from orders.errors import Invalid
 from orders.models import Merchant
 from orders.pages.setup.store_step import CHECK_TIMEOUT, INSTRUCTIONS, ConnectStore, StoreForm
@@ -28,7 +28,8 @@ UNAVAILABLE = "Approval is temporarily unavailable. Try again later, or enter a 
 
 
 def callback_url(request: HttpRequest) -> str:
-    return optional_public_url(request) + reverse("pages:woocommerce-callback")
+    base_url: str = settings.SARVEX_URL or request.build_absolute_uri("/")
+    return base_url.rstrip("/") + reverse("pages:woocommerce-callback")
 
 
 class WooCommerceForm(StoreForm):
