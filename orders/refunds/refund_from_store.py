@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 from functools import partial
 from hashlib import sha256
@@ -16,7 +16,7 @@ from orders.base.shares import spread
 from orders.core.line_items import line_name
 from orders.core.order_account import account_of
 from orders.core.refund_records import read_account
-from orders.core.rules.item_rules import ItemChoice, amounts_left
+from orders.core.rules.item_rules import ItemChoice, amounts_left, name_fees
 from orders.core.rules.order_rules import AmountRefundedChanged, InvalidTransition
 from orders.core.store_changes import rounding_of
 from orders.currencies import format_amount, row_of
@@ -41,6 +41,7 @@ class StoreRefund:
     amount: int
     quantities: dict[int, int]
     amounts: list[int]
+    fees: dict[str, int] = field(default_factory=dict)  # by name
     restock: bool
     reason: str
     is_repeat: bool
@@ -147,9 +148,10 @@ def _item_choice(order: Order, refund: StoreRefund) -> ItemChoice | None:
         return None
     step = row_of(order.currency).step
     split = spread(refund.amount, refund.amounts, step) if any(refund.amounts) else refund.amounts
-    return ItemChoice(
+    choice = ItemChoice(
         quantities=refund.quantities,
         shipping=min(split[-1], amounts_left(order)[-1]),
         restock=refund.restock,
         split=split[:-1],
     )
+    return name_fees(order, choice, refund.fees)

@@ -190,6 +190,7 @@ class StaffEdits:
     removed: dict[int, int] = field(default_factory=dict)
     refunded: dict[int, int] = field(default_factory=dict)
     shipping: int = 0
+    fees: dict[str, int] = field(default_factory=dict)  # the fees in `shipping`, by name
     is_itemised: bool = False
 
     def units(self, index: int) -> int:

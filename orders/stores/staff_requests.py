@@ -9,7 +9,7 @@ from orders.core import audit_lines
 from orders.core.audit_lines import Origin
 from orders.core.order_account import account_of
 from orders.core.refunds_owed import amounts_owed
-from orders.core.rules.item_rules import ItemChoice, plan_item_refund, value_of
+from orders.core.rules.item_rules import ItemChoice, name_fees, plan_item_refund, value_of
 from orders.core.shipping_holds import Code, Hold, shipping_holds
 from orders.core.store_changes import StoreChanges, amount_unpaid, rounding_of
 from orders.models import Order, RefundRequest
@@ -94,7 +94,7 @@ def _items(order: Order, stored: StoredOrder | None, amount: int) -> ItemChoice 
     rest = amount - _value(order, items)
     shipping = min(stored.edits.shipping, account.left[-1], rest)
     if shipping > rounding_of(order.currency, len(order.line_items)):
-        items = replace(items, shipping=shipping)
+        items = name_fees(order, replace(items, shipping=shipping), stored.edits.fees)
     value = _value(order, items)
     return replace(items, is_goodwill=amount > value) if value else None
 

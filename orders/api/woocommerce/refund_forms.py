@@ -14,7 +14,7 @@ from orders.refunds.refund_from_store import StoreRefund
 from orders.stores.snapshots import snapshot_of
 from orders.stores.woocommerce.lines import FEES, ITEMS, SHIPPING, TAX_FEE
 from orders.stores.woocommerce.refund_lines import stored_line
-from orders.stores.woocommerce.values import decimal, exact_minor, minor
+from orders.stores.woocommerce.values import decimal, exact_minor, minor, plain_name
 
 MAX_ID = 2**53 - 1
 
@@ -90,6 +90,7 @@ def read_refund(order: Order, fields: dict[str, Any]) -> StoreRefund:
         amount=amount,
         quantities={i: line["quantity"] for i, line in enumerate(lines) if line.get("quantity")},
         amounts=[max(minor(value, currency), 0) for value in amounts],
+        fees={plain_name(fee["name"]): minor(fee["amount"], currency) for fee in fields["fees"]},
         restock=fields["restock"],
         reason=fields["reason"],
         is_repeat=fields["is_repeat"],

@@ -152,6 +152,21 @@ def with_fees(order: Order, choice: ItemChoice, indexes: Iterable[int]) -> ItemC
     return replace(choice, shipping=total, shipping_parts=parts, adds_shipping_tax=False)
 
 
+def name_fees(order: Order, choice: ItemChoice, amounts: Mapping[str, int]) -> ItemChoice:
+    """Split a choice's shipping by the `amounts` that a store's staff entered for each fee's name.
+
+    The rest goes to the shipping option, and only then to other fees.
+    """
+    left = account_of(order).shipping_left
+    if not (left and choice.shipping):
+        return choice
+    named = enumerate(max(amounts.get(fee.name, 0), 0) for fee in fees_of(order.checkout))
+    parts = [0] * len(left)
+    for index, limit in (*named, (-1, left[-1]), *enumerate(left)):
+        parts[index] += min(limit, left[index] - parts[index], choice.shipping - sum(parts))
+    return replace(choice, shipping_parts=parts)
+
+
 def plan_item_refund(order: Order, choice: ItemChoice, *, is_made: bool = False) -> ItemRefund:
     """Price the chosen items. Units share what is left of their line, so the last one is exact.
 

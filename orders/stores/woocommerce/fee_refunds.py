@@ -7,7 +7,15 @@ from typing import Any
 
 from orders.base.shares import portion, spread
 from orders.core.order_account import RefundPart
+from orders.stores.records import OrderSnapshot
 from orders.stores.woocommerce.values import plain_name
+
+
+def fees_taken_off(order: OrderSnapshot, balances: Mapping[str, int]) -> dict[str, int]:
+    """Return how much of each fee is missing from the `balances` of the store's fees, by name."""
+    left = {plain_name(name): balance for name, balance in balances.items()}
+    fees = order.quote.fees if order.quote else ()
+    return {fee.name: max(fee.amount + fee.tax - left.get(fee.name, 0), 0) for fee in fees}
 
 
 def shipping_shares(

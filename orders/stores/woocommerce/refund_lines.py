@@ -18,7 +18,7 @@ from orders.stores.adjustments import restocks
 from orders.stores.base import StoreUnavailable
 from orders.stores.records import OrderSnapshot, Refund, StaffEdits, StoredOrder
 from orders.stores.woocommerce import copies
-from orders.stores.woocommerce.fee_refunds import shipping_shares
+from orders.stores.woocommerce.fee_refunds import fees_taken_off, shipping_shares
 from orders.stores.woocommerce.lines import FEES, ITEMS, SHIPPING, TAX_FEE, lines_of
 from orders.stores.woocommerce.refund_markers import refund_reference
 from orders.stores.woocommerce.values import decimal, major, minor
@@ -115,10 +115,12 @@ def with_lines(
     by_staff = [refund for refund in refunds if not refund_reference(refund)]
     charged = sum(max(line.amount + line.tax, 0) for line in lines_of(order) if line.kind != ITEMS)
     left = sum(n.gross(order.currency) for n in _lines_left(record, by_staff) if n.kind != ITEMS)
+    fees = (line for line in _lines_left(record, by_staff) if line.kind == FEES)
     edits = StaffEdits(
         removed=removed,
         refunded=refunded,
         shipping=max(charged - left, 0),
+        fees=fees_taken_off(order, {fee.record["name"]: fee.gross(order.currency) for fee in fees}),
         is_itemised=all(map(_is_itemised, by_staff)),
     )
     return replace(stored, quantities=quantities, edits=edits)

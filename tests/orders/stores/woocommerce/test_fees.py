@@ -3,10 +3,12 @@
 from decimal import Decimal
 
 import pytest
+from django.utils import timezone
 
 from orders.api.acp.orders import render_order
 from orders.api.acp.sessions import _totals as session_totals
 from orders.api.ucp.amounts import totals
+from orders.api.woocommerce.refund_forms import read_refund
 from orders.core.charge_details import order_details
 from orders.core.charged_prices import charged_prices, charged_rates
 from orders.core.refund_records import read_account
@@ -14,8 +16,9 @@ from orders.core.rules.item_rules import ItemChoice, plan_item_refund
 from orders.core.tax_by_rate import tax_by_rate
 from orders.handlers.paypal.order_data import basket
 from orders.mails.order_updates import refunded
-from orders.models import Order
+from orders.models import Order, StoreOrder
 from orders.printing.contents import Dates, refund_rows
+from orders.refunds.refund_from_store import _item_choice
 from orders.stores.quotes import Quote
 from orders.stores.sender import sync_due
 from tests.orders.stores.woocommerce.fee_shop import buy, connected
@@ -183,6 +186,28 @@ def test_the_refund_form_has_a_field_for_each(acme, woo, sell):
     assert refund_rows(order, Dates.of(order))[0].items == ["Cool box (2.14 USD)"]
     mail = refunded(order, 214, "usd", order.item_refunds[0])
     assert mail.context["items"] == ["Cool box: 2.14 USD"]
+
+
+def test_a_fee_that_staff_refund_in_the_shop_is_requested_by_name(woo, sell):
+    order = sell()
+    [copy] = woo.orders()
+    line = {"id": copy["fee_lines"][1]["id"], "refund_total": 0.25}
+    body = {"amount": "0.25", "api_refund": False, "line_items": [line]}
+    assert woo.request("POST", f"wc/v3/orders/{copy['id']}/refunds", json=body).ok
+
+    StoreOrder.objects.filter(order=order).update(due_at=timezone.now())
+    sync_due()
+
+    assert ItemChoice.load(order.refund_requests.get().items).describe(order) == "Deposit"
+
+
+def test_the_plugins_form_refunds_the_fee_that_it_names(sell):
+    order = sell()
+    form = {"currency": "usd", "total": "46.18", "refunded": "0", "amount": "5.28", "lines": []}
+    form |= {"fees": [{"name": "Cool box", "amount": "4.28"}], "shipping": "1.00"}
+    form |= {"restock": False, "is_repeat": False, "reason": ""}
+
+    assert _item_choice(order, read_refund(order, form)).shipping_parts == [428, 0, 100]
 
 
 def test_a_credit_lowers_the_items_and_not_the_shipping(acme, woo, sell):
