@@ -1,5 +1,7 @@
 """Install the plugin in wp-admin, and refund with it. The shop must be able to reach loopback."""
 
+import re
+
 import pytest
 import requests
 from playwright.sync_api import expect
@@ -77,7 +79,8 @@ def test_a_timeout_and_an_unknown_outcome_each_refund_once(sale, wp_admin, strip
     press(page, "Do not refund another way")
     assert books(sale, stripe) == (0, 0, 7)
     stripe.open_gate(account)
-    press(page, "has gone through, once")
+    press(page, re.compile("was refunded|has gone through"))  # either side may time out first
+    page.goto("about:blank")  # or it reloads itself
     assert books(sale, stripe) == (1650, 1, 8)
 
     open_form(page, sale, mugs="2")

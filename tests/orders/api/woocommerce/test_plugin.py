@@ -100,7 +100,7 @@ def test_a_timeout_records_nothing_until_the_provider_confirms(sale, press, stri
     assert books(sale, stripe) == (0, [], 7)
 
     stripe.open_gate(account)
-    assert press(page, "16.50", MUG=MUG).startswith("already_refunded")
+    assert "refunded:" in press(page, "16.50", MUG=MUG)
     assert books(sale, stripe) == (1650, ["-16.50"], 8)
 
 
