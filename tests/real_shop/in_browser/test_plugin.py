@@ -35,7 +35,7 @@ def open_form(page, sale, mugs="1"):
 
 
 def enter(page, row, field, value):
-    box = page.locator("tr[data-order_item_id]", has_text=row).locator(field)
+    box = page.locator("tr[data-order_item_id]", has_text=row).first.locator(field)
     box.fill(value)
     box.blur()
 
