@@ -45,6 +45,7 @@ class ChooseShippedStatuses(Step[Merchant]):
     route, permission, section, about = "set_shipped_statuses", PERMISSION, SECTION, "Store"
     title, button_words, back_name = "Shipped statuses", "Save", "store"
     form_class = StatusesForm
+    template = "pages/store/statuses.html"
     effects = (
         "Completed and the usual custom statuses, such as Shipped and Delivered, always count.",
         "Orders that already have a chosen status are marked as shipped. That cannot be undone.",
