@@ -334,6 +334,12 @@ ALIASES: dict[str, str] = {
     "orders.stores.woocommerce.connector:FINAL": "orders.stores.woocommerce.order_writer:FINAL",
     "orders.stores.woocommerce.connector:PAYABLE": "orders.stores.woocommerce.order_writer:PAYABLE",
     "orders.stores.woocommerce.connector:Record": "orders.stores.woocommerce.order_writer:Record",
+    "orders.stores.woocommerce.copies:REFUND_REASON": (
+        "orders.stores.woocommerce.refund_markers:VISIBLE_MARKER"
+    ),
+    "orders.stores.woocommerce.copies:refund_reason": (
+        "orders.stores.woocommerce.refund_markers:refund_reason"
+    ),
     "orders.stores.woocommerce.corrections:PRECISION": "orders.retired:PRECISION",
     "orders.stores.woocommerce.products:LIST_FIELDS": (
         "orders.stores.woocommerce.product_list:LIST_FIELDS"

@@ -13,9 +13,9 @@ from typing import Any
 
 from orders.stores.records import Refund
 
-MARKER = re.compile(r'<sarvex ref="([^"]+)"> ?')
+MARKER = re.compile(r'<sarvex ref="([^"]+)"> ?(.*)', re.DOTALL)
 # Written by earlier releases.
-VISIBLE_MARKER = re.compile(r"\[Sarvex (.+?)\] ?")
+VISIBLE_MARKER = re.compile(r"\[Sarvex (.+?)\] ?(.*)", re.DOTALL)
 # A provider's or an API client's code, such as requested_by_customer.
 REASON_CODE = re.compile(r"duplicate|fraudulent|[A-Za-z0-9]+(_[A-Za-z0-9]+)+")
 
@@ -29,7 +29,7 @@ def split_reason(record: dict[str, Any]) -> tuple[str, str]:
     """Return a refund's reference, and the rest of its reason as HTML."""
     reason = str(record["reason"] or "")
     match = MARKER.match(reason) or VISIBLE_MARKER.match(reason)
-    return (unescape(match[1]), reason[match.end() :]) if match else ("", reason)
+    return (unescape(match[1]), match[2]) if match else ("", reason)
 
 
 def refund_reference(record: dict[str, Any]) -> str:
