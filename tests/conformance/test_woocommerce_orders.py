@@ -43,13 +43,13 @@ SOLD = [
 
 
 def shared(actual, recorded, name=""):
-    """Return the fields of `actual` that the recording has, without times and line ids."""
+    """Return the fields of `actual` that the recording has, without times and generated ids."""
     if isinstance(actual, list) and len(actual) == len(recorded):
         if name == "meta_data":  # WooCommerce returns it in no fixed order
             actual, recorded = (sorted(rows, key=itemgetter("key")) for rows in (actual, recorded))
         return [shared(*pair, name) for pair in zip(actual, recorded, strict=True)]
     if isinstance(actual, dict):
-        ignored = () if name == "taxes" else ("id", "number")
+        ignored = () if name == "taxes" else ("id", "number", "refunded_by")
         return {
             key: shared(actual.get(key), value, key)
             for key, value in recorded.items()

@@ -53,6 +53,8 @@ def set_status(shop: Shop, order: Record, status: str) -> None:
         order["paid"] = order["paid"] or shop.now
     if status == "completed":
         order["completed"] = shop.now
+    if status in ("processing", "completed") and shop.options["fulfillments"]:
+        set_meta(shop, order, "_auto_fulfill_processed", "1")
     if status == "completed" or (status in TAKES_STOCK and previous in UNPAID):
         _send_email(shop, order, status)
     if status in TAKES_STOCK or (status in RETURNS_STOCK and order.get("stock_reduced", True)):

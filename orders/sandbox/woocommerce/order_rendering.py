@@ -6,7 +6,7 @@ from decimal import Decimal
 
 from . import lifecycle, products
 from .order_totals import product_of
-from .shop import Record, Shop, rounded
+from .shop import Record, Shop, rounded, total_of
 
 VERSION = "11.0.1"
 SYMBOLS = {"USD": "$", "CAD": "$", "AUD": "$", "EUR": "€", "GBP": "£", "JPY": "¥"}
@@ -54,6 +54,7 @@ def render_order(shop: Shop, order: Record, places: int) -> Record:
                 "id": item["id"],
                 "reason": item["reason"],
                 "total": f"-{_text(item['amount'], places)}",
+                "total_tax": _text(_refunded_tax(item), places),
             }
             for item in lifecycle.refunds_of(shop, order)
         ],
@@ -82,6 +83,11 @@ def _lines(shop: Shop, owner: Record, places: int) -> Record:
         ],
         "fee_lines": [_line(shop, line, places) for line in owner.get("fee_lines", ())],
     }
+
+
+def _refunded_tax(refund: Record) -> Decimal:
+    lines = refund.get("tax_lines", ())
+    return total_of(line[key] for line in lines for key in ("tax_total", "shipping_tax_total"))
 
 
 def _self_link(href: str, *methods: str) -> Record:
