@@ -74,11 +74,13 @@ class Account:
     item nor released. `amount_unassigned` names no units, and is not known to be goodwill.
     `history` also has pending and bounced refunds, split as if they counted.
     `shipping_left` splits the last of `left` as `shipping_parts` does.
+    `goodwill` was refunded on each line beyond the price of any units, and is not in `left`.
     """
 
     lines: list[Units]
     ordered: list[Paid]
     left: list[int]
+    goodwill: list[int]
     shipping_left: list[int]
     amount_unassigned: int
     uncaptured: SplitRefund | None
@@ -125,8 +127,14 @@ def account_of(order: Order, refunds: Iterable[SplitRefund] = ()) -> Account:
     shipping, count = shipping_parts(order.checkout), len(ordered) - 1
     detailed = [*ordered[:-1], *shipping] if shipping else ordered
     left = [part.total for part in detailed]
+    goodwill = [0] * count
     for entry in entries:
-        left = _minus(left, _prices(entry, count, left[count:]))
+        prices = _prices(entry, count, left[count:])
+        left = _minus(left, prices)
+        for index, amount in enumerate(entry.get("split", ())):
+            extra = max(min(amount - prices[index], left[index]), 0)
+            goodwill[index] += extra
+            left[index] -= extra
     uncaptured = _uncaptured(order)
     history = [*uncaptured, *sorted(refunds, key=lambda refund: (refund.at, refund.reference))]
     history = history and list(_split(order, detailed, history))
@@ -137,6 +145,7 @@ def account_of(order: Order, refunds: Iterable[SplitRefund] = ()) -> Account:
         lines=units_of(order),
         ordered=ordered,
         left=[*left[:count], sum(left[count:])],
+        goodwill=goodwill,
         shipping_left=left[count:] if shipping else [],
         amount_unassigned=unassigned,
         uncaptured=history[0] if uncaptured else None,

@@ -15,13 +15,15 @@ from idempotency.rows import Rows
 from orders.base.shares import spread
 from orders.core.line_items import line_name
 from orders.core.order_account import account_of
+from orders.core.order_units import units_of
 from orders.core.refund_records import read_account
-from orders.core.rules.item_rules import ItemChoice, amounts_left, name_fees
+from orders.core.rules.item_rules import ItemChoice, amounts_left, name_fees, plan_item_refund
 from orders.core.rules.order_rules import AmountRefundedChanged, InvalidTransition
+from orders.core.rules.request_rules import is_open, units_to_return
 from orders.core.store_changes import rounding_of
 from orders.currencies import format_amount, row_of
 from orders.errors import Invalid
-from orders.models import Operation, Order
+from orders.models import Operation, Order, OrderRequest
 from orders.payments.accept import move_money
 from orders.payments.modify import Refund
 from orders.refunds.refund_order import hold_refund
@@ -81,13 +83,15 @@ def refund_from_store(*, claim: Claim, refund: StoreRefund, now: datetime) -> An
 def _hold(
     order: Order, earlier: Operation | None, *, refund: StoreRefund, now: datetime
 ) -> tuple[int, Rows]:
+    items = _item_choice(order, refund)
     if not (earlier and earlier.contradicted_by):
         if difference := _difference(order, refund):
             checks = [{"name": "amount_as_expected", "passed": False}]
             raise AmountRefundedChanged(difference, order=order, preconditions=checks)
         _refuse_unconfirmed_repeat(order, refund)
-        _require_quantities(order, refund)
-    items = _item_choice(order, refund)
+        if items and refund.amount < order.amount_refundable:
+            _check_line_amounts(order, items, entered=refund.amounts)
+            _refuse_ambiguous_units(order, items)
     return hold_refund(order, earlier, amount=refund.amount, expected=None, items=items, now=now)
 
 
@@ -132,14 +136,50 @@ def _refuse_unconfirmed_repeat(order: Order, refund: StoreRefund) -> None:
         )
 
 
-def _require_quantities(order: Order, refund: StoreRefund) -> None:
-    """Without its quantity, a fully refunded line would ship, and could be refunded again."""
-    account = account_of(order)
-    for line in account.lines if refund.amount < order.amount_refundable else ():
-        is_whole_line = 0 < account.left[line.index] <= refund.amounts[line.index]
-        if is_whole_line and refund.quantities.get(line.index, 0) < line.refundable:
-            name = line_name(order.line_items[line.index])
-            raise Invalid(f"To refund the whole price of {name}, enter its whole quantity too.")
+def _check_line_amounts(order: Order, items: ItemChoice, *, entered: list[int]) -> None:
+    """Raise `Invalid` if a line's money does not fit its quantity.
+
+    The store prefills a price that ignores negative fees. And a unit that is paid back without its
+    quantity would still ship, or be refunded again.
+    """
+    account, rounding = account_of(order), rounding_of(order.currency, len(order.line_items))
+    prices = {line["index"]: line["amount"] for line in plan_item_refund(order, items)["lines"]}
+    for index, amount in enumerate(items.split):
+        name, quantity = line_name(order.line_items[index]), items.quantities.get(index, 0)
+        price, goodwill = prices.get(index, 0), account.goodwill[index]
+        if quantity and min(amount, entered[index]) > price + rounding:
+            raise Invalid(
+                f"The buyer paid {format_amount(price, order.currency)} for {quantity} × {name},"
+                " with tax and after discounts and earlier refunds. Enter at most that on its line,"
+                " and nothing on a discount's line."
+            )
+        if (
+            amount > price + rounding * bool(quantity)
+            and quantity < account.lines[index].refundable
+        ):
+            covers_unit = 0 < account.unit_price(index) <= goodwill + amount - price + rounding
+            if covers_unit or quantity < items.returned.get(index, 0):
+                raise Invalid(
+                    f"Enter the whole quantity of {name} that this money is for. If it is goodwill,"
+                    " refund it in Sarvex."
+                )
+
+
+def _refuse_ambiguous_units(order: Order, items: ItemChoice) -> None:
+    """The form cannot say whether a unit came back or will not ship. Only an open return does."""
+    for line in units_of(order):
+        quantity, returned = items.quantities.get(line.index, 0), items.returned.get(line.index, 0)
+        has_both = line.to_ship and line.returnable > returned
+        if has_both and line.bounced + returned < quantity < line.refundable:
+            raise Invalid(
+                f"{line_name(order.line_items[line.index])} is partly shipped. Refund it in Sarvex,"
+                " where you can choose between returned and unshipped units."
+            )
+
+
+def _units_in_open_return(order: Order) -> dict[int, int]:
+    request = next(filter(is_open, order.requests.filter(type=OrderRequest.Type.RETURN)), None)
+    return units_to_return(request) if request else {}
 
 
 def _item_choice(order: Order, refund: StoreRefund) -> ItemChoice | None:
@@ -150,6 +190,7 @@ def _item_choice(order: Order, refund: StoreRefund) -> ItemChoice | None:
     split = spread(refund.amount, refund.amounts, step) if any(refund.amounts) else refund.amounts
     choice = ItemChoice(
         quantities=refund.quantities,
+        returned=_units_in_open_return(order),
         shipping=min(split[-1], amounts_left(order)[-1]),
         restock=refund.restock,
         split=split[:-1],

@@ -42,7 +42,8 @@ class ItemChoice:
     empty. `despite_unassigned` confirms that other unassigned money was not for the items.
 
     `split` is the money for each line, if a user entered it instead of taking the units' prices.
-    It decides the refund's tax, and any of it beyond those prices is goodwill.
+    It decides the refund's tax, and any of it beyond those prices is goodwill, which comes off
+    the line's last unit.
     """
 
     quantities: Mapping[int, int] = field(default_factory=dict)
@@ -188,7 +189,8 @@ def plan_item_refund(order: Order, choice: ItemChoice, *, is_made: bool = False)
         if not is_made:
             _require_units(order, units, wanted, choice.unshipped.get(units.index, 0))
         if quantity := min(wanted, units.refundable):
-            amount = _price(left[units.index], quantity, units.refundable, step)
+            whole = left[units.index] + account.goodwill[units.index]
+            amount = min(_price(whole, quantity, units.refundable, step), left[units.index])
             lines.append(_line(units, quantity, amount, choice))
     if not is_made:
         _require_shipping(order, choice, account)

@@ -10,10 +10,14 @@ from zipfile import ZipFile
 
 import pytest
 
+from orders.core.order_units import units_of
+from orders.core.rules.request_rules import is_open
 from orders.models import Order
 from orders.stores.woocommerce.plugin_archive import plugin_archive
+from tests.order_requests import requested
 from tests.orders.api.woocommerce.downloads import download
 from tests.real_shop.sales import sell
+from tests.stores import items
 
 pytestmark = pytest.mark.system
 
@@ -140,6 +144,42 @@ def test_pays_the_amounts_that_staff_entered(sale, press, stripe, woo):
     assert "52.79 USD was" in press(sale.in_shop(), "52.79", MUG=(2, 32.99), TEE=(1, 19.8))
     assert books(sale, stripe) == (7700, ["-2.20", "-22.01", "-52.79"], 10)
     assert (sale.in_shop()["status"], sale.row.state) == ("refunded", "synced")
+
+
+def test_goodwill_on_a_line_is_not_paid_again_with_its_units(sale, press, stripe):
+    assert press(sale.in_shop(), "25", MUG=(0, 5), TEE=(0, 20)).startswith("refunded")
+
+    for index, total in ((1, 2700), (0, 4350)):  # only a line's last unit pays less
+        sale.act("refund", line_items=[{"index": index, "quantity": 1}])
+        assert stripe.summary(sale.merchant.account).amount_refunded == total
+    assert "whole quantity" in press(sale.in_shop(), "11.50", MUG=(0, 11.5))
+
+
+def test_a_units_price_or_an_open_return_needs_a_quantity(sale, press):
+    assert "whole quantity" in press(sale.in_shop(), "16.50", MUG=(0, 16.5))
+
+    sale.act("ship")
+    requested(sale.merchant, sale.id, 1)
+    assert "whole quantity" in press(sale.in_shop(), "10", MUG=(0, 10))
+
+
+def test_a_partly_shipped_line_refunds_the_returned_unit(sale, press):
+    sale.act("ship", line_items=[{"index": 0, "quantity": 2}])
+    assert "partly shipped" in press(sale.in_shop(), "16.50", MUG=MUG)
+
+    requested(sale.merchant, sale.id, 1)
+    assert press(sale.in_shop(), "16.50", MUG=MUG).startswith("refunded")
+
+    order = Order.objects.get(id=sale.id)
+    assert (units_of(order)[0].to_ship, is_open(order.requests.get())) == (1, False)
+
+
+def test_a_negative_fee_lowers_what_a_unit_refunds(merchant, staff, press, woo):
+    woo.add_fee("Loyalty", "-10.00")
+    page = sell(merchant, staff, items(MUG=2)).in_shop()
+
+    assert "paid 11.00 USD for 1 × Blue mug" in press(page, "16.50", MUG=MUG)
+    assert press(page, "11", MUG=MUG, Loyalty=(0, -5.5)).startswith("refunded")
 
 
 def test_explains_each_rejection(sale, press, stripe):
