@@ -16,6 +16,7 @@ from orders.api.acp.sellers import render_handlers, render_links, seller_of
 from orders.api.protocols.sessions import Session, Status
 from orders.api.protocols.shops import Shop
 from orders.base.json_documents import time_text
+from orders.checkouts import contact_details
 from orders.core.fees import credited
 from orders.models import CheckoutSession, Order
 from orders.stores.quotes import Message, Quote, QuotedLine
@@ -44,7 +45,12 @@ def render_session(
     kept = kept_fields(checkout, actor=actor)
     # A completed session must not change with the merchant's settings.
     seller = (session.status == Status.COMPLETED and kept.get("seller")) or seller_of(shop)
-    errors = errors or [message for message in session.messages if message.type == "error"]
+    reported = [message for message in session.messages if message.type == "error"]
+    # A client may send `buyer` only with the completion, which is rejected without these details.
+    blocking = errors or [
+        error for error in reported if error not in contact_details.REQUIRED.values()
+    ]
+    errors = errors or reported
     line_items = [_line_item(number, line) for number, line in enumerate(quote.lines, start=1)]
     options, selected_id = render_options(checkout, quote)
     uses_discounts = kept.get("uses_discounts") or session.discount_codes or quote.discounts
@@ -74,7 +80,7 @@ def render_session(
     return {
         "id": checkout.id,
         "protocol": {"version": VERSION},
-        "status": _status(session, has_errors=bool(errors)),
+        "status": _status(session, has_errors=bool(blocking)),
         "currency": checkout.currency,
         "capabilities": {
             "payment": {"handlers": render_handlers(seller)},

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from orders.base.countries import countries
+from orders.stores.base import StoreUnavailable
 from orders.stores.woocommerce import locations
 from orders.stores.woocommerce.client import ANALYTICS_API, Client
 
@@ -25,7 +26,7 @@ NAMES = {
 def required_fields(client: Client, country: str) -> tuple[str, ...]:
     """Return `Quote.required_fields` for the store's code of a country, which may be empty."""
     locales = read_locales(client)
-    if locales is False:
+    if not locales:
         return _assumed_fields(client, country)
     required, local = {"email"}, locales.get(country) or {}
     for store_field, name in NAMES.items():
@@ -36,13 +37,16 @@ def required_fields(client: Client, country: str) -> tuple[str, ...]:
 
 
 def read_locales(client: Client) -> Any:
-    """Return the fields' rules by country, or False if a plugin or a firewall blocks them."""
-    return client.setting(LOCALES, {}, may_be_blocked=True)
+    """Return the fields' rules by country. If the read fails, return the last known, or None."""
+    try:
+        return client.setting(LOCALES, {})
+    except StoreUnavailable:
+        return client.last_setting(LOCALES, {})
 
 
 def _assumed_fields(client: Client, country: str) -> tuple[str, ...]:
-    """Rules that cannot be read may require a phone number, so it is asked for."""
-    required = ["email", "name", "phone"]
+    """Without the store's rules, ask only for what an order and its delivery need."""
+    required = ["email", "name"]
     if country in countries() and countries()[country].postal_code_pattern:
         required.append("postal_code")
     if country not in locations.STATE_IS_OPTIONAL and locations.read_states(client, country):

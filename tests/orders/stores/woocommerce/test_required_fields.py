@@ -54,12 +54,27 @@ def test_a_parcels_address_follows_the_shops_rules(woo, store, address, options,
     assert [message.message for message in quote.messages] == expected
 
 
-def test_rules_that_are_blocked_make_no_field_optional(proxy, proxied):
+def test_rules_that_are_blocked_require_an_address_but_no_phone(proxy, proxied):
     proxy.before(lambda e: "/locales" in e.target and e.fail(404, "rest_no_route"))
 
     required = proxied.quote(cart(address=CORK)).required_fields
 
-    assert required == ("email", "name", "phone", "postal_code", "state")
+    assert required == ("email", "name", "postal_code", "state")
+
+
+def test_a_brief_block_neither_is_cached_nor_replaces_the_rules(woo, proxy, proxied, monkeypatch):
+    woo.configure(checkout_phone_field="required")
+    firewall = {}
+    proxy.before(lambda e: firewall["is_on"] and "/locales" in e.target and e.fail(403, "blocked"))
+
+    def needs_phone(*, is_blocked):
+        firewall["is_on"] = is_blocked
+        return "phone" in proxied.quote(cart(address=ADDRESS)).required_fields
+
+    assert not needs_phone(is_blocked=True)
+    assert needs_phone(is_blocked=False)
+    monkeypatch.setattr("orders.stores.woocommerce.client.SETTINGS_MAX_AGE", 0)
+    assert needs_phone(is_blocked=True)
 
 
 @pytest.mark.parametrize("is_down", [False, True])
@@ -98,6 +113,9 @@ def test_acp_and_ucp_name_their_own_fields(shop):
     platform = acp.Acp(shop)
     session = platform.create(fulfillment_details={"address": acp.ADDRESS}).json()
     assert [(error["code"], error["param"]) for error in session["messages"]] == expected
+    assert session["status"] == "ready_for_payment"
+    refused = platform.complete(session["id"]).json()
+    assert (refused["status"], shop.orders()) == ("not_ready_for_payment", [])
     assert platform.complete(session["id"], buyer=CONTACT).json()["status"] == "completed"
 
     platform, body = ucp.Ucp.of(shop), ucp.cart(address=ucp.ADDRESS, MUG=1)
