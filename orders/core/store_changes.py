@@ -18,11 +18,13 @@ class StoreChanges:
     `entries` has the amount of each staff refund and of a lowered total, by a key, oldest first.
     `deducted` is their sum with Sarvex's own refunds in the store. `mistakes` has the part of each
     entry that a manager declined to pay, and `mistaken_units` their units by line.
+    `unlisted` was paid another way for something that the store does not show.
     """
 
     is_cancelled: bool = False
     entries: dict[str, int] = field(default_factory=dict)
     deducted: int = 0
+    unlisted: int = 0
     is_cancelled_by_mistake: bool = False
     mistakes: dict[str, int] = field(default_factory=dict)
     mistaken_units: dict[int, int] = field(default_factory=dict)
@@ -81,7 +83,7 @@ def amount_unpaid(order: Order, *, covered: int = 0) -> int:
     if changes.cancels_payment:
         return charged
     mistaken = sum(changes.mistakes.values())
-    excess = changes.deducted - mistaken - max(order.amount_total - charged, 0)
+    excess = changes.deducted + changes.unlisted - mistaken - max(order.amount_total - charged, 0)
     unpaid = min(excess, sum(changes.entries.values()) - mistaken, charged)
     is_rounding = unpaid <= rounding_of(order.currency, len(order.line_items))
     return 0 if is_rounding and unpaid not in changes.entries.values() else unpaid

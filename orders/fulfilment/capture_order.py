@@ -7,7 +7,8 @@ from datetime import datetime
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
 from orders.core.rules.item_rules import ItemChoice, amount_to_capture
-from orders.core.rules.order_rules import all_reserved, refuse_unless_allowed
+from orders.core.rules.order_rules import InvalidTransition, all_reserved, refuse_unless_allowed
+from orders.core.store_changes import CANCELLED, is_cancelled_in_store
 from orders.models import Operation, Order
 from orders.payments.accept import move_money
 from orders.payments.modify import Modification
@@ -28,7 +29,8 @@ def capture_order(
     already released the authorisation, the response is a 402 and the order is cancelled.
 
     Raises:
-        InvalidTransition: there is no active authorisation, or the status is not `created`.
+        InvalidTransition: there is no active authorisation, the status is not `created`, or the
+            store has cancelled the order.
         OperationInProgress: another capture or void is in progress.
         Invalid: `amount` exceeds the authorisation, or is not valid in the order's currency.
         NotFound, KeyReused, RequestInProgress
@@ -36,6 +38,14 @@ def capture_order(
 
     def hold(order: Order, earlier: Operation | None) -> tuple[int, Rows]:
         refuse_unless_allowed(order, "capture")
+        if is_cancelled_in_store(order) and not (earlier and earlier.contradicted_by):
+            violation = f"{CANCELLED} Void it, or reopen it in the store."
+            raise InvalidTransition(
+                f"The order cannot be captured. {violation}",
+                order=order,
+                preconditions=[{"name": "not_cancelled", "passed": False}],
+                violations=[violation],
+            )
         total = amount_to_capture(order, items, amount) if items else amount
         return all_reserved(order, earlier, verb="capture", amount=total)
 

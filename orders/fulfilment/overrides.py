@@ -6,6 +6,7 @@ from collections.abc import Collection, Sequence
 
 from orders.core.rules.order_rules import BeingRefunded, InvalidTransition
 from orders.core.shipping_holds import Code, Hold
+from orders.core.store_changes import amount_unpaid
 from orders.models import Order
 
 # The holds that always stop the API: their released preconditions and flags.
@@ -50,6 +51,6 @@ def _is_payment_hold(hold: Hold, order: Order) -> bool:
     """A dispute counts if it covers, or may cover, the whole remaining payment."""
     if hold.code == Code.DISPUTED:
         return not order.amount_undisputed or hold.is_found
-    if hold.code == Code.REFUND_TO_APPROVE:  # the store's parcel left out the refunded units
-        return bool(order.store_changes) and any("source" in each for each in order.parcels or ())
+    if hold.code == Code.REFUND_TO_APPROVE:  # the store's staff may have refunded these units
+        return amount_unpaid(order) > 0
     return hold.code in PAYMENT_HOLDS or hold.code == Code.CANCELLED_IN_STORE

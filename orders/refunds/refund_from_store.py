@@ -20,7 +20,7 @@ from orders.core.refund_records import read_account
 from orders.core.rules.item_rules import ItemChoice, amounts_left, name_fees, plan_item_refund
 from orders.core.rules.order_rules import AmountRefundedChanged, InvalidTransition
 from orders.core.rules.request_rules import is_open, units_to_return
-from orders.core.store_changes import rounding_of
+from orders.core.store_changes import StoreChanges, rounding_of
 from orders.currencies import format_amount, row_of
 from orders.errors import Invalid
 from orders.models import Operation, Order, OrderRequest
@@ -110,6 +110,11 @@ def _difference(order: Order, refund: StoreRefund) -> str:
     in_store = refund.refunded + (removed if removed > rounding else 0)
     uncaptured = max(order.amount_total - order.amount_captured, 0)
     in_sarvex = uncaptured + order.amount_refunded + order.amount_refunded_offline
+    # The store never gets a failed refund that was paid another way. This form must not repeat it.
+    changes = StoreChanges.of(order)
+    unlisted = changes.unlisted if changes.entries else order.amount_refunded_offline
+    if in_store + unlisted == in_sarvex and refund.amount != unlisted:
+        return ""
     if in_store < in_sarvex:
         return (
             f"The buyer has already had {money(in_sarvex - in_store)} back that this page does not"

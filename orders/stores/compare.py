@@ -10,7 +10,12 @@ from orders.core.store_changes import rounding_of
 from orders.currencies import format_amount, is_currency
 from orders.stores.adjustments import restocks
 from orders.stores.records import OrderSnapshot, Refund, StoredOrder, StoredStatus
-from orders.stores.staff_entries import is_for_other_items, lowered_by
+from orders.stores.staff_entries import listed_offline, lowered_by, separate_refunds
+
+SHIPPED_SHORT = (
+    "The order is shipped in the store, but some of its items are in no parcel. If they were sent,"
+    " ship them in Sarvex. Otherwise, refund or remove them."
+)
 
 
 def is_closed(order: OrderSnapshot) -> bool:
@@ -34,6 +39,8 @@ def differences(order: OrderSnapshot, stored: StoredOrder | None) -> list[str]:
     messages = [*amounts, _status_difference(order, stored)]
     if not is_closed(order):
         messages += ["" if is_settled else _tax_difference(order, stored), *stored.problems]
+        if order.is_shipped_short and stored.status == StoredStatus.SHIPPED:
+            messages.append(SHIPPED_SHORT)
     return list(filter(None, messages))
 
 
@@ -52,10 +59,10 @@ def unrecorded_refunds(order: OrderSnapshot, stored: StoredOrder) -> list[Refund
     absent = [refund for refund in order.refunds if refund.reference not in recorded]
     lowered = lowered_by(order, stored)
     has_bounced = bool(recorded - own_references - {""} - {r.reference for r in restocks(order)})
-    separate = [] if has_bounced else [r for r in absent if is_for_other_items(r, stored)]
+    separate = [] if has_bounced else separate_refunds(order, stored, absent)
     absent = [refund for refund in absent if refund not in separate]
     external_amounts[lowered] += 1
-    offline = min(order.refunded_offline, sum(external_amounts.elements()))
+    offline = min(listed_offline(order, stored), sum(external_amounts.elements()))
     apart = sum(refund.amount for refund in separate)
     remaining = order.refunded - apart + offline - stored.refunded - lowered
     covered, unmatched, missing = sum(refund.amount for refund in absent) - remaining, [], []
@@ -98,7 +105,7 @@ def _is_lowered_and_refunded(order: OrderSnapshot, stored: StoredOrder) -> bool:
     unwritten = order.refunded + order.refunded_offline - stored.refunded
     shortfall = order.kept - (stored.total - stored.refunded)
     rounding = rounding_of(order.currency, len(order.line_items))
-    return unwritten > 0 and 0 <= shortfall <= order.refunded_offline + rounding
+    return unwritten > 0 and 0 <= shortfall <= listed_offline(order, stored) + rounding
 
 
 def shipping_digest(stored: StoredOrder) -> str:
@@ -117,7 +124,7 @@ def _amount_differences(order: OrderSnapshot, stored: StoredOrder) -> list[str]:
     if (stored.total, stored.currency) != (charged, order.currency):
         total = format_amount(stored.total, stored.currency)
         messages.append(f"The store's total is {total}, but the payment is {money(charged)}.")
-    is_explained = 0 <= stored.refunded - order.refunded <= order.refunded_offline
+    is_explained = 0 <= stored.refunded - order.refunded <= listed_offline(order, stored)
     if not is_explained and stored.currency == order.currency:
         messages.append(
             f"The store shows {money(stored.refunded)} as refunded, but it should be"

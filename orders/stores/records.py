@@ -11,6 +11,7 @@ from typing import Any
 from orders.base.order_items import Parcel
 from orders.core.order_account import RefundPart
 from orders.core.shipping_holds import Hold
+from orders.core.store_changes import StoreChanges
 from orders.stores.quotes import Quote
 
 # Stores have their own codes for states and territories, so those are not compared.
@@ -142,6 +143,10 @@ class OrderSnapshot:
     # Neither of these is in `refunded`, or is written to the store.
     refund_pending: int = 0
     refunded_offline: int = 0
+    # The staff's changes as of the last sync.
+    known_changes: StoreChanges = field(default_factory=StoreChanges)
+    # Whether the store's final parcel left out units that the buyer is still owed.
+    is_shipped_short: bool = False
     shipping: ShippingUpdate | None = None
     items: ItemsUpdate | None = None
     # The order's page in Sarvex, or empty without `SARVEX_URL`.
@@ -184,14 +189,16 @@ class StaffEdits:
     """The units that a store's staff removed or refunded, by the index of Sarvex's line.
 
     `shipping` is the amount that they took off the shipping and fees in either way, with its tax.
-    Unless `is_itemised`, one of their refunds may be for units that it does not name.
+    `itemised` has the store's keys of their refunds that name a line, with or without units, and
+    `named` the indexes of those lines.
     """
 
     removed: dict[int, int] = field(default_factory=dict)
     refunded: dict[int, int] = field(default_factory=dict)
     shipping: int = 0
     fees: dict[str, int] = field(default_factory=dict)  # the fees in `shipping`, by name
-    is_itemised: bool = False
+    itemised: frozenset[str] = frozenset()
+    named: frozenset[int] = frozenset()
 
     def units(self, index: int) -> int:
         return self.removed.get(index, 0) + self.refunded.get(index, 0)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import timedelta
 
 from django.db import transaction
@@ -24,7 +25,7 @@ from orders.stores.leases import Lease
 from orders.stores.records import OrderSnapshot, StoredOrder, StoredStatus
 from orders.stores.retry_schedule import AFTER_REJECTION, backoff
 from orders.stores.shipments import apply_shipment
-from orders.stores.snapshots import snapshot_of
+from orders.stores.snapshots import is_shipped_short, snapshot_of
 from orders.stores.staff_changes import follow_staff_changes
 
 State = StoreOrder.State
@@ -61,6 +62,7 @@ def record_copy(
         row.lacks_items = snapshot.items is not None and stored.items_reference is None
     now = timezone.now()
     if is_current:
+        snapshot = replace(snapshot, is_shipped_short=is_shipped_short(order))
         row.state, row.detail = verdict(snapshot, stored)
         row.synced_sequence, row.synced_at, row.pending_since = order.event_sequence, now, None
     elif row.state in (State.SYNCED, State.PENDING):

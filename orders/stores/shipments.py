@@ -26,6 +26,7 @@ from orders.payments.effects.shipping_corrections import record_correction, set_
 from orders.search.searchable_fields import shipping_search
 from orders.stores.holds import packed_units
 from orders.stores.records import StoredOrder, StoredParcel, StoredStatus
+from orders.stores.staff_requests import returned_units
 
 
 def apply_shipment(order: Order, row: StoreOrder, stored: StoredOrder, *, origin: Origin) -> None:
@@ -117,8 +118,9 @@ def _apply_remainder(order: Order, row: StoreOrder, stored: StoredOrder, origin:
 def _remaining_units(order: Order, row: StoreOrder, stored: StoredOrder) -> Mapping[int, int]:
     """Leave out the units that the store's order no longer has."""
     units, lines = Counter(packed_units(order, row, stored)), units_of(order)
-    if (kept := stored.quantities) is not None:
-        units &= Counter({line.index: kept.get(line.index, 0) - line.fulfilled for line in lines})
+    if stored.quantities is not None:
+        kept = Counter(stored.quantities) + returned_units(order, stored)
+        units &= Counter({line.index: kept[line.index] - line.fulfilled for line in lines})
     if stored.parcels:  # staff listed what they packed, and left out any units being refunded
         units &= Counter({line.index: line.to_ship for line in lines}) - Counter(owed_units(order))
         digital = digital_lines(order)

@@ -7,9 +7,11 @@ from datetime import datetime
 from django.urls import reverse
 
 from orders.base.erased import ERASED
-from orders.core.order_units import parcels_of
+from orders.core.order_units import parcels_of, units_of
+from orders.core.owed_units import owed_units
 from orders.core.replacements import last_shipped_at
 from orders.core.shipments import is_pickup
+from orders.core.store_changes import StoreChanges
 from orders.mails.write import link
 from orders.models import Order, ShippingCorrection
 from orders.models.orders import is_captured
@@ -56,10 +58,20 @@ def snapshot_of(
         refunded=order.amount_refunded + uncaptured,
         refund_pending=order.amount_refund_pending,
         refunded_offline=order.amount_refunded_offline,
+        known_changes=StoreChanges.of(order),
+        is_shipped_short=is_shipped_short(order),
         shipping=shipping,
         url=link(reverse("pages:purchase", kwargs={"purchase_id": order.id})),
         is_test=order.livemode is False,
     )
+
+
+def is_shipped_short(order: Order) -> bool:
+    is_complete = any("source" in each and "stored_id" not in each for each in order.parcels or ())
+    if not is_complete or order.status != Order.Status.CONFIRMED:
+        return False
+    owed = owed_units(order)
+    return any(line.to_ship > owed.get(line.index, 0) for line in units_of(order))
 
 
 def shipping_update_of(order: Order, *, has_copy: bool = True) -> ShippingUpdate | None:

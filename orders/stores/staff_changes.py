@@ -10,17 +10,23 @@ from idempotency.rows import write
 from orders.core.audit_lines import Origin
 from orders.core.events import order_updated
 from orders.core.noted_holds import note_refund_request
-from orders.core.store_changes import StoreChanges, amount_unpaid
+from orders.core.store_changes import StoreChanges, amount_unpaid, rounding_of
 from orders.mails.store_notices import changed_in_store
 from orders.models import Order, RefundRequest, Store, StoreOrder
 from orders.models.refund_requests import LONGEST_WAIT
 from orders.stores.adjustments import CODES
 from orders.stores.base import OrderLines
-from orders.stores.compare import is_closed, is_edited
+from orders.stores.compare import is_closed, is_edited, unrecorded_refunds
 from orders.stores.records import OrderSnapshot, Progress, StoredOrder, StoredStatus
 from orders.stores.registry import connector_for
 from orders.stores.snapshots import snapshot_of
-from orders.stores.staff_entries import doubled_refunds, excess_deducted, lowered_by, staff_entries
+from orders.stores.staff_entries import (
+    doubled_refunds,
+    excess_deducted,
+    listed_offline,
+    lowered_by,
+    staff_entries,
+)
 from orders.stores.staff_requests import update_request
 
 READ_AGAIN_AFTER = timedelta(minutes=5)
@@ -77,6 +83,16 @@ def read_unsettled_again(store: Store) -> None:
     StoreOrder.wake(rows)
 
 
+def _unlisted(order: OrderSnapshot, stored: StoredOrder) -> int:
+    """Money paid another way beyond the present entries must not count towards later ones."""
+    listed = listed_offline(order, stored)
+    unwritten = sum(refund.amount for refund in unrecorded_refunds(order, stored))
+    spare = min(-excess_deducted(order, stored) - unwritten, listed)
+    if spare > rounding_of(order.currency, len(order.line_items)):
+        listed -= spare
+    return order.refunded_offline - listed
+
+
 def _changes_in(order: OrderSnapshot, stored: StoredOrder, known: StoreChanges) -> StoreChanges:
     entries = staff_entries(order, stored)
     deducted = stored.refunded + lowered_by(order, stored)
@@ -101,6 +117,7 @@ def _changes_in(order: OrderSnapshot, stored: StoredOrder, known: StoreChanges) 
         is_cancelled=is_cancelled,
         entries=entries,
         deducted=deducted,
+        unlisted=_unlisted(order, stored) if entries else 0,
         is_cancelled_by_mistake=is_cancelled and (known.is_cancelled_by_mistake or is_undone),
         mistakes=mistakes,
         mistaken_units=known.mistaken_units if mistakes == known.mistakes else {},

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections import Counter
+from itertools import accumulate
 
 from orders.base.shares import portion
 from orders.core.store_changes import rounding_of
 from orders.currencies import row_of
-from orders.stores.records import OrderSnapshot, Refund, StoredOrder
+from orders.stores.records import OrderSnapshot, Refund, StaffEdits, StoredOrder
 
 
 def lowered_by(order: OrderSnapshot, stored: StoredOrder) -> int:
@@ -39,18 +40,59 @@ def staff_entries(order: OrderSnapshot, stored: StoredOrder) -> dict[str, int]:
     return {key: amount for key, amount in entries.items() if amount > 0}
 
 
+def listed_offline(order: OrderSnapshot, stored: StoredOrder) -> int:
+    """Return the money that was paid another way for something that the store has taken off.
+
+    That is a refund that later bounced, a staff entry from before the payment, or a later entry
+    of the same amount.
+    """
+    offline, known = order.refunded_offline, order.known_changes
+    if not offline:
+        return 0
+    entries = staff_entries(order, stored)
+    if known.entries:
+        unlisted = known.unlisted
+    elif stored.refunded + lowered_by(order, stored) == order.refunded + offline:
+        unlisted = 0
+    else:
+        counted = {"", *(refund.reference for refund in order.refunds)}
+        bounced = sum(entry.amount for entry in stored.refunds if entry.reference not in counted)
+        unlisted = max(offline - bounced, 0)
+    added = (amount - known.entries.get(key, 0) for key, amount in entries.items())
+    return offline if unlisted in added else offline - unlisted
+
+
 def excess_deducted(order: OrderSnapshot, stored: StoredOrder) -> int:
-    """Return how much more the store has taken off the order than the buyer has got back."""
-    return stored.refunded + lowered_by(order, stored) - order.refunded - order.refunded_offline
+    """Return how much the store has taken off the order that the buyer has not got back."""
+    repaid = order.refunded + listed_offline(order, stored)
+    return stored.refunded + lowered_by(order, stored) - repaid
 
 
-def is_for_other_items(refund: Refund, stored: StoredOrder) -> bool:
-    """Whether Sarvex's refund and all staff entries name their units, and share none."""
-    edits = stored.edits
-    if edits is None or not edits.is_itemised or not any(part.quantity for part in refund.parts):
-        return False
-    taken = [*map(edits.units, range(len(refund.parts) - 1)), edits.shipping]
-    return any(taken) and not any(n and p.amount for n, p in zip(taken, refund.parts, strict=True))
+def separate_refunds(
+    order: OrderSnapshot, stored: StoredOrder, absent: list[Refund]
+) -> list[Refund]:
+    """Return the `absent` refunds by item that match no staff entry by line or by amount."""
+    entries, edits = staff_entries(order, stored), stored.edits or StaffEdits()
+    if not entries:
+        return []
+    if any(edits.removed.values()) or edits.shipping:
+        entries.pop("total", None)
+    bare = [amount for key, amount in entries.items() if key not in edits.itemised]
+    count, unmatched = len(order.line_items), []
+    taken = [*(edits.units(i) or i in edits.named for i in range(count)), edits.shipping]
+    rounding = rounding_of(order.currency, count)
+    for refund in absent:
+        shares_line = any(n and part.amount for n, part in zip(taken, refund.parts, strict=False))
+        if shares_line and _units(refund):
+            continue
+        if same := [amount for amount in bare if abs(amount - refund.amount) <= rounding]:
+            bare.remove(same[0])
+        else:
+            unmatched.append(refund)
+    # Either side may have made the same refund in several parts.
+    entered, paid = set(accumulate(bare)), accumulate(refund.amount for refund in unmatched)
+    matched = max((n for n, total in enumerate(paid, 1) if total in entered), default=0)
+    return [refund for refund in unmatched[matched:] if _units(refund)]
 
 
 def doubled_refunds(order: OrderSnapshot, stored: StoredOrder) -> list[Refund]:
@@ -67,15 +109,12 @@ def doubled_refunds(order: OrderSnapshot, stored: StoredOrder) -> list[Refund]:
             removed -= _units(refund)
     for removal in order.items.removals if order.items else ():
         removed -= Counter({line.index: line.quantity for line in removal.lines})
-    by_staff = sum(refund.amount for refund in stored.refunds if not refund.reference)
     excess = min(excess_deducted(order, stored) - order.refund_pending, lowered)
     rounding, doubled = rounding_of(order.currency, len(order.line_items)), []
     for refund in written:
         shared = removed & _units(refund)
         parts = refund.parts
         value = sum(portion(parts[i].amount, n, parts[i].quantity) for i, n in shared.items())
-        if not (_units(refund) or by_staff) and abs(refund.amount - excess) <= rounding:
-            value = refund.amount
         if excess > rounding and 0 < value <= excess + rounding:
             doubled.append(refund)
             removed, excess = removed - shared, excess - value

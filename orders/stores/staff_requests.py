@@ -2,19 +2,22 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import replace
 
 from idempotency.rows import remembered, write
 from orders.core import audit_lines
 from orders.core.audit_lines import Origin
 from orders.core.order_account import account_of
+from orders.core.order_units import parcels_of, units_of
 from orders.core.refunds_owed import amounts_owed
 from orders.core.rules.item_rules import ItemChoice, name_fees, plan_item_refund, value_of
+from orders.core.rules.request_rules import units_to_return
 from orders.core.shipping_holds import Code, Hold, shipping_holds
 from orders.core.store_changes import StoreChanges, amount_unpaid, rounding_of
-from orders.models import Order, RefundRequest
+from orders.models import Order, OrderRequest, RefundRequest
 from orders.models.refund_requests import STORE, new_refund_request_id
-from orders.stores.records import StoredOrder
+from orders.stores.records import StaffEdits, StoredOrder
 
 OUTDATED = "The order or its refunds have changed."
 
@@ -27,6 +30,22 @@ def holds_for_store(order: Order) -> tuple[Hold, ...]:
         if not waiting.exclude(asked_by=STORE).exists():
             own.add(Code.REFUND_TO_APPROVE)
     return tuple(hold for hold in shipping_holds(order) if hold.code not in own)
+
+
+def returned_units(order: Order, stored: StoredOrder) -> Counter[int]:
+    """Return the units that staff took off while the buyer was asking to return them."""
+    edits = stored.edits or StaffEdits()
+    taken = Counter(edits.removed) + Counter(edits.refunded)
+    if not (taken and parcels_of(order)):
+        return Counter()
+    returns = order.requests.filter(
+        type=OrderRequest.Type.RETURN, status=OrderRequest.Status.PENDING
+    )
+    requests = order.refund_requests.filter(status=RefundRequest.Status.WAITING, asked_by=STORE)
+    if (waiting := requests.first()) and waiting.items:  # its unshipped units stay so
+        items = ItemChoice.load(waiting.items)
+        taken -= Counter(items.quantities) - Counter(items.returned)
+    return taken & sum((Counter(units_to_return(request)) for request in returns), Counter[int]())
 
 
 def _amount_to_request(order: Order) -> int:
@@ -46,6 +65,11 @@ def update_request(
         return waiting
     amount = _amount_to_request(order)
     items = _items(order, stored, amount) if amount else None
+    if items and items.is_goodwill and any(line.returnable for line in units_of(order)):
+        # The rest may be for a return. It gets the next request, which leaves it unassigned.
+        value = _value(order, items)
+        if amount - value > rounding_of(order.currency, len(order.line_items)):
+            amount, items = value, replace(items, is_goodwill=False)
     terms = {
         "amount": amount,
         "amount_refunded_seen": order.amount_refunded,
@@ -89,8 +113,9 @@ def _items(order: Order, stored: StoredOrder | None, amount: int) -> ItemChoice 
         count = min(missing, stored.edits.units(line.index)) - mistaken.get(line.index, 0)
         if count > 0:
             quantities[line.index] = count
+    returned = returned_units(order, stored) & Counter(quantities)
     # The amount is already net of unassigned refunds.
-    items = ItemChoice(quantities=quantities, despite_unassigned=True)
+    items = ItemChoice(quantities=quantities, returned=returned, despite_unassigned=True)
     rest = amount - _value(order, items)
     shipping = min(stored.edits.shipping, account.left[-1], rest)
     if shipping > rounding_of(order.currency, len(order.line_items)):

@@ -13,6 +13,7 @@ from typing import Any
 
 from orders.base.shares import portion, spread
 from orders.core.order_account import RefundPart
+from orders.core.store_changes import rounding_of
 from orders.currencies import row_of
 from orders.stores.adjustments import restocks
 from orders.stores.base import StoreUnavailable
@@ -105,13 +106,23 @@ def with_lines(
     current = copies.copy_of(record)
     if current is None or (current.total, current.refunded) != (stored.total, stored.refunded):
         raise StoreUnavailable(f"Order {stored.number} was changed while Sarvex read it.")
-    items = _match_items(order, [n for n in _lines_left(record, refunds) if n.kind == ITEMS])
+    lines = [line for line in _lines_left(record, refunds) if line.kind == ITEMS]
+    items = _match_items(order, lines)
     quantities, removed, refunded = {}, {}, {}
     for index, item in enumerate(order.line_items):
         line = items.get(index)
         quantities[index] = line.units if line else 0
         removed[index] = max(item["quantity"] - (int(line.record["quantity"]) if line else 0), 0)
         refunded[index] = line.units_refunded_by_staff if line else 0
+    if (stored.total or 0) >= order.total - rounding_of(order.currency, len(order.line_items)):
+        # Added units stand in for removed ones, as when staff swap a size.
+        kept = sum(min(quantities[i], item["quantity"]) for i, item in enumerate(order.line_items))
+        added = sum(line.units for line in lines) - kept
+        for index, count in removed.items():
+            swapped = min(count, added)
+            quantities[index] += swapped
+            removed[index] -= swapped
+            added -= swapped
     by_staff = [refund for refund in refunds if not refund_reference(refund)]
     charged = sum(max(line.amount + line.tax, 0) for line in lines_of(order) if line.kind != ITEMS)
     left = sum(n.gross(order.currency) for n in _lines_left(record, by_staff) if n.kind != ITEMS)
@@ -121,7 +132,12 @@ def with_lines(
         refunded=refunded,
         shipping=max(charged - left, 0),
         fees=fees_taken_off(order, {fee.record["name"]: fee.gross(order.currency) for fee in fees}),
-        is_itemised=all(map(_is_itemised, by_staff)),
+        itemised=frozenset(
+            str(refund["id"])
+            for refund in by_staff
+            if _named_lines(refund, items) or refund.get(SHIPPING) or refund.get(FEES)
+        ),
+        named=frozenset(index for refund in by_staff for index in _named_lines(refund, items)),
     )
     return replace(stored, quantities=quantities, edits=edits)
 
@@ -145,9 +161,9 @@ def restocked_twice(
     return updates
 
 
-def _is_itemised(refund: Record) -> bool:
-    has_lines = any(refund.get(kind) for kind in KINDS)
-    return has_lines and all(line["quantity"] for line in refund.get(ITEMS, ()))
+def _named_lines(refund: Record, items: dict[int, _Line]) -> set[int]:
+    ids = {str(copies.meta_value(line, "_refunded_item_id")) for line in refund.get(ITEMS, ())}
+    return {index for index, line in items.items() if str(line.record["id"]) in ids}
 
 
 def _lines_left(record: Record, refunds: Sequence[Record]) -> list[_Line]:

@@ -131,6 +131,7 @@ def test_managers_are_asked_to_void_an_authorisation(acme, store):
 
     assert ["Void it" in mail.text for mail in mails(acme)] == [True]
     assert buyer_reads(order_id).endswith("captured. The shop has cancelled this order.")
+    assert acme.order_action(order_id, "capture").status == 409
     do(acme, order_id, "void")
     sync(order_id)
 

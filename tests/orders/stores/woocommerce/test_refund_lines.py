@@ -33,7 +33,10 @@ def mugs(reference, count, *, restocked=0):
 def write(store, order, stored, *refunds):
     """Write the refunds that the store has not recorded, as a sync does."""
     order = replace(order, refunds=refunds, refunded=sum(refund.amount for refund in refunds))
-    for refund in unrecorded_refunds(order, store.read_order(order.order_id, stored.id)):
+    copy = store.read_order(order.order_id, stored.id)
+    if not all(entry.reference for entry in copy.refunds):
+        copy = store.read_lines(order, copy)
+    for refund in unrecorded_refunds(order, copy):
         store.record_refund(order, stored, refund)
     return order
 
