@@ -54,9 +54,11 @@ class ChooseShippedStatuses(Step[Merchant]):
     @cached_property
     def listing(self) -> tuple[dict[str, str], str]:
         """The statuses' names by key, or why there are none."""
+        if self.row.store is None:
+            return {}, "No store is connected."
         names: dict[str, str] = {}
         try:
-            connector = connector_for(self.row.store) if self.row.store else None
+            connector = connector_for(self.row.store)
             if isinstance(connector, CustomStatuses):
                 with time_limit(TIMEOUT):
                     names = connector.list_custom_statuses()
