@@ -79,13 +79,15 @@ def separate_refunds(
         entries.pop("total", None)
     bare = [amount for key, amount in entries.items() if key not in edits.itemised]
     count, unmatched = len(order.line_items), []
-    taken = [*(edits.units(i) or i in edits.named for i in range(count)), edits.shipping]
-    rounding = rounding_of(order.currency, count)
+    units = Counter({index: edits.units(index) for index in range(count)})
+    by_amount = {index for index in edits.named if not units[index]}
     for refund in absent:
+        taken = [*(units[i] or i in by_amount for i in range(count)), edits.shipping]
         shares_line = any(n and part.amount for n, part in zip(taken, refund.parts, strict=False))
         if shares_line and _units(refund):
+            units -= _units(refund)
             continue
-        if same := [amount for amount in bare if abs(amount - refund.amount) <= rounding]:
+        if same := [amount for amount in bare if _may_be_same(order, refund, amount)]:
             bare.remove(same[0])
         else:
             unmatched.append(refund)
@@ -93,6 +95,18 @@ def separate_refunds(
     entered, paid = set(accumulate(bare)), accumulate(refund.amount for refund in unmatched)
     matched = max((n for n, total in enumerate(paid, 1) if total in entered), default=0)
     return [refund for refund in unmatched[matched:] if _units(refund)]
+
+
+def _may_be_same(order: OrderSnapshot, refund: Refund, entered: int) -> bool:
+    """Staff may have entered the refund's items with or without their tax and the shipping."""
+    lowest = highest = refund.amount
+    if _units(refund):
+        items = refund.parts[: len(order.line_items)]
+        shipping = order.shipping_amount * order.total // max(order.total - order.tax_amount, 1)
+        lowest = min(lowest, sum(part.amount - part.tax for part in items))
+        highest = max(highest, sum(part.amount for part in items) + shipping)
+    rounding = rounding_of(order.currency, len(order.line_items))
+    return lowest - rounding <= entered <= highest + rounding
 
 
 def doubled_refunds(order: OrderSnapshot, stored: StoredOrder) -> list[Refund]:
@@ -109,12 +123,15 @@ def doubled_refunds(order: OrderSnapshot, stored: StoredOrder) -> list[Refund]:
             removed -= _units(refund)
     for removal in order.items.removals if order.items else ():
         removed -= Counter({line.index: line.quantity for line in removal.lines})
+    has_staff_refund = any(refund.amount and not refund.reference for refund in stored.refunds)
     excess = min(excess_deducted(order, stored) - order.refund_pending, lowered)
     rounding, doubled = rounding_of(order.currency, len(order.line_items)), []
     for refund in written:
         shared = removed & _units(refund)
         parts = refund.parts
         value = sum(portion(parts[i].amount, n, parts[i].quantity) for i, n in shared.items())
+        if refund.amount == excess and not (_units(refund) or has_staff_refund):
+            value = refund.amount
         if excess > rounding and 0 < value <= excess + rounding:
             doubled.append(refund)
             removed, excess = removed - shared, excess - value

@@ -114,10 +114,12 @@ def with_lines(
         quantities[index] = line.units if line else 0
         removed[index] = max(item["quantity"] - (int(line.record["quantity"]) if line else 0), 0)
         refunded[index] = line.units_refunded_by_staff if line else 0
-    if (stored.total or 0) >= order.total - rounding_of(order.currency, len(order.line_items)):
+    kept = sum(min(quantities[i], item["quantity"]) for i, item in enumerate(order.line_items))
+    added = sum(line.units for line in lines) - kept
+    gifts = sum(line.units for line in lines if not line.net and line not in items.values())
+    lowest_total = order.total - rounding_of(order.currency, len(order.line_items))
+    if (stored.total or 0) >= lowest_total or added - gifts >= sum(removed.values()):
         # Added units stand in for removed ones, as when staff swap a size.
-        kept = sum(min(quantities[i], item["quantity"]) for i, item in enumerate(order.line_items))
-        added = sum(line.units for line in lines) - kept
         for index, count in removed.items():
             swapped = min(count, added)
             quantities[index] += swapped

@@ -29,7 +29,15 @@ def refund_amount(woo, sale, amount, line=None):
 
 @pytest.mark.parametrize(
     ("amount", "line", "left"),
-    [("10.00", None, 1000), ("22.00", 0, 2200), ("22.00", None, None), ("20.00", 1, None)],
+    [
+        ("10.00", None, 1000),
+        ("22.00", 0, 2200),
+        ("22.00", None, None),
+        ("20.00", 1, None),
+        ("20.00", None, None),
+        ("27.50", None, 550),
+        ("30.00", None, 3000),
+    ],
 )
 def test_a_refund_by_item_replaces_only_the_same_refund(woo, sale, amount, line, left):
     refund_amount(woo, sale, amount, line)
@@ -119,6 +127,32 @@ def test_a_removal_does_not_delete_a_refund_by_amount(sale):
     sale.edit_in_shop(line_items=[{"id": sale.in_shop()["line_items"][1]["id"], "quantity": 0}])
 
     assert (len(sale.in_shop()["refunds"]), requested(sale.id)) == (1, (2200, {1: 1}))
+
+
+def test_a_removal_of_exactly_a_refunded_amount_is_deducted_once(sale):
+    sale.act("refund", amount=2200)
+    sale.edit_in_shop(line_items=[{"id": sale.in_shop()["line_items"][1]["id"], "quantity": 0}])
+
+    assert_nets(sale, "55.00")
+
+
+def test_a_settled_entry_does_not_match_a_second_refund_of_its_line(woo, sale):
+    refund_mug(sale)
+    sale.act("refund", line_items=MUG)
+    refund_amount(woo, sale, "22.00", line=1)
+
+    sale.act("refund", line_items=MUG)
+
+    assert requested(sale.id) == (2200, None)
+
+
+def test_a_cheaper_swap_ships_and_requests_the_difference(sale):
+    mug, tee = sale.in_shop()["line_items"]
+    two = {"id": mug["id"], "quantity": 2, "subtotal": "30.00", "total": "30.00"}
+    other = {"product_id": tee["product_id"], "quantity": 1, "subtotal": "10.00", "total": "10.00"}
+    sale.edit_in_shop(line_items=[two, other], status="completed")
+
+    assert (sale.in_sarvex()["status"], requested(sale.id)) == ("shipped", (550, None))
 
 
 def test_the_api_does_not_ship_what_staff_refunded(acme, sale):
