@@ -19,6 +19,7 @@ def installed(merchant, staff, wp_admin, web):
     wp_admin.context.on("dialog", lambda dialog: dialog.accept())
     wp_admin.goto(f"{staff.url}/wp-admin/plugin-install.php?tab=upload")
     wp_admin.set_input_files("#pluginzip", archive | {"buffer": download(merchant, web)})
+    wp_admin.click("#install-plugin-submit")
     activate = wp_admin.get_by_role("link", name="Activate Plugin")
     activate.or_(wp_admin.locator(".update-from-upload-overwrite")).click()
     wp_admin.wait_for_load_state()
