@@ -29,4 +29,4 @@ def _assistant(actor: str) -> str:
         )
         return " at ".join(filter(None, names.first() or ()))
     role, _, name = actor.partition(":")
-    return name if role == "agent" else ""
+    return name if role == "agent" and name != "default" else ""

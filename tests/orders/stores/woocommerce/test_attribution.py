@@ -49,6 +49,7 @@ def test_only_the_signed_in_buyers_email_is_verified(acme):
         (a_connection(acme, EMAIL, host="").actor, "Helper", True),
         (a_connection(acme, "bo@buyer.example", host="").actor, "Helper", False),
         ("agent:shopper", "shopper", False),
+        ("agent:default", None, False),
         ("agent:0a1b@guests", "Guest assistant", False),
         ("merchant:server", None, False),
     ):
