@@ -17,7 +17,8 @@ from orders.core.line_items import line_name
 from orders.core.order_account import account_of
 from orders.core.order_units import units_of
 from orders.core.refund_records import read_account
-from orders.core.rules.item_rules import ItemChoice, amounts_left, name_fees, plan_item_refund
+from orders.core.rules.fee_rules import name_fees
+from orders.core.rules.item_rules import ItemChoice, amounts_left, plan_item_refund
 from orders.core.rules.order_rules import AmountRefundedChanged, InvalidTransition
 from orders.core.rules.request_rules import is_open, units_to_return
 from orders.core.store_changes import StoreChanges, rounding_of

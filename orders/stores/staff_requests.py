@@ -11,7 +11,8 @@ from orders.core.audit_lines import Origin
 from orders.core.order_account import account_of
 from orders.core.order_units import parcels_of, units_of
 from orders.core.refunds_owed import amounts_owed
-from orders.core.rules.item_rules import ItemChoice, name_fees, plan_item_refund, value_of
+from orders.core.rules.fee_rules import name_fees
+from orders.core.rules.item_rules import ItemChoice, plan_item_refund, value_of
 from orders.core.rules.request_rules import units_to_return
 from orders.core.shipping_holds import Code, Hold, shipping_holds
 from orders.core.store_changes import StoreChanges, amount_unpaid, rounding_of

@@ -34,7 +34,8 @@ from orders.api.validation.order_inputs import (
     ShippingInput,
 )
 from orders.core import access
-from orders.core.rules.item_rules import ItemChoice, are_free, quantities_of, with_fees
+from orders.core.rules.fee_rules import with_fees
+from orders.core.rules.item_rules import ItemChoice, are_free, quantities_of
 from orders.errors import Invalid
 from orders.fulfilment.capture_order import capture_order
 from orders.fulfilment.confirm_order import confirm_order

@@ -90,7 +90,7 @@ class ItemChoice:
             for index, quantity in sorted(self.quantities.items())
         ]
         if self.shipping:
-            parts = _shipping_parts(order, self)
+            parts = chosen_parts(order, self)
             rows = shipping_rows(order.checkout, self.shipping, parts, in_sentence=True)
             names += [name for name, _ in rows]
         names += ["goodwill"] * self.is_goodwill
@@ -140,34 +140,6 @@ def require_lines(order: Order, indexes: Iterable[int]) -> None:
             raise Invalid(message, errors={"line_items": [message]})
 
 
-def with_fees(order: Order, choice: ItemChoice, indexes: Iterable[int]) -> ItemChoice:
-    """Add whole fees to a choice. Raises `Invalid` unless each can be refunded on its own."""
-    paid = shipping_parts(order.checkout)
-    parts = _shipping_parts(order, choice) if choice.shipping else [0] * len(paid)
-    for index in indexes:
-        if index >= len(paid) - 1 or not paid[index].total:
-            message = f"The order has no fee with index {index} that can be refunded on its own."
-            raise Invalid(message, errors={"fees": [message]})
-        parts[index] = paid[index].total
-    total = max(sum(parts), choice.shipping)  # too much shipping is still rejected
-    return replace(choice, shipping=total, shipping_parts=parts, adds_shipping_tax=False)
-
-
-def name_fees(order: Order, choice: ItemChoice, amounts: Mapping[str, int]) -> ItemChoice:
-    """Split a choice's shipping by the `amounts` that a store's staff entered for each fee's name.
-
-    The rest goes to the shipping option, and only then to other fees.
-    """
-    left = account_of(order).shipping_left
-    if not (left and choice.shipping):
-        return choice
-    named = enumerate(max(amounts.get(fee.name, 0), 0) for fee in fees_of(order.checkout))
-    parts = [0] * len(left)
-    for index, limit in (*named, (-1, left[-1]), *enumerate(left)):
-        parts[index] += min(limit, left[index] - parts[index], choice.shipping - sum(parts))
-    return replace(choice, shipping_parts=parts)
-
-
 def plan_item_refund(order: Order, choice: ItemChoice, *, is_made: bool = False) -> ItemRefund:
     """Price the chosen items. Units share what is left of their line, so the last one is exact.
 
@@ -202,7 +174,7 @@ def plan_item_refund(order: Order, choice: ItemChoice, *, is_made: bool = False)
         shipping_amount=_shipping(choice, paid_amounts(order.checkout).shipping, left[-1], step),
         restock=choice.restock,
     )
-    if parts := _shipping_parts(order, choice, account.shipping_left):
+    if parts := chosen_parts(order, choice, account.shipping_left):
         refund["shipping_amount"], refund["shipping_parts"] = sum(parts), parts
     return refund
 
@@ -233,7 +205,7 @@ def released_by(order: Order, captured: ItemChoice) -> ItemChoice:
             omitted[index] = item["quantity"] - wanted
     paid, step = paid_amounts(order.checkout).shipping, currencies.row_of(order.currency).step
     shipping = paid.total - _shipping(captured, paid, paid.total, step)
-    pairs = zip(shipping_parts(order.checkout), _shipping_parts(order, captured), strict=True)
+    pairs = zip(shipping_parts(order.checkout), chosen_parts(order, captured), strict=True)
     parts = [whole.total - part for whole, part in pairs]
     return ItemChoice(
         quantities=omitted,
@@ -299,6 +271,24 @@ def amount_for_items(order: Order, choice: ItemChoice, amount: int | None) -> in
     return amount or min(value, refundable) or value
 
 
+def chosen_parts(order: Order, choice: ItemChoice, left: list[int] | None = None) -> list[int]:
+    """Return the chosen amount of each of `shipping_parts`. By default, all of each is `left`."""
+    paid, step = shipping_parts(order.checkout), currencies.row_of(order.currency).step
+    left = left or [part.total for part in paid]
+    if choice.is_everything or not paid:
+        return left
+    if choice.shipping_parts:
+        return [min(pair) for pair in zip(choice.shipping_parts, left, strict=True)]
+    parts, wanted = [0] * len(paid), choice.shipping
+    for index in range(-1, len(paid) - 1):
+        if wanted > 0:
+            whole = paid[index]
+            parts[index] = _shipping(replace(choice, shipping=wanted), whole, left[index], step)
+            price = whole.total - whole.tax * choice.adds_shipping_tax
+            wanted -= portion(left[index], price, whole.total, step)
+    return parts
+
+
 def _require_units(order: Order, units: Units, wanted: int, unshipped: int) -> None:
     name = line_name(order.line_items[units.index])
     if wanted > units.refundable:
@@ -339,24 +329,6 @@ def _shipping(choice: ItemChoice, paid: Paid, left: int, step: int) -> int:
     net = paid.total - paid.tax
     is_last = choice.shipping >= portion(left, net, paid.total, step)
     return left if is_last else min(portion(choice.shipping, paid.total, net, step), left)
-
-
-def _shipping_parts(order: Order, choice: ItemChoice, left: list[int] | None = None) -> list[int]:
-    """Return the chosen amount of each of `shipping_parts`. By default, all of each is `left`."""
-    paid, step = shipping_parts(order.checkout), currencies.row_of(order.currency).step
-    left = left or [part.total for part in paid]
-    if choice.is_everything or not paid:
-        return left
-    if choice.shipping_parts:
-        return [min(pair) for pair in zip(choice.shipping_parts, left, strict=True)]
-    parts, wanted = [0] * len(paid), choice.shipping
-    for index in range(-1, len(paid) - 1):
-        if wanted > 0:
-            whole = paid[index]
-            parts[index] = _shipping(replace(choice, shipping=wanted), whole, left[index], step)
-            price = whole.total - whole.tax * choice.adds_shipping_tax
-            wanted -= portion(left[index], price, whole.total, step)
-    return parts
 
 
 def _has_shipped(order: Order, action: str, violation: str) -> InvalidTransition:
