@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
@@ -17,6 +18,7 @@ from orders.core.rules.request_rules import (
     closure_message,
     closure_of,
     is_open,
+    units_to_return,
 )
 from orders.core.shipments import item_names
 from orders.core.wording import address_lines
@@ -178,6 +180,12 @@ def results_by_order(orders: Sequence[Order]) -> dict[str, list[RequestResult]]:
     for result in results_of(requests):
         results[result.request.order_id].append(result)
     return results
+
+
+def units_in_open_return(order: Order) -> Counter[int]:
+    """Return the units, by line, that the buyer is asking to return."""
+    request = order.requests.filter(type=Type.RETURN, status=Status.PENDING).first()
+    return Counter(units_to_return(request) if request and is_open(request) else {})
 
 
 def pending_requests() -> QuerySet[OrderRequest]:

@@ -17,14 +17,14 @@ from orders.core.line_items import line_name
 from orders.core.order_account import account_of
 from orders.core.order_units import units_of
 from orders.core.refund_records import read_account
+from orders.core.request_results import units_in_open_return
 from orders.core.rules.fee_rules import name_fees
 from orders.core.rules.item_rules import ItemChoice, amounts_left, plan_item_refund
 from orders.core.rules.order_rules import AmountRefundedChanged, InvalidTransition
-from orders.core.rules.request_rules import is_open, units_to_return
 from orders.core.store_changes import StoreChanges, rounding_of
 from orders.currencies import format_amount, row_of
 from orders.errors import Invalid
-from orders.models import Operation, Order, OrderRequest
+from orders.models import Operation, Order
 from orders.payments.accept import move_money
 from orders.payments.modify import Refund
 from orders.refunds.refund_order import hold_refund
@@ -183,11 +183,6 @@ def _refuse_ambiguous_units(order: Order, items: ItemChoice) -> None:
             )
 
 
-def _units_in_open_return(order: Order) -> dict[int, int]:
-    request = next(filter(is_open, order.requests.filter(type=OrderRequest.Type.RETURN)), None)
-    return units_to_return(request) if request else {}
-
-
 def _item_choice(order: Order, refund: StoreRefund) -> ItemChoice | None:
     """Return None for a form with only a total. The lines are scaled to the rounded total."""
     if not (refund.quantities or any(refund.amounts)):
@@ -196,7 +191,7 @@ def _item_choice(order: Order, refund: StoreRefund) -> ItemChoice | None:
     split = spread(refund.amount, refund.amounts, step) if any(refund.amounts) else refund.amounts
     choice = ItemChoice(
         quantities=refund.quantities,
-        returned=_units_in_open_return(order),
+        returned=units_in_open_return(order),
         shipping=min(split[-1], amounts_left(order)[-1]),
         restock=refund.restock,
         split=split[:-1],

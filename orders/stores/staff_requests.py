@@ -11,12 +11,12 @@ from orders.core.audit_lines import Origin
 from orders.core.order_account import account_of
 from orders.core.order_units import parcels_of, units_of
 from orders.core.refunds_owed import amounts_owed
+from orders.core.request_results import units_in_open_return
 from orders.core.rules.fee_rules import name_fees
 from orders.core.rules.item_rules import ItemChoice, plan_item_refund, value_of
-from orders.core.rules.request_rules import units_to_return
 from orders.core.shipping_holds import Code, Hold, shipping_holds
 from orders.core.store_changes import StoreChanges, amount_unpaid, rounding_of
-from orders.models import Order, OrderRequest, RefundRequest
+from orders.models import Order, RefundRequest
 from orders.models.refund_requests import STORE, new_refund_request_id
 from orders.stores.records import StaffEdits, StoredOrder
 
@@ -39,14 +39,11 @@ def returned_units(order: Order, stored: StoredOrder) -> Counter[int]:
     taken = Counter(edits.removed) + Counter(edits.refunded)
     if not (taken and parcels_of(order)):
         return Counter()
-    returns = order.requests.filter(
-        type=OrderRequest.Type.RETURN, status=OrderRequest.Status.PENDING
-    )
     requests = order.refund_requests.filter(status=RefundRequest.Status.WAITING, asked_by=STORE)
     if (waiting := requests.first()) and waiting.items:  # its unshipped units stay so
         items = ItemChoice.load(waiting.items)
         taken -= Counter(items.quantities) - Counter(items.returned)
-    return taken & sum((Counter(units_to_return(request)) for request in returns), Counter[int]())
+    return taken & units_in_open_return(order)
 
 
 def _amount_to_request(order: Order) -> int:
