@@ -23,6 +23,7 @@ REST, STORE_API, ADMIN_API = "wc/v3/", "wc/store/v1/", "wc-admin/"
 ANALYTICS_API = "wc-analytics/"
 SETTINGS_MAX_AGE = 60  # seconds
 BASIC = "basic"
+AFTER_SITE = re.compile(r"[?#]|/wp-(?:json|admin|login\.php)(?:[/?#]|$)")
 API_LINK = re.compile(r'<(https?://[^>?]+/)>;\s*rel="https://api\.w\.org/"')
 
 PLAIN_PERMALINKS = (
@@ -92,7 +93,7 @@ class Client:
         overlap: Overlap | None = None,
     ) -> None:
         self.cache, self._overlap = cache or StoreCache(), overlap
-        site = re.split(r"/wp-(?:json|admin)(?:/|$)", re.split(r"[?#]", url)[0])[0]
+        site = AFTER_SITE.split(url)[0]
         self._root = f"{site.rstrip('/')}/wp-json/"
         self._key, self._secret = key, secret
         self.is_encrypted = url.lower().startswith("https:")
@@ -118,7 +119,7 @@ class Client:
         return self.once(f"setting {name}", read)
 
     def last_setting(self, route: str, query: Mapping[str, object]) -> Any:
-        """Return a cached `setting` of any age, or None. Use it only to choose early requests."""
+        """Return a cached `setting` of any age, or None. It sends no request."""
         return self.cache.get(_read_name(route, query))
 
     def ahead(

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from contextlib import suppress
 from urllib.parse import urlsplit
 
@@ -11,10 +10,14 @@ from urllib3.util import parse_url
 
 from orders.stores import transport
 from orders.stores.base import StoreUnavailable
-from orders.stores.woocommerce.client import API_LINK, PLAIN_PERMALINKS, REST, UNAUTHORISED
+from orders.stores.woocommerce.client import (
+    AFTER_SITE,
+    API_LINK,
+    PLAIN_PERMALINKS,
+    REST,
+    UNAUTHORISED,
+)
 from orders.stores.woocommerce.responses import Reply
-
-AFTER_SITE = re.compile(r"[?#]|/wp-(?:json|admin|login\.php)(?:[/?#]|$)")
 
 
 def site_url(text: str) -> str:
