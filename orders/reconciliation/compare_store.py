@@ -24,6 +24,7 @@ from orders.core import locks
 from orders.models import Finding, Order, Store, StoreOrder
 from orders.reconciliation import extra_copies
 from orders.reconciliation.differences import Difference
+from orders.stores.base import ShippingDetails
 from orders.stores.compare import digest, shipping_digest
 from orders.stores.records import OrderSnapshot, StoredOrder
 from orders.stores.registry import connector_for
@@ -129,7 +130,10 @@ class _Run:
             return
         # The list may predate the last sync, and absence from it proves nothing.
         copy = self._connector.read_order(row.order_id, row.stored_id)
-        state, detail = verdict(snapshot, copy and with_shipped_status(self._store, copy))
+        copy = copy and with_shipped_status(self._store, copy)
+        if copy and copy.parcels_status and isinstance(self._connector, ShippingDetails):
+            copy = self._connector.read_shipping(snapshot, copy)  # its parcels may be unreadable
+        state, detail = verdict(snapshot, copy)
         if state == State.SYNCED:
             self._resolutions.append(partial(_record_state, row, state, detail))
         elif _record_state(row, state, detail):

@@ -136,6 +136,7 @@ class OrderSnapshot:
     created_at: datetime
     is_paid: bool = True
     is_cancelled: bool = False
+    is_shipped: bool = False
     refunds: tuple[Refund, ...] = ()
     # The captured amount less refunds, and their sum with any amount that was never captured.
     kept: int = 0

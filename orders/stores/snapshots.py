@@ -59,6 +59,7 @@ def snapshot_of(
         refund_pending=order.amount_refund_pending,
         refunded_offline=order.amount_refunded_offline,
         known_changes=StoreChanges.of(order),
+        is_shipped=order.status == Order.Status.SHIPPED,
         is_shipped_short=is_shipped_short(order),
         shipping=shipping,
         url=link(reverse("pages:purchase", kwargs={"purchase_id": order.id})),

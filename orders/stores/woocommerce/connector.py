@@ -127,9 +127,9 @@ class WooCommerce:
 
     def read_shipping(self, order: OrderSnapshot, stored: StoredOrder) -> StoredOrder:
         with expected_shape():
-            parcels = fulfilments.read_parcels(self._client, order, stored)
+            stored = fulfilments.with_parcels(self._client, order, stored)
             edit = address_edits.read_edit(self._client, order, stored)
-        return replace(stored, parcels=parcels, address_edit=edit)
+        return replace(stored, address_edit=edit)
 
     def list_custom_statuses(self) -> dict[str, str]:
         with expected_shape():

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any
 
 from django.core.exceptions import ValidationError
@@ -11,7 +12,7 @@ from django.core.validators import URLValidator
 from django.utils.encoding import iri_to_uri
 
 from orders.base.tracking_links import MAX_URL_LENGTH
-from orders.stores.records import OrderSnapshot, StoredOrder, StoredParcel
+from orders.stores.records import OrderSnapshot, StoredOrder, StoredParcel, StoredStatus
 from orders.stores.woocommerce.client import Client, as_list
 from orders.stores.woocommerce.copies import DETAIL, meta_value
 from orders.stores.woocommerce.refund_lines import stored_line
@@ -22,24 +23,33 @@ SPELLINGS = ("DHL", "DPD", "FedEx", "GLS", "InPost", "PostNL", "PostNord", "TNT"
 # The admin's form always saves the first of these. An automatic fulfilment has none, and is made
 # at payment for any downloadable product, even one that must be posted too.
 SHIPMENT_KEYS = ("_shipping_option", "_tracking_number", "_tracking_url", "_shipment_provider")
+UNREADABLE = (
+    "The order has fulfilments that Sarvex cannot read, so more may have shipped than it shows."
+    " Turn Fulfillments back on in the store, or complete the order there once it has all shipped."
+)
 
 Record = dict[str, Any]
 
 
-def read_parcels(
-    client: Client, order: OrderSnapshot, stored: StoredOrder
-) -> tuple[StoredParcel, ...]:
-    """Return the shipped fulfilments, oldest first. An order without any costs no request."""
-    if not stored.parcels_status:
-        return ()
+def with_parcels(client: Client, order: OrderSnapshot, stored: StoredOrder) -> StoredOrder:
+    """Add the shipped fulfilments, oldest first. An order without any costs no request.
+
+    Turning the feature off hides them, perhaps for good, so the sync continues. It reports them
+    until either side has shipped the whole order.
+    """
+    if not stored.parcels_status or stored.status == StoredStatus.DELETED:
+        return stored
     reply = client.get(f"orders/{stored.id}/fulfillments", {}, allow="rest_no_route")
-    shipped = [] if reply.error else list(filter(_has_shipped, as_list(reply)))
+    if reply.error:
+        is_shipped = order.is_shipped or stored.status == StoredStatus.SHIPPED
+        return stored if is_shipped else replace(stored, problems=(*stored.problems, UNREADABLE))
+    shipped = sorted(filter(_has_shipped, as_list(reply)), key=lambda entry: int(entry["id"]))
     if not shipped:
-        return ()
+        return stored
     record = client.get(f"orders/{stored.id}", DETAIL).body
     lines = (stored_line(order, record, index) for index in range(len(order.line_items)))
     indexes = {line["id"]: index for index, line in enumerate(lines) if line}
-    return tuple(_parcel(entry, indexes) for entry in sorted(shipped, key=lambda e: int(e["id"])))
+    return replace(stored, parcels=tuple(_parcel(entry, indexes) for entry in shipped))
 
 
 def _has_shipped(fulfilment: Record) -> bool:

@@ -92,6 +92,27 @@ class TestFulfilments:
 
         assert parcels(acme, row.order_id) == [([3, 1], "A"), ([], "B")]
 
+    @pytest.mark.parametrize(("remedy", "number"), [("turn on", "A"), ("complete", None)])
+    def test_are_reported_while_they_cannot_be_read(self, acme, woo, row, remedy, number):
+        def reconcile():
+            list(compare_store(row.store))
+            sync_due()
+            row.refresh_from_db()
+            return row.state
+
+        woo.fulfil(row.stored_id, {0: 3, 1: 1}, tracking_number="A")
+        woo.configure(fulfillments=False)
+        assert (poll(row).parcels, reconcile()) == (None, "differs")
+        assert "fulfilments that Sarvex cannot read" in row.detail
+
+        if remedy == "complete":
+            woo.complete(row.stored_id)
+        else:
+            woo.configure(fulfillments=True)
+        assert (reconcile(), parcels(acme, row.order_id)) == ("synced", [([3, 1], number)])
+        woo.configure(fulfillments=False)
+        assert sync(row.order_id).state == "synced"
+
 
 class TestACustomStatus:
     def test_ships_the_order_only_if_it_says_so(self, woo, row):
