@@ -51,8 +51,8 @@ class ShopControl:
         """Add a rate in percent, and turn taxes on."""
         self._act("add_tax_rate", rate=rate, **fields)
 
-    def add_fee(self, title: str, cost: str, tax_class: str | None = "") -> None:
-        self._act("add_fee", title=title, cost=cost, tax_class=tax_class)
+    def add_fee(self, title: str, cost: str, tax_class: str | None = "", **fields: Any) -> None:
+        self._act("add_fee", title=title, cost=cost, tax_class=tax_class, **fields)
 
     def add_shipping(self, title: str, cost: str, **fields: Any) -> str:
         """Return the id of the new rate, such as `flat_rate:1`."""

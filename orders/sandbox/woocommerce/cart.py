@@ -88,7 +88,7 @@ class Pricing:
                 shares = [(fee["tax_class"], net)]
                 costs += shares
             amount = fees[fee["name"]] = Amount(net, {})
-            for name, share in shares:
+            for name, share in () if fee.get("after_tax") else shares:
                 rates = [] if name is None else taxes.find_rates(self.shop, self.address, name)
                 for key, tax in taxes.added_to(share, rates).items():
                     amount.taxes[key] = amount.taxes.get(key, ZERO) + tax

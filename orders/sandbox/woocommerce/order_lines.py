@@ -71,7 +71,8 @@ def write_lines(shop: Shop, order: Record, params: Params) -> None:
 
 
 def _check_line(shop: Shop, kind: str, line: Record, posted: Record) -> None:
-    if line.get("tax_class", "") not in taxes.classes_of(shop):
+    # "0" is the class of an untaxed line.
+    if line.get("tax_class", "") not in ("0", *taxes.classes_of(shop)):
         owner = "product" if kind == "line_items" else "fee"
         raise ApiError(400, f"order_item_{owner}_invalid_tax_class", "Invalid tax class")
     # A total raises a lower subtotal, but a subtotal that was sent is written after it.

@@ -29,7 +29,8 @@ def _shipping_status(shop: Shop, line: Record) -> str:
 
 
 def _tax_classes(shop: Shop, order: Record) -> list[str]:
-    return [item["tax_class"] for item in order["line_items"] if _tax_status(shop, item) != "none"]
+    taxed = (item for item in order["line_items"] if _tax_status(shop, item) != "none")
+    return [item["tax_class"] for item in taxed if item["tax_class"] != "0"]
 
 
 def _address(shop: Shop, order: Record) -> Record:

@@ -148,12 +148,20 @@ class StaffActions:
 
     @action
     def add_fee(
-        self, account: Account, title: str, cost: str, tax_class: str | None = None
+        self,
+        account: Account,
+        title: str,
+        cost: str,
+        tax_class: str | None = None,
+        after_tax: bool = False,
     ) -> Record:
-        """Add a fee to every cart, as a plugin does. Without a `tax_class`, it is untaxed."""
+        """Add a fee to every cart, as a plugin does. Without a `tax_class`, it is untaxed.
+
+        A negative fee lowers the tax in any class, unless the plugin applies it `after_tax`.
+        """
         if not re.fullmatch(r"-?\d+(\.\d+)?", cost):
             raise ValueError('cost must be a decimal string, such as "2.50"')
-        record = {"name": title, "cost": cost, "tax_class": tax_class}
+        record = {"name": title, "cost": cost, "tax_class": tax_class, "after_tax": after_tax}
         return Shop(account, self.origin).add("fees", record, "fee")
 
     @action

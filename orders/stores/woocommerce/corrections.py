@@ -6,21 +6,30 @@ the body of a PUT, and is empty once the order has that change.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from decimal import Decimal
+from functools import partial
 from typing import Any
 
 from orders.currencies import decimal_text, row_of
 from orders.stores.records import OrderSnapshot
 from orders.stores.woocommerce import copies
-from orders.stores.woocommerce.lines import FEES, ITEMS, SHIPPING, TAX_FEE, Line, lines_of, tax_fee
+from orders.stores.woocommerce.fee_credits import Pair, credits_as_items, with_credit_items
+from orders.stores.woocommerce.lines import (
+    FEES,
+    ITEMS,
+    NO_PRODUCT,
+    SHIPPING,
+    TAX_FEE,
+    lines_of,
+    tax_fee,
+)
 from orders.stores.woocommerce.rounding import Rounding, Target, rates_of
 from orders.stores.woocommerce.values import decimal, major, minor
 
 TAX_EXEMPT = {"key": "is_vat_exempt", "value": "yes"}
 
 Record = dict[str, Any]
-Pair = tuple[Line, Record]
 Correction = Callable[[OrderSnapshot, Record], Record]
 
 
@@ -33,8 +42,9 @@ def corrections_for(order: OrderSnapshot) -> Sequence[Correction]:
     """Return the corrections to apply in turn."""
     if order.quote is None:
         return (_drop_tax_fee, _exempt)
+    replacements = (partial(_replace_credits, link) for link in (NO_PRODUCT, {}))
     # The store's response to one attempt can show a rate or a rounding rule for the first time.
-    return (_recalculate, _match_quote, _match_quote, _exempt)
+    return (_recalculate, _match_quote, *replacements, _match_quote, _exempt)
 
 
 def restore_subtotals(order: OrderSnapshot, record: Record) -> Record:
@@ -90,6 +100,13 @@ def _recalculate(order: OrderSnapshot, record: Record) -> Record:
     return _quoted_lines(order, _pairs(order, record)) if _is_uncalculated(order, record) else {}
 
 
+def _replace_credits(link: Mapping[str, int], order: OrderSnapshot, record: Record) -> Record:
+    if _is_exempt(record) or (_has_quoted_tax(order, record) and not shortfall(order, record)):
+        return {}
+    unit = _rounding(order, record).unit
+    return credits_as_items(_pairs(order, record), link, currency=order.currency, unit=unit)
+
+
 def _match_quote(order: OrderSnapshot, record: Record) -> Record:
     pairs, currency = _pairs(order, record), order.currency
     targets = [
@@ -129,6 +146,7 @@ def _is_uncalculated(order: OrderSnapshot, record: Record) -> bool:
 def _pairs(order: OrderSnapshot, record: Record, *, will_be_exempt: bool = False) -> list[Pair]:
     """Match our lines with the store's. Empty if lines or quantities have changed."""
     lines, pairs = lines_of(order, is_exempt=will_be_exempt or _is_exempt(record)), list[Pair]()
+    lines = with_credit_items(lines, record, order.currency)
     if order.quote and order.tax_amount and _is_exempt(record):
         lines.append(tax_fee(order))
     for kind in (ITEMS, SHIPPING, FEES):

@@ -10,9 +10,15 @@ from orders.core.line_items import line_name, line_subtotal
 from orders.currencies import row_of
 from orders.stores.quotes import Quote
 from orders.stores.records import OrderSnapshot
+from orders.stores.woocommerce.copies import meta_value
 
 ITEMS, SHIPPING, FEES = "line_items", "shipping_lines", "fee_lines"
 TAX_FEE = "Tax"
+# WooCommerce 11.0 wants a product on every line, and saves the line without one if the id is
+# unknown. A version that rejects unknown ids takes a line without any.
+NO_PRODUCT = {"product_id": 2**53 - 1}
+# Marks an item that replaces a negative fee. The value is its amount in minor units.
+CREDIT_KEY = "_sarvex_credit"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -31,6 +37,11 @@ class Line:
 def lines_of(order: OrderSnapshot, *, is_exempt: bool = False) -> list[Line]:
     """An order that `is_exempt` is not taxed by the store, so its lines must add up exactly."""
     return _quoted_lines(order.quote, is_exempt) if order.quote else _merchant_lines(order)
+
+
+def is_credit(stored: dict[str, Any]) -> bool:
+    """Whether the store's line is an item that replaces a negative fee."""
+    return "meta_data" in stored and meta_value(stored, CREDIT_KEY) is not None
 
 
 def tax_fee(order: OrderSnapshot) -> Line:

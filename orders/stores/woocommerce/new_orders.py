@@ -13,12 +13,9 @@ from orders.stores.woocommerce import accounts, copies, pickup, products
 from orders.stores.woocommerce.addresses import address_fields, contact_fields
 from orders.stores.woocommerce.client import UNKNOWN_CUSTOMER, Client, Rejected
 from orders.stores.woocommerce.corrections import TAX_EXEMPT
-from orders.stores.woocommerce.lines import FEES, ITEMS, SHIPPING, Line, lines_of
+from orders.stores.woocommerce.lines import FEES, ITEMS, NO_PRODUCT, SHIPPING, Line, lines_of
 from orders.stores.woocommerce.responses import expected_shape
 
-# WooCommerce 11.0 wants a product on every line, and saves the line without one if the id is
-# unknown. A version that rejects unknown ids takes a line without any.
-NO_PRODUCT = {"product_id": 2**53 - 1}
 # The order's page and the store's emails show the customer's note prominently.
 TEST_FIELDS = {
     "payment_method_title": "Sarvex (TEST, no money paid)",

@@ -34,6 +34,7 @@ from orders.stores.woocommerce.corrections import (
     restore_subtotals,
 )
 from orders.stores.woocommerce.fee_classes import classify_fees
+from orders.stores.woocommerce.lines import is_credit
 from orders.stores.woocommerce.refund_lines import (
     KINDS,
     refund_lines,
@@ -309,7 +310,9 @@ def _payment(order: OrderSnapshot, record: Record) -> Record:
     """
     meta = [{"key": copies.EXACT_TAX_KEY, "value": "yes"}] if can_match_tax(order, record) else []
     body: Record = {"transaction_id": order.payment_reference, "meta_data": meta}
-    has_unknown_products = not all(line["product_id"] for line in record["line_items"])
+    has_unknown_products = not all(
+        line["product_id"] or is_credit(line) for line in record["line_items"]
+    )
     is_free = _copy(record).total == 0
     if not (is_free or order.is_held) and (record["needs_processing"] or not has_unknown_products):
         return body | {"set_paid": True}

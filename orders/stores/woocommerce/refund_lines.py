@@ -20,7 +20,7 @@ from orders.stores.base import StoreUnavailable
 from orders.stores.records import OrderSnapshot, Refund, StaffEdits, StoredOrder
 from orders.stores.woocommerce import copies
 from orders.stores.woocommerce.fee_refunds import fees_taken_off, shipping_shares
-from orders.stores.woocommerce.lines import FEES, ITEMS, SHIPPING, TAX_FEE, lines_of
+from orders.stores.woocommerce.lines import FEES, ITEMS, SHIPPING, TAX_FEE, is_credit, lines_of
 from orders.stores.woocommerce.refund_markers import refund_reference
 from orders.stores.woocommerce.values import decimal, major, minor
 
@@ -171,7 +171,7 @@ def _named_lines(refund: Record, items: dict[int, _Line]) -> set[int]:
 def _lines_left(record: Record, refunds: Sequence[Record]) -> list[_Line]:
     lines = {
         str(line["id"]): _Line(
-            kind=kind,
+            kind=FEES if is_credit(line) else kind,
             record=line,
             net=decimal(line["total"]),
             taxes={tax["id"]: decimal(tax["total"] or 0) for tax in line["taxes"]},
