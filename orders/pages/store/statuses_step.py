@@ -47,7 +47,10 @@ class ChooseShippedStatuses(Step[Merchant]):
     form_class = StatusesForm
     template = "pages/store/statuses.html"
     effects = (
-        "Completed and the usual custom statuses, such as Shipped and Delivered, always count.",
+        (
+            "Sarvex marks an order as shipped when your store sets it to Completed, or to a common"
+            " custom status such as Shipped or Delivered. Choose any others here."
+        ),
         "Orders that already have a chosen status are marked as shipped. That cannot be undone.",
     )
 
@@ -64,10 +67,7 @@ class ChooseShippedStatuses(Step[Merchant]):
                     names = connector.list_custom_statuses()
         except StoreError as error:
             return {}, f"The store's statuses could not be read. {error}"
-        return (
-            names,
-            "" if names else "Your store has no custom statuses that Sarvex does not know.",
-        )
+        return names, "" if names else "Sarvex already recognises all of your store's statuses."
 
     def obstacles(self) -> list[str]:
         _, problem = self.listing
