@@ -12,7 +12,7 @@ from orders.core.order_units import units_of
 from orders.core.owed_units import owed_units
 from orders.models import Order, StoreOrder
 from orders.stores.leases import Lease
-from orders.stores.records import HoldsUpdate, StoredOrder
+from orders.stores.records import HoldStatus, HoldsUpdate, StoredOrder
 from orders.stores.staff_requests import holds_for_store
 from orders.stores.writes import LeaseLost
 
@@ -21,22 +21,30 @@ def holds_update(lease: Lease, stored: StoredOrder) -> HoldsUpdate | None:
     """Return the update that an open copy should have, or None if it was never held.
 
     A hold can end and return, so each change gets a new reference, which is committed first. It is
-    random, because a restore would repeat a counter. Raises `LeaseLost`.
+    random, because a restore would repeat a counter. A hold that has become due gets one too, and
+    so another note. Raises `LeaseLost`.
     """
     row, order = lease.row, lease.row.order
-    update = HoldsUpdate(holds=holds_for_store(order), limits=_limits(order))
+    update = _current(order)
     is_held = order.status in Order.UNSHIPPED and (update.holds or update.limits)
     if row.holds is None and not (is_held or stored.holds_reference):
         return None
-    facts = {
-        "codes": [hold.code.value for hold in update.holds],
-        "limits": [list(limit) for limit in update.limits.items()],
-    }
-    if not row.holds or row.holds != row.holds | facts:
+    facts = _facts(update)
+    if (
+        not row.holds
+        or row.holds != row.holds | facts
+        or (stored.hold_status, stored.holds_reference) == (HoldStatus.DUE, row.holds["reference"])
+    ):
         row.holds = {"reference": token_hex(4), **facts}
         if not lease.own_row.update(holds=row.holds):
             raise LeaseLost
     return replace(update, reference=row.holds["reference"])
+
+
+def has_unsent_holds(row: StoreOrder) -> bool:
+    """Whether an unshipped order's holds or limits differ from those of its last update."""
+    facts = _facts(_current(row.order))
+    return any(value != (row.holds or {}).get(name, []) for name, value in facts.items())
 
 
 def packed_units(order: Order, row: StoreOrder, stored: StoredOrder) -> dict[int, int]:
@@ -48,6 +56,17 @@ def packed_units(order: Order, row: StoreOrder, stored: StoredOrder) -> dict[int
     packed = {index: min(count, limits.get(index, count)) for index, count in units.items()}
     # If the limits allowed nothing but the store shipped anyway, assume that it shipped all.
     return {index: count for index, count in packed.items() if count} or units
+
+
+def _current(order: Order) -> HoldsUpdate:
+    return HoldsUpdate(holds=holds_for_store(order), limits=_limits(order))
+
+
+def _facts(update: HoldsUpdate) -> dict[str, object]:
+    return {
+        "codes": [hold.code.value for hold in update.holds],
+        "limits": [list(limit) for limit in update.limits.items()],
+    }
 
 
 def _limits(order: Order) -> dict[int, int]:

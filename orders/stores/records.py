@@ -171,8 +171,9 @@ class Progress(StrEnum):
 
 
 class HoldStatus(StrEnum):
-    """The state of a hold that Sarvex applied by changing the copy's status."""
+    """The state of a hold that Sarvex applies by changing the copy's status."""
 
+    DUE = "due"  # the copy could not be held earlier, and can now be packed
     HELD = "held"
     RELEASED = "released"  # the store's staff have set another status
 

@@ -9,6 +9,7 @@ from django.db.models import Count
 from django.db.models.functions import Now
 
 from orders.models import Store, StoreOrder
+from orders.stores.missed_syncs import schedule_missed_syncs
 from orders.stores.sender import sync_due
 
 
@@ -27,6 +28,8 @@ class Command(BaseCommand):
         stores.update(poll_due_at=Now(), paused_until=None)
         unsynced = StoreOrder.unsynced().filter(store__in=stores)
         self.stdout.write(f"Retrying {StoreOrder.wake(unsynced)} orders that are not synced.")
+        for store in stores:
+            schedule_missed_syncs(store)
         sync_due(merchant or "")
         counts = unsynced.values_list("state").annotate(Count("order")).order_by("state")
         summary = ", ".join(f"{count} {state}" for state, count in counts)

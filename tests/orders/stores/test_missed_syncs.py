@@ -1,0 +1,53 @@
+"""Reconciliation syncs the open orders that an earlier release left without a hold or request."""
+
+from datetime import timedelta
+
+import pytest
+from django.db.models.functions import Now
+
+from orders.models import Finding, Order, Store, StoreOrder
+from orders.reconciliation.compare_store import compare_store
+from orders.stores.sender import sync_due
+from tests.orders.reconciliation.test_stores import reconcile
+from tests.orders.stores.test_following import buy, shop, sync  # noqa: F401
+from tests.stores import stop_calling
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture
+def row(shop):  # noqa: F811
+    row = sync(buy(shop))
+    stop_calling(Store.objects.all())
+    Store.objects.update(paused_until=None)
+    return row
+
+
+def count_syncs(row):
+    list(compare_store(row.store))
+    return sync_due()
+
+
+def test_a_held_order_is_synced_once_unless_it_is_old(woo, row):
+    Order.objects.filter(id=row.pk).update(noted_holds=["inquiry"])
+    rows = StoreOrder.objects.filter(pk=row.pk)
+
+    for days, syncs in ((200, 0), (40, 1), (40, 0)):
+        rows.update(created_at=Now() - timedelta(days=days))
+        assert count_syncs(row) == syncs
+
+    assert woo.order(row.stored_id)["status"] == "on-hold"
+
+
+def test_a_cancelled_order_is_synced_once_unless_its_finding_is_closed(acme, woo, row):
+    woo.edit_order(row.stored_id, status="cancelled")
+    reconcile(acme)
+    StoreOrder.objects.filter(pk=row.pk).update(due_at=None, shipping_digest="")
+    findings = Finding.objects.filter(subject=row.pk)
+
+    assert findings.update(closed_at=Now(), closed_by="staff", closed_because="Paid in cash")
+    assert count_syncs(row) == 0
+    findings.update(closed_at=None, closed_by="", closed_because="")
+    assert [count_syncs(row), count_syncs(row)] == [1, 0]
+
+    assert row.order.refund_requests.get().amount == row.order.amount_total
