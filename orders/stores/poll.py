@@ -16,7 +16,7 @@ from orders.models import Store, StoreOrder
 from orders.stores import health
 from orders.stores.base import StoreError
 from orders.stores.compare import digest, shipping_digest
-from orders.stores.records import Changes, StoredOrder
+from orders.stores.records import Changes, HoldStatus, StoredOrder, StoredStatus
 from orders.stores.registry import connector_for
 from orders.stores.shipped_statuses import with_shipped_status
 from orders.stores.staff_changes import read_unsettled_again
@@ -84,5 +84,7 @@ def _may_have_changed(row: StoreOrder, copy: StoredOrder | None) -> bool:
     """A listed copy does not show its parcels, so any change to its order may be one to them."""
     if copy is None:
         return False
+    if copy.status == StoredStatus.OPEN and copy.hold_status not in (None, HoldStatus.HELD):
+        return True  # the digest already has a change that staff made during a sync
     is_known = (digest(copy), shipping_digest(copy)) == (row.stored_digest, row.shipping_digest)
     return bool(copy.parcels_status) or not is_known

@@ -292,7 +292,7 @@ def _visible_writes(stored: StoredOrder) -> set[str]:
     names |= {f"shipping {stored.shipping_reference}", f"items {stored.items_reference}"}
     names.add(f"holds {stored.holds_reference}")
     names |= {name for name, value in stored.adjustments.items() if value != Progress.STARTED}
-    if stored.hold_status is None:
+    if stored.hold_status != HoldStatus.RELEASED:
         names.add("release")
     if stored.is_paid:
         names.add(writes.PAY)

@@ -23,7 +23,7 @@ STATUSES = (
     "checkout-draft",
 )
 TAKES_STOCK = ("processing", "on-hold", "completed")
-RETURNS_STOCK = ("pending", "cancelled")
+RETURNS_STOCK = ("pending", "cancelled", "failed")
 RETURNS_COUPONS = ("cancelled", "failed", "trash")
 UNPAID = ("pending", "failed", "on-hold", "cancelled")
 OFFLINE_GATEWAYS = ("bacs", "cheque", "cod")
@@ -57,7 +57,9 @@ def set_status(shop: Shop, order: Record, status: str) -> None:
         set_meta(shop, order, "_auto_fulfill_processed", "1")
     if status == "completed" or (status in TAKES_STOCK and previous in UNPAID):
         _send_email(shop, order, status)
-    if status in TAKES_STOCK or (status in RETURNS_STOCK and order.get("stock_reduced", True)):
+    if status in (
+        RETURNS_STOCK if order.get("stock_reduced", previous in TAKES_STOCK) else TAKES_STOCK
+    ):
         order["stock_reduced"] = status in TAKES_STOCK
         _move_stock(shop, order, take=status in TAKES_STOCK)
     was_counted = order.get("coupons_counted", previous not in RETURNS_COUPONS)
@@ -73,7 +75,11 @@ def _move_stock(shop: Shop, order: Record, *, take: bool) -> None:
     for item in order["line_items"]:
         reduction = next((entry for entry in item["meta_data"] if entry["key"] == REDUCED), None)
         product = product_of(shop, item)
-        if take and not reduction and products.change_stock(shop, product, -item["quantity"]):
+        if (
+            take
+            and not (reduction and int(reduction["value"]))
+            and products.change_stock(shop, product, -item["quantity"])
+        ):
             set_meta(shop, item, REDUCED, str(item["quantity"]), "item_meta")
         elif reduction and not take:
             products.change_stock(shop, product, int(reduction["value"]))

@@ -22,6 +22,10 @@ SHIPPING_KEY = "_sarvex_shipping"
 ANNOUNCED_KEY = "_sarvex_announced"
 # The reference of the last `HoldsUpdate`, and the status to set when Sarvex's On hold ends.
 HOLDS_KEY, RESUME_KEY = "_sarvex_holds", "_sarvex_resume_status"
+# The holds for which the copy has not been in Sarvex's On hold yet.
+DEFERRED_KEY = "_sarvex_deferred_holds"
+# Set while Sarvex ends its On hold by way of Pending payment.
+LIFTING_KEY = "_sarvex_lifting"
 ON_HOLD = "on-hold"
 ADJUSTMENT_PREFIX = "_sarvex_adjustment_"
 # A custom field with a corrected address that Sarvex could not apply to the order.
@@ -62,7 +66,7 @@ def copy_of(record: dict[str, Any]) -> StoredOrder | None:
         number=plain_name(record["number"]) or str(record["id"]),
         order_id=order_id,
         status=STATUSES.get(status, StoredStatus.OPEN),
-        is_paid=bool(status in PAID or record["date_paid_gmt"] or meta_value(record, PAID_KEY)),
+        is_paid=_is_paid(record),
         currency=currency,
         total=exact_minor(record["total"], currency),
         refunds=tuple(
@@ -99,10 +103,19 @@ def note_marker(note: Note) -> str:
     return f"[Sarvex: {note.reference}]"
 
 
+def can_be_packed(record: dict[str, Any]) -> bool:
+    return _is_paid(record) and record["status"] not in (ON_HOLD, "pending", "failed", *STATUSES)
+
+
+def _is_paid(record: dict[str, Any]) -> bool:
+    return bool(record["status"] in PAID or record["date_paid_gmt"] or meta_value(record, PAID_KEY))
+
+
 def _hold_status(record: dict[str, Any]) -> HoldStatus | None:
-    if not meta_value(record, RESUME_KEY):
-        return None
-    return HoldStatus.HELD if record["status"] == ON_HOLD else HoldStatus.RELEASED
+    if meta_value(record, RESUME_KEY):
+        held = (ON_HOLD, "pending") if meta_value(record, LIFTING_KEY) else (ON_HOLD,)
+        return HoldStatus.HELD if record["status"] in held else HoldStatus.RELEASED
+    return HoldStatus.DUE if meta_value(record, DEFERRED_KEY) and can_be_packed(record) else None
 
 
 def _address_problems(record: dict[str, Any]) -> tuple[str, ...]:

@@ -25,7 +25,7 @@ from orders.stores.records import (
     StoredOrder,
     StoredStatus,
 )
-from orders.stores.woocommerce import copies, hold_status, new_orders, shipping, stock
+from orders.stores.woocommerce import copies, downloads, hold_status, new_orders, shipping, stock
 from orders.stores.woocommerce.client import UNKNOWN_ORDER, Client, Rejected
 from orders.stores.woocommerce.corrections import (
     Correction,
@@ -132,7 +132,8 @@ class OrderWriter:
                 record = self._update(order, record, body)
             body = shipping.final_update(update, address, record)
             if update.is_complete and _copy(record).hold_status == HoldStatus.HELD:
-                body = hold_status.change({copies.RESUME_KEY: ""}, "completed", base=body)
+                self._withhold_refunded_downloads(order, record)
+                body = hold_status.end_hold(record, "completed", base=body)
             body = with_tracking(self._client, update, record, body)
             return _copy(self._update(order, record, body))
 
@@ -144,6 +145,11 @@ class OrderWriter:
         if copy.status != StoredStatus.OPEN:
             return copy
         body = hold_status.holds_change(order, update, copy, record)
+        if hold_status.is_lifted(order, update, copy) and hold_status.is_held_since_payment(record):
+            with expected_shape(WriteUnconfirmed):
+                self._withhold_refunded_downloads(order, record)
+                if _can_set_paid(record):
+                    return self._complete_payment(order, record, body)
         try:
             return _copy(self._update(order, record, body))
         except Rejected as rejection:
@@ -154,7 +160,11 @@ class OrderWriter:
 
     def record_release(self, order: OrderSnapshot, stored: StoredOrder) -> StoredOrder:
         record = self._read_again(order, stored)
-        return _copy(self._update(order, record, hold_status.change({copies.RESUME_KEY: ""})))
+        is_own = copies.meta_value(record, copies.LIFTING_KEY)
+        if not is_own and record["status"] not in hold_status.NOT_SHIPPING:
+            with expected_shape(WriteUnconfirmed):
+                self._withhold_refunded_downloads(order, record)
+        return _copy(self._update(order, record, hold_status.release_change(record)))
 
     def deduct_stock(
         self, order: OrderSnapshot, stored: StoredOrder, name: str, units: ItemQuantity
@@ -196,7 +206,7 @@ class OrderWriter:
             ("cancelled", Progress.STARTED, "no"),
             ("refunded", Progress.DONE, "yes"),
         ):
-            flag = {"key": "_order_stock_reduced", "value": is_reduced}
+            flag = {"key": hold_status.STOCK_KEY, "value": is_reduced}
             body = {"status": status, "meta_data": [_progress(CODES, progress), flag]}
             record = self._update(order, record, body)
         return _copy(record)
@@ -240,6 +250,27 @@ class OrderWriter:
     def _update(self, order: OrderSnapshot, record: Record, body: Record) -> Record:
         result = self._client.write("PUT", f"orders/{record['id']}", copies.DETAIL, body)
         return _confirmed(order, result)
+
+    def _complete_payment(self, order: OrderSnapshot, record: Record, lift: Record) -> StoredOrder:
+        """Let the store choose the status, unless a plugin makes it ignore `set_paid`."""
+        for step in hold_status.payment_steps():
+            record = self._update(order, record, step)
+        status = lift["status"] if record["status"] == "pending" else ""
+        body = hold_status.end_hold(record, status, base={"meta_data": lift["meta_data"]})
+        return _copy(self._update(order, record, body))
+
+    def _withhold_refunded_downloads(self, order: OrderSnapshot, record: Record) -> None:
+        """Leave them to staff if they are granted already, or the buyer has paid for others."""
+        if not hold_status.is_held_since_payment(record):
+            return
+        if not (refunded := downloads.find_refunded(self._client, order, record)):
+            return
+        copy, note = _copy(record), downloads.revocation_note(refunded)
+        is_held = copy.hold_status == HoldStatus.HELD
+        if is_held and not downloads.has_others(self._client, record, refunded):
+            self._update(order, record, {"meta_data": [new_orders.NO_DOWNLOADS]})
+        elif not self.has_note(copy, note):
+            self.add_note(copy, note)
 
     def _apply_coupons(self, order: OrderSnapshot, record: Record) -> Record:
         """Let the store count the coupons' use. The lines have the discount either way."""
@@ -304,25 +335,33 @@ def _uncounted(record: Record, codes: Sequence[str]) -> list[str]:
 def _payment(order: OrderSnapshot, record: Record) -> Record:
     """Return the update that marks an order as paid.
 
-    `set_paid` ignores a free order. It completes an order in which no known product needs packing,
-    and Sarvex would take that for a shipment. A held order goes straight to On hold, because even
-    a moment in Processing can send it to a warehouse.
+    A held order goes straight to On hold, as a moment in Processing can send it to a warehouse.
     """
     meta = [{"key": copies.EXACT_TAX_KEY, "value": "yes"}] if can_match_tax(order, record) else []
     body: Record = {"transaction_id": order.payment_reference, "meta_data": meta}
-    has_unknown_products = not all(
-        line["product_id"] or is_credit(line) for line in record["line_items"]
-    )
-    is_free = _copy(record).total == 0
-    if not (is_free or order.is_held) and (record["needs_processing"] or not has_unknown_products):
+    if _can_set_paid(record) and not order.is_held:
         return body | {"set_paid": True}
-    status = "processing" if record["needs_processing"] or has_unknown_products else "completed"
+    status = "processing" if _needs_packing(record) else "completed"
     meta.append({"key": copies.PAID_KEY, "value": "yes"})
     if order.is_held:
         # On hold sets no payment date, which the store's reports go by.
         markers = {copies.RESUME_KEY: status, "_date_paid": str(int(time()))}
-        return hold_status.change(markers, copies.ON_HOLD, base=body)
+        return hold_status.change(markers | {copies.DEFERRED_KEY: ""}, copies.ON_HOLD, base=body)
     return body | {"status": status}
+
+
+def _can_set_paid(record: Record) -> bool:
+    """Whether `set_paid` gives the right status.
+
+    It ignores a free order. It completes an order in which no known product needs packing, and
+    Sarvex would take that for a shipment.
+    """
+    return _copy(record).total != 0 and (record["needs_processing"] or not _needs_packing(record))
+
+
+def _needs_packing(record: Record) -> bool:
+    are_known = all(line["product_id"] or is_credit(line) for line in record["line_items"])
+    return record["needs_processing"] or not are_known
 
 
 def _confirmed(order: OrderSnapshot, record: Any) -> Record:

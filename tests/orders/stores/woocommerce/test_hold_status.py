@@ -7,7 +7,7 @@ import pytest
 
 from orders.core.shipping_holds import HOLDS, Code
 from orders.stores.compare import digest
-from orders.stores.records import HoldsUpdate, ShippingUpdate
+from orders.stores.records import HoldStatus, HoldsUpdate, ShippingUpdate
 from tests.orders.stores.woocommerce.samples import merchant_order, quoted_order, write_paid
 
 pytestmark = pytest.mark.slow
@@ -36,6 +36,12 @@ HELD, BOTH, LIFTED = [Code.INQUIRY], [Code.INQUIRY, Code.FRAUD_WARNING], []
         ([HELD, "processing", LIFTED, HELD], "on-hold"),
         ([HELD, "completed", BOTH, LIFTED], "completed"),
         (["cancelled", HELD], "cancelled"),
+        (["on-hold", HELD, "processing", HELD, LIFTED], "processing"),
+        (["on-hold", HELD, LIFTED, "processing", LIFTED], "processing"),
+        (["pending", HELD, "processing", HELD], "on-hold"),
+        (["failed", BOTH, HELD, "processing", HELD], "on-hold"),
+        (["cancelled", HELD, "processing", HELD], "on-hold"),
+        ([HELD, BOTH, "processing", BOTH], "processing"),
         ([HELD, "refunded", LIFTED], "refunded"),
     ],
 )
@@ -91,6 +97,15 @@ class TestHeldOrder:
         woo.edit_order(held.id, status="processing")
 
         assert digest(store.read_order(order.order_id, held.id)) != digest(held)
+
+    @pytest.mark.parametrize("status", ["cancelled", "pending"])
+    def test_that_staff_close_and_reopen_is_due_again(self, woo, store, order, held, status):
+        woo.edit_order(held.id, status=status)
+        assert store.record_release(order, held).hold_status is None
+
+        woo.edit_order(held.id, status="processing")
+
+        assert store.read_order(order.order_id, held.id).hold_status == HoldStatus.DUE
 
     def test_whose_earlier_status_is_gone_becomes_processing(self, woo, store, order, held):
         woo.edit_order(held.id, meta_data=[{"key": "_sarvex_resume_status", "value": "picking"}])
