@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import partial
 from hashlib import sha256
@@ -13,14 +13,14 @@ from idempotency.models import IdempotencyRecord
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
 from orders.base.shares import spread
+from orders.core.fees import fees_of
 from orders.core.line_items import line_name
-from orders.core.order_account import account_of
-from orders.core.order_units import units_of
+from orders.core.order_account import Account
 from orders.core.refund_records import read_account
 from orders.core.request_results import units_in_open_return
 from orders.core.rules.fee_rules import name_fees
 from orders.core.rules.item_rules import ItemChoice, amounts_left, plan_item_refund
-from orders.core.rules.order_rules import AmountRefundedChanged, InvalidTransition
+from orders.core.rules.order_rules import AmountRefundedChanged
 from orders.core.store_changes import StoreChanges, rounding_of
 from orders.currencies import format_amount, row_of
 from orders.errors import Invalid
@@ -28,10 +28,14 @@ from orders.models import Operation, Order
 from orders.payments.accept import move_money
 from orders.payments.modify import Refund
 from orders.refunds.refund_order import hold_refund
-
-
-class PossibleRepeat(InvalidTransition):
-    """The order has a refund of this amount, and staff have not confirmed a second one."""
+from orders.refunds.store_questions import (
+    goodwill_questions,
+    repeat_questions,
+    require_answers,
+    unassigned_questions,
+    unit_questions,
+    with_answers,
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -47,7 +51,7 @@ class StoreRefund:
     fees: dict[str, int] = field(default_factory=dict)  # by name
     restock: bool
     reason: str
-    is_repeat: bool
+    answers: tuple[str, ...] = ()  # sorted, as they are part of the idempotency key
     total: int
     refunded: int
 
@@ -70,7 +74,7 @@ def refund_from_store(*, claim: Claim, refund: StoreRefund, now: datetime) -> An
     """Refund exactly the form's amount, if the store showed the same refunds as Sarvex has.
 
     Raises:
-        PossibleRepeat, and any error from `refund_order`.
+        AnswersNeeded, and any error from `refund_order`.
     """
     request = Refund(
         hold=partial(_hold, refund=refund, now=now),
@@ -84,15 +88,23 @@ def refund_from_store(*, claim: Claim, refund: StoreRefund, now: datetime) -> An
 def _hold(
     order: Order, earlier: Operation | None, *, refund: StoreRefund, now: datetime
 ) -> tuple[int, Rows]:
-    items = _item_choice(order, refund)
+    entered = _item_choice(order, refund)
+    items = entered and with_answers(entered, refund.answers)
     if not (earlier and earlier.contradicted_by):
         if difference := _difference(order, refund):
             checks = [{"name": "amount_as_expected", "passed": False}]
             raise AmountRefundedChanged(difference, order=order, preconditions=checks)
-        _refuse_unconfirmed_repeat(order, refund)
-        if items and refund.amount < order.amount_refundable:
-            _check_line_amounts(order, items, entered=refund.amounts)
-            _refuse_ambiguous_units(order, items)
+        account = read_account(order)
+        questions = list(repeat_questions(order, account, refund.amount))
+        if entered and refund.amount < order.amount_refundable:
+            _check_line_amounts(order, account, entered, refund)
+            _check_charges(order, account, refund)
+            questions += unit_questions(order, account, entered)
+            questions += goodwill_questions(order, account, entered)
+        if items and (doubts := list(unassigned_questions(order, account, items))):
+            questions += doubts
+            items = replace(items, despite_unassigned=True)
+        require_answers(order, questions, refund.answers)
     return hold_refund(order, earlier, amount=refund.amount, expected=None, items=items, now=now)
 
 
@@ -129,58 +141,42 @@ def _difference(order: Order, refund: StoreRefund) -> str:
     return ""
 
 
-def _refuse_unconfirmed_repeat(order: Order, refund: StoreRefund) -> None:
-    """After a timeout and a reload, a retry is the same request as a deliberate second refund."""
-    amounts = [earlier.amount for earlier in read_account(order).refunds]
-    if refund.amount in amounts and not refund.is_repeat:
-        count, money = amounts.count(refund.amount), format_amount(refund.amount, order.currency)
-        times = "once" if count == 1 else f"{count} times"
-        raise PossibleRepeat(
-            f"{money} has already been refunded {times} on this order.",
-            order=order,
-            preconditions=[{"name": "not_refunded_before", "passed": False}],
-        )
+def _check_line_amounts(
+    order: Order, account: Account, items: ItemChoice, refund: StoreRefund
+) -> None:
+    """Raise `Invalid` if a line's money exceeds its units' price, or else the rest of the line.
 
-
-def _check_line_amounts(order: Order, items: ItemChoice, *, entered: list[int]) -> None:
-    """Raise `Invalid` if a line's money does not fit its quantity.
-
-    The store prefills a price that ignores negative fees. And a unit that is paid back without its
-    quantity would still ship, or be refunded again.
+    The store prefills a price that ignores negative fees, and does not limit a line's refunds.
     """
-    account, rounding = account_of(order), rounding_of(order.currency, len(order.line_items))
+    rounding = rounding_of(order.currency, len(order.line_items))
     prices = {line["index"]: line["amount"] for line in plan_item_refund(order, items)["lines"]}
-    for index, amount in enumerate(items.split):
+    for index, kept in enumerate(account.kept[:-1]):
         name, quantity = line_name(order.line_items[index]), items.quantities.get(index, 0)
-        price, goodwill = prices.get(index, 0), account.goodwill[index]
-        if quantity and min(amount, entered[index]) > price + rounding:
+        amount, price = min(items.split[index], refund.amounts[index]), prices.get(index, 0)
+        if quantity and amount > price + rounding:
             raise Invalid(
                 f"The buyer paid {format_amount(price, order.currency)} for {quantity} × {name},"
                 " with tax and after discounts and earlier refunds. Enter at most that on its line,"
                 " and nothing on a discount's line."
             )
-        if (
-            amount > price + rounding * bool(quantity)
-            and quantity < account.lines[index].refundable
-        ):
-            covers_unit = 0 < account.unit_price(index) <= goodwill + amount - price + rounding
-            if covers_unit or quantity < items.returned.get(index, 0):
-                raise Invalid(
-                    f"Enter the whole quantity of {name} that this money is for. If it is goodwill,"
-                    " refund it in Sarvex."
-                )
+        # A line keeps money without units if they were refunded for less than their price.
+        _check_limit(order, name, amount, max(account.left[index], kept.total))
 
 
-def _refuse_ambiguous_units(order: Order, items: ItemChoice) -> None:
-    """The form cannot say whether a unit came back or will not ship. Only an open return does."""
-    for line in units_of(order):
-        quantity, returned = items.quantities.get(line.index, 0), items.returned.get(line.index, 0)
-        has_both = line.to_ship and line.returnable > returned
-        if has_both and line.bounced + returned < quantity < line.refundable:
-            raise Invalid(
-                f"{line_name(order.line_items[line.index])} is partly shipped. Refund it in Sarvex,"
-                " where you can choose between returned and unshipped units."
-            )
+def _check_charges(order: Order, account: Account, refund: StoreRefund) -> None:
+    """Raise `Invalid` if a fee or the shipping would be paid back for a second time."""
+    shipping = refund.amounts[-1]
+    for fee, left in zip(fees_of(order.checkout), account.shipping_left, strict=False):
+        amount = refund.fees.get(fee.name, 0)
+        _check_limit(order, fee.name, amount, left)
+        shipping -= amount
+    if account.left[-1] < account.ordered[-1].total:
+        _check_limit(order, "the shipping", shipping, (account.shipping_left or account.left)[-1])
+
+
+def _check_limit(order: Order, name: str, amount: int, limit: int) -> None:
+    if amount > limit + rounding_of(order.currency, len(order.line_items)):
+        raise Invalid(f"{format_amount(limit, order.currency)} of {name} is left to refund.")
 
 
 def _item_choice(order: Order, refund: StoreRefund) -> ItemChoice | None:

@@ -6,6 +6,7 @@ import re
 from typing import Any
 
 from django.db.models import F
+from rest_framework import serializers
 
 from orders.api.validation.inputs import Currency, Integer, Matching, Members, Text, Truth
 from orders.errors import Invalid, first_or_404
@@ -54,7 +55,7 @@ class FormInput(Members):
     fees = FeeInput(many=True, max_length=1000)  # type: ignore[call-arg]
     shipping = _decimal()
     restock = Truth()
-    is_repeat = Truth()
+    answers = serializers.ListField(child=Text(max_length=100), max_length=1000)
     reason = Text(allow_blank=True)
 
 
@@ -93,7 +94,7 @@ def read_refund(order: Order, fields: dict[str, Any]) -> StoreRefund:
         fees={plain_name(fee["name"]): minor(fee["amount"], currency) for fee in fields["fees"]},
         restock=fields["restock"],
         reason=fields["reason"],
-        is_repeat=fields["is_repeat"],
+        answers=tuple(sorted(fields["answers"])),
         total=total,
         refunded=refunded,
     )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from http import HTTPStatus
 from typing import NamedTuple
 
@@ -11,12 +12,13 @@ from idempotency.responses import Answer
 from orders.core.rules.unassigned_rules import PerhapsPaid
 from orders.errors import Refusal
 from orders.handlers.base import NOT_SETTLED, REFUND_PENDING
-from orders.refunds.refund_from_store import PossibleRepeat
+from orders.refunds.store_questions import AnswersNeeded, Question
 
 
 class Result(NamedTuple):
     status: str
     message: str
+    questions: Sequence[Question] = ()
 
 
 UNKNOWN = Result(
@@ -50,9 +52,11 @@ def result_of(answer: Answer, money: str) -> Result:
 
 
 def result_of_error(error: Refusal) -> Result:
-    if isinstance(error, PossibleRepeat):
-        advice = "If the buyer is owed more, tick the box and press the button again."
-        return Result("possible_repeat", f"{_rejected(error.detail).message} {advice}")
+    if isinstance(error, AnswersNeeded):
+        message = (
+            "This attempt refunded nothing. To go ahead, answer below and press the button again."
+        )
+        return Result("needs_answers", message, error.questions)
     if error.code in NOT_SENT:
         return _rejected(NOT_SENT[error.code])
     if error.kind.retryable:

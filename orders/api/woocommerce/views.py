@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import asdict
+
 from django.http import HttpRequest, HttpResponse, JsonResponse
 from django.utils import timezone
 
@@ -25,10 +27,15 @@ def refund(request: HttpRequest, order_id: str) -> HttpResponse:
         response.headers["Allow"] = "POST"
         return response
     try:
-        status, message = _refund(request, order_id)
+        status, message, questions = _refund(request, order_id)
     except Exception as error:  # noqa: BLE001 (returned as a problem document)
         return response_for(error, request)
-    result = {"object": "refund_result", "status": status, "message": message}
+    result = {
+        "object": "refund_result",
+        "status": status,
+        "message": message,
+        "questions": [asdict(question) for question in questions],
+    }
     return JsonResponse(result, headers={"Cache-Control": "no-store"})
 
 

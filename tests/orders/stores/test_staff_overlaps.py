@@ -61,7 +61,7 @@ def test_a_payment_made_another_way_explains_only_its_own_amount(woo, sale, mana
 def test_a_payment_made_another_way_stops_only_its_repeat_in_the_plugin():
     paid = {"amount_total": 7700, "amount_captured": 7700, "amount_refunded_offline": 2000}
     order = Order(currency="usd", line_items=[], **paid)
-    form = {"quantities": {}, "amounts": [], "restock": False, "reason": "", "is_repeat": False}
+    form = {"quantities": {}, "amounts": [], "restock": False, "reason": ""}
 
     assert not _difference(order, StoreRefund(amount=1500, total=7700, refunded=0, **form))
     assert _difference(order, StoreRefund(amount=2000, total=7700, refunded=0, **form))

@@ -6,6 +6,8 @@ import pytest
 import requests
 from playwright.sync_api import expect
 
+from orders.core.order_units import units_of
+from orders.models import Order
 from orders.platforms.signing_keys import published_jwks
 from tests.orders.api.woocommerce.downloads import download
 
@@ -65,13 +67,31 @@ def test_two_tabs_refund_once_and_a_second_refund_works(sale, staff, wp_admin, s
     press(other_tab, "now has refunds of 16.50 USD")
 
     press(open_form(page, sale), "already been refunded once")
-    page.check("#sarvex-repeat")
+    page.get_by_label("Refund the same amount again").check()
     press(page, "16.50 USD was refunded")
     assert books(sale, stripe) == (3300, 2, 9)
 
     profile = requests.get(f"{staff.url}/.well-known/ucp", allow_redirects=False, timeout=60)
     assert profile.json()["keys"] == published_jwks(sale.merchant.id)
     assert "sarvex" not in [gateway["id"] for gateway in staff.rest("GET", "payment_gateways")]
+
+
+def test_staff_answer_in_the_refund_form(sale, wp_admin, stripe):
+    sale.act("ship", line_items=[{"index": 0, "quantity": 2}])
+    page = open_form(wp_admin, sale)
+    enter(page, "Black tee", ".refund_line_total", "20.00")
+    enter(page, "Black tee", ".refund_line_tax", "2.00")
+    press(page, "Blue mug is partly shipped")
+    page.get_by_label("1 returned or lost").check()
+    press(page, "answer below")
+    page.get_by_label("This is goodwill").check()
+
+    stripe.fault("drop_after", account=sale.merchant.account, **REFUNDS)
+    press(page, "cannot confirm this refund yet", clicks=2)
+    press(page, re.compile("was refunded|has gone through"))
+
+    assert books(sale, stripe) == (3850, 1, 8)
+    assert [line.to_ship for line in units_of(Order.objects.get(id=sale.id))] == [1, 1]
 
 
 def test_a_timeout_and_an_unknown_outcome_each_refund_once(sale, wp_admin, stripe):

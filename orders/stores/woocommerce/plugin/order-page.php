@@ -29,7 +29,7 @@ function show_refund_controls( $order ): void {
 	<template id="sarvex-controls">
 		<div id="sarvex-result" style="text-align: start; margin: 8px 0" hidden>
 			<p role="alert"></p>
-			<p hidden><label><input type="checkbox" id="sarvex-repeat"> Refund the same amount again</label></p>
+			<div id="sarvex-questions"></div>
 		</div>
 		<button type="button" id="sarvex-refund" class="button button-primary">Refund <span class="wc-order-refund-amount"><?php echo wp_kses_post( $amount ); ?></span> via Sarvex</button>
 	</template>

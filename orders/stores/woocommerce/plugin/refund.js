@@ -13,6 +13,7 @@ jQuery(($) => {
   const box = $("#woocommerce-order-items");
 
   const amountIn = (input) => accounting.unformat($(input).val(), woocommerce_admin.mon_decimal_point);
+  const answers = () => $("#sarvex-questions :checked").get().map((input) => input.value);
 
   function post(action, fields) {
     const order = { order_id: page.post_id, refunded: $("#refunded_amount").val() };
@@ -33,15 +34,26 @@ jQuery(($) => {
       lines: JSON.stringify(lines),
       reason: $("#refund_reason").val(),
       restock: $("#restock_refunded_items").is(":checked"),
-      is_repeat: $("#sarvex-repeat").is(":checked"),
+      answers: answers(),
     };
   }
 
-  function show({ status, message }) {
+  function fieldsetFor({ text, choices }, position) {
+    const type = Object.keys(choices).length > 1 ? "radio" : "checkbox";
+    const given = answers();
+    const rows = Object.entries(choices).map(([value, label]) => {
+      const input = $("<input>", { type, value, name: `sarvex_answer_${position}`, checked: given.includes(value) });
+      return $("<p>").append($("<label>").text(label).prepend(input));
+    });
+    return $("<fieldset>").append($("<legend>").css("font-weight", 600).text(text), rows);
+  }
+
+  function show({ status, message, questions = [] }) {
     const notice = $("#sarvex-result").prop("hidden", false);
     notice.attr("class", `notice inline notice-${NOTICES[status] || "warning"}`);
     notice.find("[role=alert]").text(message);
-    if (status === "possible_repeat") $("#sarvex-repeat").closest("p").prop("hidden", false);
+    // Other results keep the answers, so that a retry is the same request.
+    if (status === "needs_answers" || status === "rejected") $("#sarvex-questions").html(questions.map(fieldsetFor));
   }
 
   async function reloadWhenRecorded() {

@@ -93,12 +93,12 @@ function refund_request( \WC_Order $order, array $form ): array {
 		'fees'        => $fees,
 		'shipping'    => decimal( $shipping ),
 		'restock'     => 'true' === ( $form['restock'] ?? '' ),
-		'is_repeat'   => 'true' === ( $form['is_repeat'] ?? '' ),
+		'answers'     => $form['answers'] ?? array(),
 		'reason'      => trim( $form['reason'] ?? '' ),
 	);
 }
 
-/** Return a status and a message. Only a response from Sarvex itself proves an outcome. */
+/** Return a status, a message and any questions. Only a response from Sarvex itself proves an outcome. */
 function send_refund( string $order_id, array $request ): array {
 	$response = wp_remote_post(
 		URL . '/woocommerce/orders/' . rawurlencode( $order_id ) . '/refund',

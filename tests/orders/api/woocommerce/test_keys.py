@@ -6,7 +6,12 @@ from django.utils import timezone
 
 from orders.api import authentication
 from orders.api.ucp.capabilities import PREVIOUS
+from orders.merchants.accounts import actor_for
+from orders.merchants.merchants import create_api_key
+from orders.merchants.team import change_role, remove_member
+from orders.models import ApiKey, Member
 from orders.stores.connect import set_store
+from tests.modes import go_live
 from tests.orders.api.woocommerce.downloads import PAGE, download, key_in
 from tests.orders.mails.conftest import mails as mails
 from tests.orders.pages.test_sensitive_changes import Team
@@ -29,7 +34,7 @@ def refund(sale, key, order_id=""):
         "fees": [],
         "shipping": "0.000000",
         "restock": True,
-        "is_repeat": False,
+        "answers": [],
         "reason": "",
     }
     authentication.forget()
@@ -83,6 +88,27 @@ def test_it_ends_with_a_new_download_or_another_store(sale, merchant, staff):
     assert refund(sale, key) == 404
     connect(merchant, staff.credentials | {"url": f"{staff.url}/moved"}, moved=True)
     assert refund(sale, key) == 401
+
+
+def test_like_other_keys_it_outlasts_going_live_and_demotion_but_not_removal(merchant):
+    download(merchant)
+    member = Member.objects.get(merchant=merchant.id)
+    keys = ApiKey.objects.filter(created_by=actor_for(member.user), revoked_at=None)
+    create_api_key(
+        merchant_id=merchant.id,
+        role="merchant",
+        name="erp",
+        actor=actor_for(member.user),
+        now=timezone.now(),
+    )
+    other = {"actor": member_of(merchant, "manager").actor, "now": timezone.now()}
+
+    go_live(merchant)
+    change_role(member, role="shipper", **other)
+    assert sorted(keys.values_list("role", flat=True)) == ["merchant", "store"]
+
+    remove_member(member, keep_keys=False, **other)
+    assert not keys.exists()
 
 
 def test_the_profile_is_public_once_there_is_a_key(merchant):

@@ -10,19 +10,23 @@ from zipfile import ZipFile
 
 import pytest
 
+from idempotency import replay_cache
 from orders.core.order_units import units_of
 from orders.core.rules.request_rules import is_open
-from orders.models import Order
+from orders.models import Order, StoreOrder
 from orders.stores.woocommerce.plugin_archive import plugin_archive
-from tests.order_requests import requested
+from tests.order_requests import decide, requested
 from tests.orders.api.woocommerce.downloads import download
+from tests.orders.erasure.scans import erase
 from tests.real_shop.sales import sell
+from tests.restores import after_restore, close_all, lose_refunds
 from tests.stores import items
 
 pytestmark = pytest.mark.system
 
 REFUNDS = {"path": "/v1/refunds", "method": "POST"}
 MUG = (1, 16.5)
+AGAIN, GOODWILL = "Refund the same amount again", "This is goodwill"
 
 
 def php(*arguments, stdin=""):
@@ -36,10 +40,14 @@ def php(*arguments, stdin=""):
 
 @pytest.fixture
 def press(merchant, staff, web, tmp_path):
-    """Return a function that presses the button. Lines are (quantity, amount), by SKU or name."""
-    ZipFile(BytesIO(download(merchant, web))).extractall(tmp_path)
+    """Return a function that presses the button. Lines are (quantity, amount), by SKU or name.
 
-    def press(order, amount, *, site=(), form=(), **lines):
+    With `choose`, it selects the answers with these texts, which Sarvex must have offered before.
+    """
+    ZipFile(BytesIO(download(merchant, web))).extractall(tmp_path)
+    offered = {}
+
+    def press(order, amount, *choose, site=(), form=(), **lines):
         rows = order["line_items"] + order["shipping_lines"] + order["fee_lines"]
         ids = {row.get("sku") or row.get("name", "shipping"): row["id"] for row in rows}
         entered = {
@@ -47,6 +55,7 @@ def press(merchant, staff, web, tmp_path):
         }
         refunded = -sum(float(refund["total"]) for refund in order["refunds"])
         fields = {"amount": amount, "refunded": str(refunded), "lines": json.dumps(entered)}
+        fields["answers"] = [offered[text] for text in choose]
         request = {
             "order": order,
             "form": {**fields, "restock": "true", **dict(form)},
@@ -58,7 +67,12 @@ def press(merchant, staff, web, tmp_path):
             **dict(site),
         }
         scripts = Path(__file__).with_name("wordpress.php"), tmp_path / "sarvex/sarvex.php"
-        return "{status}: {message}".format(**json.loads(php(*scripts, stdin=json.dumps(request))))
+        result = json.loads(php(*scripts, stdin=json.dumps(request)))
+        questions = result.get("questions", ())
+        for question in questions:
+            offered.update({text: answer for answer, text in question["choices"].items()})
+        texts = (question["text"] for question in questions)
+        return " ".join([f"{result['status']}:", result["message"], *texts])
 
     return press
 
@@ -88,10 +102,11 @@ def test_repeated_clicks_refund_once_unless_staff_confirm_a_second(sale, press, 
 
     page = sale.in_shop()
     assert "out of date" in press(page, "16.50", MUG=MUG, form={"refunded": "0"})
-    assert press(page, "16.50", MUG=MUG).startswith("possible_repeat")
+    assert "already been refunded once" in press(page, "16.50", MUG=MUG)
     for status in ("refunded", "already_refunded"):
-        assert press(page, "16.50", MUG=MUG, form={"is_repeat": "true"}).startswith(status)
+        assert press(page, "16.50", AGAIN, MUG=MUG).startswith(status)
     assert books(sale, stripe) == (3300, ["-16.50", "-16.50"], 9)
+    assert "refunded 2 times" in press(sale.in_shop(), "16.50", AGAIN, MUG=MUG)
 
 
 def test_a_timeout_records_nothing_until_the_provider_confirms(sale, press, stripe):
@@ -152,15 +167,44 @@ def test_goodwill_on_a_line_is_not_paid_again_with_its_units(sale, press, stripe
     for index, total in ((1, 2700), (0, 4350)):  # only a line's last unit pays less
         sale.act("refund", line_items=[{"index": index, "quantity": 1}])
         assert stripe.summary(sale.merchant.account).amount_refunded == total
-    assert "whole quantity" in press(sale.in_shop(), "11.50", MUG=(0, 11.5))
+    assert press(sale.in_shop(), "11.50", MUG=(0, 11.5)).startswith("needs_answers")
 
 
-def test_a_units_price_or_an_open_return_needs_a_quantity(sale, press):
-    assert "whole quantity" in press(sale.in_shop(), "16.50", MUG=(0, 16.5))
+def test_staff_confirm_goodwill_that_could_be_for_a_unit(sale, press, stripe):
+    page = sale.in_shop()
+    assert press(page, "22", TEE=(0, 22)).startswith("needs_answers")
+    assert press(page, "16.50", GOODWILL, MUG=(0, 16.5)).startswith("needs_answers")
+    assert press(page, "22", GOODWILL, TEE=(0, 22)).startswith("needs_answers")
+    assert press(page, "22", GOODWILL, TEE=(0, 22)).startswith("refunded")
+    assert sale.in_sarvex()["shipping_holds"] == []
 
     sale.act("ship")
-    requested(sale.merchant, sale.id, 1)
-    assert "whole quantity" in press(sale.in_shop(), "10", MUG=(0, 10))
+    request = requested(sale.merchant, sale.id, 1, 1)
+    assert "open return" in press(sale.in_shop(), "10", MUG=(0, 10))
+    assert press(sale.in_shop(), "10", GOODWILL, MUG=(0, 10)).startswith("refunded")
+
+    decide(sale.merchant, request, "accept")  # the tee has nothing left to refund
+    assert books(sale, stripe) == (4850, ["-10.00", "-16.50", "-22.00"], 7)
+
+
+@pytest.mark.parametrize(
+    ("answer", "other", "to_ship"),
+    [("1 returned or lost", "1 will not ship", 1), ("1 will not ship", "1 returned or lost", 0)],
+)
+def test_staff_choose_the_unit_of_a_partly_shipped_line(
+    sale, press, stripe, answer, other, to_ship
+):
+    sale.act("ship", line_items=[{"index": 0, "quantity": 2}])
+    page = sale.in_shop()
+    assert "partly shipped" in press(page, "16.50", MUG=MUG)
+
+    stripe.fault("drop_after", account=sale.merchant.account, **REFUNDS)
+    assert press(page, "16.50", answer, MUG=MUG).startswith("unknown")
+    assert press(page, "16.50", other, MUG=MUG).startswith("rejected")
+    assert "refunded:" in press(page, "16.50", answer, MUG=MUG)
+
+    assert books(sale, stripe) == (1650, ["-16.50"], 8)
+    assert units_of(Order.objects.get(id=sale.id))[0].to_ship == to_ship
 
 
 def test_a_partly_shipped_line_refunds_the_returned_unit(sale, press):
@@ -172,6 +216,82 @@ def test_a_partly_shipped_line_refunds_the_returned_unit(sale, press):
 
     order = Order.objects.get(id=sale.id)
     assert (units_of(order)[0].to_ship, is_open(order.requests.get())) == (1, False)
+
+
+def test_an_answer_is_rejected_once_its_unit_has_shipped(sale, press):
+    sale.act("ship", line_items=[{"index": 0, "quantity": 2}])
+    press(sale.in_shop(), "16.50", MUG=MUG)
+    sale.act("ship")
+
+    assert "as not shipped" in press(sale.in_shop(), "16.50", "1 will not ship", MUG=MUG)
+
+
+def test_staff_confirm_that_an_uncaptured_amount_was_not_for_the_unit(
+    merchant, staff, press, stripe
+):
+    sale = sell(merchant, staff, capture="manual", role="merchant")
+    assert "not been captured" in press(sale.in_shop(), "16.50", MUG=MUG)
+    sale.act("capture", amount=5500)
+    page = sale.in_shop()
+
+    assert "22.00 USD was not captured" in press(page, "16.50", MUG=MUG)
+    assert press(page, "16.50", "That money was for something else", MUG=MUG).startswith("refunded")
+    assert books(sale, stripe) == (1650, ["-16.50", "-22.00"], 8)
+
+
+def test_a_line_that_was_not_captured_is_not_refunded(merchant, staff, press, stripe):
+    sale = sell(merchant, staff, capture="manual", role="merchant")
+    sale.act("capture", line_items=[{"index": 0, "quantity": 3}], shipping_amount=0)
+    page = sale.in_shop()
+
+    assert "0 of Black tee" in press(page, "22", TEE=(1, 22))
+    assert "0.00 USD of Black tee" in press(page, "22", TEE=(0, 22))
+    assert "0.00 USD of the shipping" in press(page, "5.50", shipping=(0, 5.5))
+    assert press(page, "49.50", MUG=(3, 49.5)).startswith("refunded")
+    assert books(sale, stripe) == (4950, ["-27.50", "-49.50"], 10)
+
+
+def test_a_fee_is_refunded_once_even_after_erasure(merchant, staff, press, stripe, woo):
+    woo.add_fee("Wrap", "4.00")
+    sale = sell(merchant, staff)
+    erase(merchant.id, "--email", sale.in_shop()["billing"]["email"], "--force", "--yes")
+
+    for status in ("refunded", "already_refunded"):
+        assert press(sale.in_shop(), "4.40", Wrap=(0, 4.4)).startswith(status)
+    sale.sync()
+    assert [fee["total"] for fee in woo.refunds()[0]["fee_lines"]] == ["-4.00"]
+
+    assert "0.00 USD of Wrap" in press(sale.in_shop(), "20.90", MUG=MUG, Wrap=(0, 4.4))
+    assert press(sale.in_shop(), "22", MUG=MUG, shipping=(0, 5.5)).startswith("refunded")
+    assert books(sale, stripe) == (2640, ["-22.00", "-4.40"], 8)
+
+
+@pytest.mark.parametrize("is_recorded", [False, True])
+def test_a_refund_that_a_restore_lost_is_paid_and_recorded_once(sale, press, stripe, is_recorded):
+    page, row = sale.in_shop(), StoreOrder.objects.filter(order=sale.id)
+    backup = row.values().get()
+    assert press(page, "16.50", MUG=MUG).startswith("refunded")
+    if is_recorded:
+        sale.sync()
+    keys = Order.objects.get(id=sale.id).operations.values_list("idempotency_key", flat=True)
+    replay_cache.forget(merchant=sale.merchant.id, keys=keys)
+    lose_refunds(sale.merchant, sale.id)
+    row.update(**backup)
+    close_all()
+
+    page = sale.in_shop()
+    assert not press(page, "16.50", MUG=MUG, form={"reason": "b"}).startswith("refunded")
+    after_restore()
+    if is_recorded:
+        assert "refunded once" in press(page, "16.50", MUG=MUG)
+        assert "assign it" in press(page, "16.50", AGAIN, MUG=MUG)
+        sale.act("assign", line_items=[{"index": 0, "quantity": 1}], restock=True)
+    else:
+        assert "already had 16.50" in press(page, "16.50", MUG=MUG, form={"reason": "b"})
+        assert press(page, "16.50", MUG=MUG).startswith("refunded")
+
+    assert books(sale, stripe) == (1650, ["-16.50"], 8)
+    assert (sale.row.state, sale.in_sarvex()["shipping_holds"]) == ("synced", [])
 
 
 def test_a_negative_fee_lowers_what_a_unit_refunds(merchant, staff, press, woo):
@@ -197,7 +317,7 @@ def test_explains_each_rejection(sale, press, stripe):
         "at most": press(page, "77.01"),
         "paid in USD": press(page, "1.005"),
         "3 of Blue mug": press(page, "1", MUG=(4, 1)),
-        "whole quantity": press(page, "22", TEE=(0, 22)),
+        "22.00 USD of Black tee": press(page, "23", TEE=(0, 23)),
         "not paid through": press(page | {"line_items": [added]}, "1", HAT=(1, 1)),
         "5.00 USD as refunded": press(page | {"refunds": [{"total": "-5"}]}, "5"),
         "22.00 USD as refunded or removed": press(page | {"total": "55"}, "5"),

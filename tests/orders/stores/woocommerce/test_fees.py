@@ -205,7 +205,7 @@ def test_the_plugins_form_refunds_the_fee_that_it_names(sell):
     order = sell()
     form = {"currency": "usd", "total": "46.18", "refunded": "0", "amount": "5.28", "lines": []}
     form |= {"fees": [{"name": "Cool box", "amount": "4.28"}], "shipping": "1.00"}
-    form |= {"restock": False, "is_repeat": False, "reason": ""}
+    form |= {"restock": False, "answers": [], "reason": ""}
 
     assert _item_choice(order, read_refund(order, form)).shipping_parts == [428, 0, 100]
 

@@ -1,0 +1,119 @@
+"""Ask a store's staff for the facts that its refund form has no field for.
+
+An answer names the amount or units that it was given for, so it is void once those change.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import dataclass, replace
+
+from orders.core.line_items import line_name
+from orders.core.order_account import Account
+from orders.core.rules.item_rules import ItemChoice, plan_item_refund
+from orders.core.rules.order_rules import InvalidTransition
+from orders.core.rules.unassigned_rules import doubt_about
+from orders.core.store_changes import rounding_of
+from orders.currencies import format_amount
+from orders.models import Order
+
+# The line's index and quantity, and then its returned and unshipped units.
+UNITS_ANSWER = re.compile(r"units:([0-9]+):([0-9]+):([0-9]+):([0-9]+)")
+
+
+@dataclass(frozen=True, slots=True)
+class Question:
+    """`choices` has the label of each answer. A question with one choice is a confirmation."""
+
+    text: str
+    choices: dict[str, str]
+
+
+class AnswersNeeded(InvalidTransition):
+    """`questions` includes the answered ones, because the plugin keeps no state."""
+
+    def __init__(self, order: Order, questions: Sequence[Question]) -> None:
+        super().__init__(
+            " ".join(question.text for question in questions),
+            order=order,
+            preconditions=[{"name": "confirmed_by_staff", "passed": False}],
+        )
+        self.questions = questions
+
+
+def require_answers(order: Order, questions: Sequence[Question], answers: Collection[str]) -> None:
+    """Raise `AnswersNeeded` unless each question has exactly one answer."""
+    if any(len(question.choices.keys() & answers) != 1 for question in questions):
+        raise AnswersNeeded(order, questions)
+
+
+def with_answers(items: ItemChoice, answers: Collection[str]) -> ItemChoice:
+    """Return the choice with the units that staff called returned or unshipped."""
+    returned, unshipped = dict(items.returned), {}
+    for match in filter(None, map(UNITS_ANSWER.fullmatch, answers)):
+        index, quantity, *counts = map(int, match.groups())
+        if quantity == items.quantities.get(index):
+            returned[index], unshipped[index] = counts
+    return replace(items, returned=returned, unshipped=unshipped)
+
+
+def repeat_questions(order: Order, account: Account, amount: int) -> Iterator[Question]:
+    """After a timeout and a reload, a retry is the same request as a deliberate second refund."""
+    if count := sum(earlier.amount == amount for earlier in account.refunds):
+        money = format_amount(amount, order.currency)
+        times = "once" if count == 1 else f"{count} times"
+        yield Question(
+            f"{money} has already been refunded {times} on this order.",
+            {f"repeat:{amount}:{count}": "Refund the same amount again"},
+        )
+
+
+def unit_questions(order: Order, account: Account, items: ItemChoice) -> Iterator[Question]:
+    """Ask which units of a partly shipped line are meant, beyond those of an open return."""
+    for line in account.lines:
+        quantity = items.quantities.get(line.index, 0)
+        count = quantity - line.bounced
+        fewest = max(count - line.to_ship, items.returned.get(line.index, 0))
+        choices = {
+            f"units:{line.index}:{quantity}:{n}:{count - n}": _units_label(n, count - n)
+            for n in range(fewest, min(count, line.returnable) + 1)
+        }
+        if len(choices) > 1:
+            name = line_name(order.line_items[line.index])
+            yield Question(f"{name} is partly shipped. Which units is this refund for?", choices)
+
+
+def _units_label(returned: int, unshipped: int) -> str:
+    counts = {"returned or lost": returned, "will not ship": unshipped}
+    return ", ".join(f"{count} {label}" for label, count in counts.items() if count)
+
+
+def goodwill_questions(order: Order, account: Account, items: ItemChoice) -> Iterator[Question]:
+    """A unit that is paid back without its quantity would still ship, or be refunded again."""
+    rounding = rounding_of(order.currency, len(order.line_items))
+    prices = {line["index"]: line["amount"] for line in plan_item_refund(order, items)["lines"]}
+    for index, amount in enumerate(items.split):
+        quantity, extra = items.quantities.get(index, 0), amount - prices.get(index, 0)
+        if extra <= rounding * bool(quantity) or quantity >= account.lines[index].refundable:
+            continue
+        name, money = line_name(order.line_items[index]), format_amount(extra, order.currency)
+        if quantity < items.returned.get(index, 0):
+            doubt = f"{name} has an open return."
+        elif 0 < account.unit_price(index) <= account.goodwill[index] + extra + rounding:
+            doubt = f"Refunds of {name} without a quantity would reach the price of a unit."
+        else:
+            continue
+        yield Question(
+            f"{doubt} If the {money} is for units, enter their quantity. After goodwill, they still"
+            " ship and can be refunded.",
+            {f"goodwill:{index}:{extra}": "This is goodwill"},
+        )
+
+
+def unassigned_questions(order: Order, account: Account, items: ItemChoice) -> Iterator[Question]:
+    """A refund that a restore lost may have had items, so a manager must assign it instead."""
+    is_lost = any(refund.is_lost for refund in account.unassigned)
+    if not is_lost and (doubt := doubt_about(order, items, is_strict=True)):
+        answer = f"unrelated:{account.amount_unassigned}:{sum(items.split) + items.shipping}"
+        yield Question(doubt, {answer: "That money was for something else"})
