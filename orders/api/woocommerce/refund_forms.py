@@ -106,7 +106,8 @@ def _own_lines(order: Order, lines: list[dict[str, Any]]) -> list[dict[str, Any]
     snapshot, record = snapshot_of(order), {ITEMS: items, SHIPPING: [], FEES: []}
     matches = [stored_line(snapshot, record, index) or {} for index in range(len(order.line_items))]
     for line in items:
-        if line not in matches and (line["quantity"] or float(line["amount"])):
+        amount = decimal(line["amount"])
+        if line not in matches and amount >= 0 and (line["quantity"] or amount):
             raise Invalid(f"{line['name']} was not paid through Sarvex.")
     return matches
 
