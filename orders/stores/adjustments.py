@@ -32,6 +32,7 @@ def unrecorded_restocks(order: OrderSnapshot, stored: StoredOrder) -> list[Refun
     recorded = {refund.reference for refund in stored.refunds}
     # The store restocked the units that staff removed, and each explains only one of Sarvex's.
     removed, unrecorded = Counter(stored.edits.removed if stored.edits else {}), []
+    removed += _units_of_lost_refunds(order, stored)
     for refund in (*order.refunds, *restocks(order)):
         if refund.reference not in recorded:
             units = Counter(dict(enumerate(part.quantity for part in refund.parts)))
@@ -40,6 +41,25 @@ def unrecorded_restocks(order: OrderSnapshot, stored: StoredOrder) -> list[Refun
                 counts = [left[index] for index in units]
                 unrecorded.append(replace(refund, parts=_restocked_parts(counts)))
     return unrecorded
+
+
+def may_repeat_restock(order: OrderSnapshot) -> bool:
+    """Whether units to restock may be in the store's record of a refund that a restore lost."""
+    return any(refund.is_lost for refund in order.refunds) and bool(restocks(order))
+
+
+def _units_of_lost_refunds(order: OrderSnapshot, stored: StoredOrder) -> Counter[int]:
+    """Return the units off the copy that neither staff nor Sarvex's known items explain."""
+    if not (stored.edits and stored.quantities and may_repeat_restock(order)):
+        return Counter()
+    units: Counter[int] = Counter()
+    for index, item in enumerate(order.line_items):
+        units[index] = item["quantity"] - stored.quantities[index] - stored.edits.units(index)
+    recorded = {refund.reference for refund in stored.refunds}
+    for refund in (*order.refunds, *restocks(order)):
+        if refund.reference in recorded:
+            units.subtract(dict(enumerate(part.quantity for part in refund.parts)))
+    return +units
 
 
 def _restocked_parts(counts: list[int]) -> tuple[RefundPart, ...]:

@@ -41,7 +41,13 @@ def refunds_and_items(
 def _refunds(order: Order) -> tuple[Refund, ...]:
     account = read_account(order)
     return tuple(
-        Refund(reference=r.reference, amount=r.amount, reason=r.reason, parts=r.parts)
+        Refund(
+            reference=r.reference,
+            amount=r.amount,
+            reason=r.reason,
+            parts=r.parts,
+            is_lost=r.is_lost,
+        )
         for r in filter(None, [account.uncaptured, *account.refunds])
     )
 

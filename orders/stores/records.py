@@ -30,6 +30,7 @@ class Refund:
     amount: int
     reason: str = ""
     parts: tuple[RefundPart, ...] = field(default=(), compare=False)
+    is_lost: bool = field(default=False, compare=False)  # a restore lost its items
     stored_id: str = field(default="", compare=False)  # the store's key, if it gives one
 
 

@@ -133,6 +133,7 @@ class _Sync:
     def with_lines(self, stored: StoredOrder) -> StoredOrder:
         """Read the lines of a copy that has shipped, or that the store's staff have edited."""
         is_needed = stored.status == StoredStatus.SHIPPED or is_edited(self.order, stored)
+        is_needed = is_needed or adjustments.may_repeat_restock(self.order)
         if is_needed and stored.edits is None and isinstance(self._connector, OrderLines):
             stored = self.stored = self._connector.read_lines(self.order, stored)
         return stored
@@ -143,7 +144,7 @@ class _Sync:
             stored = self._write("cancel", partial(connector.record_cancellation, order, stored))
         elif stored.status == StoredStatus.OPEN and order.is_paid and not stored.is_paid:
             stored = self._write(writes.PAY, partial(connector.record_payment, order, stored))
-        if is_edited(order, stored):
+        if is_edited(order, stored) or adjustments.may_repeat_restock(order):
             stored = self._without_doubled_refunds(self.with_lines(stored))
         # Restocks come first, since a fully refunded copy accepts none.
         refunds = [*self._due_restocks(stored), *unrecorded_refunds(order, stored)]

@@ -4,22 +4,25 @@ import json
 import shutil
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
+from datetime import timedelta
 from io import BytesIO
 from pathlib import Path
 from zipfile import ZipFile
 
 import pytest
+from django.utils import timezone
 
 from idempotency import replay_cache
 from orders.core.order_units import units_of
 from orders.core.rules.request_rules import is_open
-from orders.models import Order, StoreOrder
+from orders.models import Merchant, Order, StoreOrder
+from orders.reconciliation.after_restore import compare_merchant
 from orders.stores.woocommerce.plugin_archive import plugin_archive
 from tests.order_requests import decide, requested
 from tests.orders.api.woocommerce.downloads import download
 from tests.orders.erasure.scans import erase
 from tests.real_shop.sales import sell
-from tests.restores import after_restore, close_all, lose_refunds
+from tests.restores import lose_refunds
 from tests.stores import items
 
 pytestmark = pytest.mark.system
@@ -277,11 +280,13 @@ def test_a_refund_that_a_restore_lost_is_paid_and_recorded_once(sale, press, str
     replay_cache.forget(merchant=sale.merchant.id, keys=keys)
     lose_refunds(sale.merchant, sale.id)
     row.update(**backup)
-    close_all()
+    paused = Merchant.objects.filter(id=sale.merchant.id)
+    since = timezone.now() - timedelta(minutes=5)
+    paused.update(restored_since=since, compared_until=since, closed_at=since)
 
     page = sale.in_shop()
     assert not press(page, "16.50", MUG=MUG, form={"reason": "b"}).startswith("refunded")
-    after_restore()
+    list(compare_merchant(paused.get(), actor="system:test"))
     if is_recorded:
         assert "refunded once" in press(page, "16.50", MUG=MUG)
         assert "assign it" in press(page, "16.50", AGAIN, MUG=MUG)
@@ -292,6 +297,7 @@ def test_a_refund_that_a_restore_lost_is_paid_and_recorded_once(sale, press, str
 
     assert books(sale, stripe) == (1650, ["-16.50"], 8)
     assert (sale.row.state, sale.in_sarvex()["shipping_holds"]) == ("synced", [])
+    assert not any("stock" in note and "Sarvex" in note for note in sale.notes())
 
 
 def test_a_negative_fee_lowers_what_a_unit_refunds(merchant, staff, press, woo):
@@ -299,6 +305,9 @@ def test_a_negative_fee_lowers_what_a_unit_refunds(merchant, staff, press, woo):
     page = sell(merchant, staff, items(MUG=2)).in_shop()
 
     assert "paid 11.00 USD for 1 × Blue mug" in press(page, "16.50", MUG=MUG)
+    credit = page["line_items"][0] | {"id": 999, "product_id": 0, "sku": "", "name": "Credit"}
+    with_line = page | {"line_items": [*page["line_items"], credit]}
+    assert "paid 11.00 USD" in press(with_line, "15.50", MUG=MUG, Credit=(1, -1))
     assert press(page, "11", MUG=MUG, Loyalty=(0, -5.5)).startswith("refunded")
 
 
