@@ -32,6 +32,8 @@ class Parcel(TypedDict):
     # The store's id for the parcel, and a digest of its tracking there. Neither is shown.
     stored_id: NotRequired[str]
     stored_version: NotRequired[str]
+    # Whether the store completed the order with this as its last such parcel. It is not shown.
+    is_final: NotRequired[bool]
     # See `orders.core.shipped_refunds`. The API does not show it either.
     despite_refund: NotRequired[bool]
     # The id of the parcel that this one sends again. Its units are not counted twice.

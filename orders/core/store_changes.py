@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections import Counter
+from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field, replace
 from typing import Any
 
@@ -9,6 +11,9 @@ from orders.currencies import format_amount, row_of
 from orders.models import Order
 
 CANCELLED = "The shop has cancelled this order."
+# The reasons of a store's refund requests, which their refunds keep.
+REASONS = ENTRY_REASON, CANCELLATION_REASON = "Entered in the store", "Cancelled in the store"
+ON_LINE = " on line "
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -16,15 +21,20 @@ class StoreChanges:
     """The store's copy as last read, kept in `Order.store_changes`.
 
     `entries` has the amount of each staff refund and of a lowered total, by a key, oldest first.
-    `deducted` is their sum with Sarvex's own refunds in the store. `mistakes` has the part of each
-    entry that a manager declined to pay, and `mistaken_units` their units by line.
-    `unlisted` was paid another way for something that the store does not show.
+    `deducted` is their sum with Sarvex's own refunds in the store. `unlisted` was paid another way
+    for something that the store does not show.
+
+    Each entry has a part for each of its lines, under a `part_key`. A part's amount is shared
+    between `matches`, by the reference of the refund that paid it, `unpaid`, and the `mistakes`
+    that a manager declined to pay. `mistaken_units` has the units of those by line.
     """
 
     is_cancelled: bool = False
     entries: dict[str, int] = field(default_factory=dict)
     deducted: int = 0
     unlisted: int = 0
+    matches: dict[str, dict[str, int]] = field(default_factory=dict)
+    unpaid: dict[str, int] = field(default_factory=dict)
     is_cancelled_by_mistake: bool = False
     mistakes: dict[str, int] = field(default_factory=dict)
     mistaken_units: dict[int, int] = field(default_factory=dict)
@@ -50,17 +60,47 @@ class StoreChanges:
     def cancels_payment(self) -> bool:
         return self.is_cancelled and not self.is_cancelled_by_mistake
 
-    def declined(self, amount: int, units: dict[int, int]) -> StoreChanges:
-        """Mark the cancellation as a mistake, or else that amount of the newest entries."""
+    def declined(self, amount: int, units: Mapping[int, int]) -> StoreChanges:
+        """Mark the cancellation as a mistake, or else the parts that a request was for."""
         if self.cancels_payment:
             return replace(self, is_cancelled_by_mistake=True)
-        mistakes = dict(self.mistakes)
-        for key, entered in reversed(self.entries.items()):
-            if share := min(amount, entered - mistakes.get(key, 0)):
-                mistakes[key] = mistakes.get(key, 0) + share
-                amount -= share
-        counts = {index: self.mistaken_units.get(index, 0) + n for index, n in units.items()}
-        return replace(self, mistakes=mistakes, mistaken_units=self.mistaken_units | counts)
+        parts = self._requested(amount, units)
+        return replace(
+            self,
+            unpaid=dict(Counter(self.unpaid) - parts),
+            mistakes=dict(Counter(self.mistakes) + parts),
+            mistaken_units=dict(Counter(self.mistaken_units) + Counter(units)),
+        )
+
+    def paid(self, reference: str, amount: int, units: Mapping[int, int]) -> StoreChanges:
+        """Match a payment to the parts that a request was for."""
+        parts = self._requested(amount, units)
+        matches = self.matches | {reference: dict(Counter(self.matches.get(reference)) + parts)}
+        return replace(self, unpaid=dict(Counter(self.unpaid) - parts), matches=matches)
+
+    def _requested(self, amount: int, units: Mapping[int, int]) -> Counter[str]:
+        """Take the units' lines first, and the newest: older parts can have a pending refund."""
+        parts, newest_first = Counter[str](), reversed(self.unpaid)
+        for key in sorted(newest_first, key=lambda key: line_of(key) not in units):
+            parts[key] = min(amount - parts.total(), self.unpaid[key])
+        return parts
+
+
+def part_key(entry: str, index: int) -> str:
+    """The index after the last line is that of the shipping and fees."""
+    return f"{entry}{ON_LINE}{index}"
+
+
+def entry_of(key: str) -> str:
+    return key.partition(ON_LINE)[0]
+
+
+def line_of(key: str) -> int | None:
+    return int(index) if (index := key.partition(ON_LINE)[2]) else None
+
+
+def on_line(parts: Mapping[str, int], index: int) -> int:
+    return sum(amount for key, amount in parts.items() if line_of(key) == index)
 
 
 def rounding_of(currency: str, lines: int) -> int:

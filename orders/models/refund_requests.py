@@ -97,6 +97,11 @@ class RefundRequest(ConcurrentTransitionMixin, models.Model):
         return self.id
 
     @property
+    def units(self) -> dict[int, int]:
+        """The units that the request names, by line."""
+        return dict(self.items["quantities"]) if self.items else {}
+
+    @property
     def is_from_store(self) -> bool:
         return self.asked_by == STORE
 

@@ -17,6 +17,7 @@ from orders.core.refunds_owed import amounts_owed
 from orders.core.responses import done
 from orders.core.rules.item_rules import ItemChoice
 from orders.core.rules.order_rules import InvalidTransition
+from orders.core.store_changes import StoreChanges
 from orders.currencies import format_amount
 from orders.errors import Invalid, Refusal
 from orders.models import OfflineRefund, Order, RefundRequest
@@ -76,6 +77,8 @@ def record_request_as_paid(*, request_id: str, note: str, claim: Claim, now: dat
         request.decided_by, request.decided_at = claim.actor, now
         request.note = "Paid another way."
         order.amount_refunded_offline += request.amount
+        changes = StoreChanges.of(order).paid(OFFLINE, request.amount, request.units)
+        order.store_changes = changes.dump()
         if request.items:
             items = replace(ItemChoice.load(request.items), covers={OFFLINE: request.amount})
             refunded_items.without_refund(order, items)

@@ -40,8 +40,7 @@ def refuse_refund(*, request_id: str, claim: Claim, note: str, now: datetime) ->
         refuse_decided(request)
     if request.is_from_store:
         refuse_outdated(request, order)
-        units = dict(request.items["quantities"]) if request.items else {}
-        order.store_changes = StoreChanges.of(order).declined(request.amount, units).dump()
+        order.store_changes = StoreChanges.of(order).declined(request.amount, request.units).dump()
     if order.store_changes:  # the sync then requests anything else that the store has taken off
         origin = keys.origin(claim, None, now=now)
         rows = note_refund_request(order, is_waiting=False, origin=origin)

@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from dataclasses import replace
 from hashlib import sha256
 
 from orders.core.store_changes import rounding_of
 from orders.currencies import format_amount, is_currency
-from orders.stores.adjustments import restocks
 from orders.stores.records import OrderSnapshot, Refund, StoredOrder, StoredStatus
-from orders.stores.staff_entries import listed_offline, lowered_by, separate_refunds
+from orders.stores.refund_matching import Matching, listed_offline
 
 SHIPPED_SHORT = (
     "The order is shipped in the store, but some of its items are in no parcel. If they were sent,"
@@ -47,40 +45,17 @@ def differences(order: OrderSnapshot, stored: StoredOrder | None) -> list[str]:
 def unrecorded_refunds(order: OrderSnapshot, stored: StoredOrder) -> list[Refund]:
     """Return the refunds to write, oldest first.
 
-    The store can have other refunds: those entered by its staff, and those that the bank later
-    returned. They and a lowered total offset Sarvex's refunds, unless they were paid another way or
-    are for other items. A refund that is partly offset, or would exceed the total, is reduced.
+    A refund is reduced by what the store shows of it already, and to what is left of the total.
     """
-    own_references = {refund.reference for refund in order.refunds}
-    recorded = {refund.reference for refund in stored.refunds}
-    external_amounts = Counter(
-        refund.amount for refund in stored.refunds if refund.reference not in own_references
-    )
-    absent = [refund for refund in order.refunds if refund.reference not in recorded]
-    lowered = lowered_by(order, stored)
-    has_bounced = bool(recorded - own_references - {""} - {r.reference for r in restocks(order)})
-    separate = [] if has_bounced else separate_refunds(order, stored, absent)
-    absent = [refund for refund in absent if refund not in separate]
-    external_amounts[lowered] += 1
-    offline = min(listed_offline(order, stored), sum(external_amounts.elements()))
-    apart = sum(refund.amount for refund in separate)
-    remaining = order.refunded - apart + offline - stored.refunded - lowered
-    covered, unmatched, missing = sum(refund.amount for refund in absent) - remaining, [], []
-    remaining = max(remaining, 0) + apart
+    matching, missing, room = Matching(order, stored), [], order.refunded
     if stored.total is not None and stored.currency == order.currency:
-        remaining = min(remaining, stored.total - stored.refunded)
-    for refund in absent:
-        if external_amounts[refund.amount] and refund.amount <= covered:
-            external_amounts[refund.amount] -= 1
-            covered -= refund.amount
-        else:
-            unmatched.append(refund)
-    for refund in (*separate, *unmatched):
-        share = 0 if refund in separate else min(max(covered, 0), refund.amount)
-        covered -= share
-        if (amount := min(refund.amount - share, remaining)) > 0:
-            missing.append(replace(refund, amount=amount))
-            remaining -= amount
+        room = stored.total - stored.refunded
+    for each in matching.refunds:
+        refund = each.refund
+        if refund.reference not in matching.recorded and (amount := min(each.rest, room)) > 0:
+            entered = tuple(map(each.on_line, range(len(refund.parts))))
+            missing.append(replace(refund, amount=amount, entered=entered))
+            room -= amount
     return missing
 
 

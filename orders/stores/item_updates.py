@@ -6,10 +6,11 @@ So a refund is always written in its original form, and an `ItemsUpdate` carries
 
 from __future__ import annotations
 
+from collections import Counter
 from copy import copy
 
 from orders.base.order_items import PENDING, ItemRefund, restocked
-from orders.core.order_account import uncaptured_reference
+from orders.core.order_account import OFFLINE, RefundPart, uncaptured_reference
 from orders.core.refund_records import read_account
 from orders.models import Operation, Order
 from orders.stores.records import ItemsUpdate, Refund, Removal, RemovedUnits
@@ -38,6 +39,20 @@ def refunds_and_items(
     return original_refunds, update if removals or is_restated or returned_codes else None
 
 
+def offline_parts(order: Order) -> tuple[RefundPart, ...]:
+    """Add up the items that were paid back another way: for each line, and then the shipping."""
+    entries = [entry for entry in order.item_refunds or () if OFFLINE in entry.get("covers", {})]
+    if not entries:
+        return ()
+    amounts, units = Counter[int](), Counter[int]()
+    for line in (line for entry in entries for line in entry["lines"]):
+        amounts[line["index"]] += line["amount"]
+        units[line["index"]] += line["quantity"]
+    count = len(order.line_items)
+    amounts[count] = sum(entry["shipping_amount"] for entry in entries)
+    return tuple(RefundPart(amount=amounts[i], tax=0, quantity=units[i]) for i in range(count + 1))
+
+
 def _refunds(order: Order) -> tuple[Refund, ...]:
     account = read_account(order)
     return tuple(
@@ -46,6 +61,7 @@ def _refunds(order: Order) -> tuple[Refund, ...]:
             amount=r.amount,
             reason=r.reason,
             parts=r.parts,
+            is_by_item=bool(r.items_id),
             is_lost=r.is_lost,
         )
         for r in filter(None, [account.uncaptured, *account.refunds])

@@ -19,7 +19,8 @@ from orders.stores.records import (
     StoredOrder,
     StoredStatus,
 )
-from orders.stores.staff_entries import excess_deducted, lowered_by, staff_entries
+from orders.stores.refund_matching import excess_deducted
+from orders.stores.staff_entries import lowered_by, staff_entries
 
 
 def notes_for(order: OrderSnapshot, stored: StoredOrder) -> list[Note]:

@@ -23,7 +23,8 @@ class Refund:
     """A completed refund. `reference` is empty if the store's staff recorded it.
 
     Sarvex's refunds have `parts`: one for each line, and then one for the shipping and fees. They
-    add up to more than `amount` if the store can record only that much of the refund.
+    add up to more than `amount` if the store can record only that much of the refund. `entered`
+    then has the amount that the store's staff have already taken off each of those lines.
     """
 
     reference: str
@@ -32,6 +33,8 @@ class Refund:
     parts: tuple[RefundPart, ...] = field(default=(), compare=False)
     is_lost: bool = field(default=False, compare=False)  # a restore lost its items
     stored_id: str = field(default="", compare=False)  # the store's key, if it gives one
+    is_by_item: bool = field(default=False, compare=False)
+    entered: tuple[int, ...] = field(default=(), compare=False)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -145,6 +148,8 @@ class OrderSnapshot:
     # Neither of these is in `refunded`, or is written to the store.
     refund_pending: int = 0
     refunded_offline: int = 0
+    # The items that `refunded_offline` was for, like a refund's `parts`. Their `tax` is 0.
+    offline_parts: tuple[RefundPart, ...] = ()
     # The staff's changes as of the last sync.
     known_changes: StoreChanges = field(default_factory=StoreChanges)
     # Whether the store's final parcel left out units that the buyer is still owed.
@@ -192,16 +197,15 @@ class StaffEdits:
     """The units that a store's staff removed or refunded, by the index of Sarvex's line.
 
     `shipping` is the amount that they took off the shipping and fees in either way, with its tax.
-    `itemised` has the store's keys of their refunds that name a line, with or without units, and
-    `named` the indexes of those lines.
+    `amounts` has what they took off each line and then the shipping, with tax: under the store's
+    key for each of their refunds, and under "total" for their edits.
     """
 
     removed: dict[int, int] = field(default_factory=dict)
     refunded: dict[int, int] = field(default_factory=dict)
     shipping: int = 0
     fees: dict[str, int] = field(default_factory=dict)  # the fees in `shipping`, by name
-    itemised: frozenset[str] = frozenset()
-    named: frozenset[int] = frozenset()
+    amounts: dict[str, list[int]] = field(default_factory=dict)
 
     def units(self, index: int) -> int:
         return self.removed.get(index, 0) + self.refunded.get(index, 0)
@@ -281,6 +285,8 @@ class StoredOrder:
     adjustments: dict[str, str] = field(default_factory=dict, compare=False, repr=False)
     quantities: dict[int, int] | None = field(default=None, compare=False, repr=False)
     edits: StaffEdits | None = field(default=None, compare=False, repr=False)
+    # The references of the refunds that this sync has deleted. Connectors do not set it.
+    deleted_refunds: frozenset[str] = field(default=frozenset(), compare=False, repr=False)
 
     @property
     def refunded(self) -> int:

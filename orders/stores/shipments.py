@@ -26,6 +26,7 @@ from orders.payments.effects.shipping_corrections import record_correction, set_
 from orders.search.searchable_fields import shipping_search
 from orders.stores.holds import packed_units
 from orders.stores.records import StoredOrder, StoredParcel, StoredStatus
+from orders.stores.snapshots import has_final_parcel
 from orders.stores.staff_requests import returned_units
 
 
@@ -108,10 +109,15 @@ def _apply_remainder(order: Order, row: StoreOrder, stored: StoredOrder, origin:
     if number and not _is_new(order, number):  # it belongs to an earlier parcel
         carrier = number = None
     from_store = [parcel for parcel in parcels_of(order) if parcel.get("source") == "store"]
-    is_recorded = any("stored_id" not in parcel for parcel in from_store)
-    if not is_recorded and (units := _remaining_units(order, row, stored)):
-        write(_ship(order, units, origin, carrier=carrier, tracking_number=number))
-    elif number and (from_store or order.status == Order.Status.SHIPPED):
+    if not has_final_parcel(order):
+        if units := _remaining_units(order, row, stored):
+            write(_ship(order, units, origin, carrier=carrier, tracking_number=number))
+            return
+        if from_store and order.status != Order.Status.SHIPPED:
+            # The units that were left out have not shipped, even if staff delete their refund.
+            set_parcel(order, {**from_store[-1], "is_final": True})
+            write(events.order_updated(order, origin=origin))
+    if number and (from_store or order.status == Order.Status.SHIPPED):
         _add_tracking(order, carrier, number, origin)
 
 

@@ -16,7 +16,7 @@ from orders.mails.write import link
 from orders.models import Order, ShippingCorrection
 from orders.models.orders import is_captured
 from orders.models.refund_requests import STORE
-from orders.stores.item_updates import refunds_and_items
+from orders.stores.item_updates import offline_parts, refunds_and_items
 from orders.stores.quotes import Quote
 from orders.stores.records import AddressCorrection, OrderSnapshot, ShippingUpdate
 
@@ -58,6 +58,7 @@ def snapshot_of(
         refunded=order.amount_refunded + uncaptured,
         refund_pending=order.amount_refund_pending,
         refunded_offline=order.amount_refunded_offline,
+        offline_parts=offline_parts(order),
         known_changes=StoreChanges.of(order),
         is_shipped=order.status == Order.Status.SHIPPED,
         is_shipped_short=is_shipped_short(order),
@@ -67,9 +68,14 @@ def snapshot_of(
     )
 
 
+def has_final_parcel(order: Order) -> bool:
+    """Whether the store has reported the whole order as shipped."""
+    from_store = (parcel for parcel in order.parcels or () if "source" in parcel)
+    return any("stored_id" not in parcel or "is_final" in parcel for parcel in from_store)
+
+
 def is_shipped_short(order: Order) -> bool:
-    is_complete = any("source" in each and "stored_id" not in each for each in order.parcels or ())
-    if not is_complete or order.status != Order.Status.CONFIRMED:
+    if not has_final_parcel(order) or order.status != Order.Status.CONFIRMED:
         return False
     owed = owed_units(order)
     return any(line.to_ship > owed.get(line.index, 0) for line in units_of(order))

@@ -2,31 +2,28 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import timedelta
 
 from django.db.models.functions import Now
 
 from idempotency.rows import write
+from orders.base.shares import portion
 from orders.core.audit_lines import Origin
 from orders.core.events import order_updated
 from orders.core.noted_holds import note_refund_request
-from orders.core.store_changes import StoreChanges, amount_unpaid, rounding_of
+from orders.core.store_changes import StoreChanges, amount_unpaid, on_line
 from orders.mails.store_notices import changed_in_store
 from orders.models import Order, RefundRequest, Store, StoreOrder
 from orders.models.refund_requests import LONGEST_WAIT
 from orders.stores.adjustments import CODES
 from orders.stores.base import OrderLines
-from orders.stores.compare import is_closed, is_edited, unrecorded_refunds
+from orders.stores.compare import is_closed, is_edited
 from orders.stores.records import OrderSnapshot, Progress, StoredOrder, StoredStatus
+from orders.stores.refund_matching import Matching, doubled_refunds
 from orders.stores.registry import connector_for
 from orders.stores.snapshots import snapshot_of
-from orders.stores.staff_entries import (
-    doubled_refunds,
-    excess_deducted,
-    listed_offline,
-    lowered_by,
-    staff_entries,
-)
+from orders.stores.staff_entries import lowered_by, staff_entries
 from orders.stores.staff_requests import update_request
 
 READ_AGAIN_AFTER = timedelta(minutes=5)
@@ -41,7 +38,10 @@ def follow_staff_changes(
     """
     before = changes = StoreChanges.of(order)
     if stored and stored.status != StoredStatus.DELETED:
-        changes = _changes_in(snapshot, stored, before)
+        # A manager may have closed the request during the sync.
+        paid = order.amount_refunded_offline
+        current = replace(snapshot, known_changes=before, refunded_offline=paid)
+        changes = _changes_in(current, stored)
     if not (order.store_changes or changes.dump()):
         return
     if changes != before:
@@ -63,11 +63,11 @@ def has_changed_again(row: StoreOrder) -> bool:
     connector, snapshot = connector_for(row.store), snapshot_of(row.order)
     stored = connector.read_order(row.order_id, row.stored_id) if row.stored_id else None
     if stored is None or stored.status == StoredStatus.DELETED:
-        return False
+        return row.state != StoreOrder.State.MISSING  # the form then says so
     if isinstance(connector, OrderLines) and is_edited(snapshot, stored):
         stored = connector.read_lines(snapshot, stored)
-    known = StoreChanges.of(row.order)
-    return _changes_in(snapshot, stored, known) != known or bool(doubled_refunds(snapshot, stored))
+    has_changed = _changes_in(snapshot, stored) != snapshot.known_changes
+    return has_changed or bool(doubled_refunds(snapshot, stored))
 
 
 def read_unsettled_again(store: Store) -> None:
@@ -83,18 +83,8 @@ def read_unsettled_again(store: Store) -> None:
     StoreOrder.wake(rows)
 
 
-def _unlisted(order: OrderSnapshot, stored: StoredOrder) -> int:
-    """Money paid another way beyond the present entries must not count towards later ones."""
-    listed = listed_offline(order, stored)
-    unwritten = sum(refund.amount for refund in unrecorded_refunds(order, stored))
-    spare = min(-excess_deducted(order, stored) - unwritten, listed)
-    if spare > rounding_of(order.currency, len(order.line_items)):
-        listed -= spare
-    return order.refunded_offline - listed
-
-
-def _changes_in(order: OrderSnapshot, stored: StoredOrder, known: StoreChanges) -> StoreChanges:
-    entries = staff_entries(order, stored)
+def _changes_in(order: OrderSnapshot, stored: StoredOrder) -> StoreChanges:
+    known, entries = order.known_changes, staff_entries(order, stored)
     deducted = stored.refunded + lowered_by(order, stored)
     # A store may set Refunded without listing a refund. Sarvex itself cancels to return codes.
     is_marked = stored.status == StoredStatus.REFUNDED and stored.refunded < (stored.total or 0)
@@ -107,18 +97,25 @@ def _changes_in(order: OrderSnapshot, stored: StoredOrder, known: StoreChanges) 
     )
     if not (is_cancelled or entries):
         return StoreChanges()
-    # A mistake ends with its entry, or once a later refund has taken the entry's place.
-    mistakes, excess = {}, excess_deducted(order, stored)
-    for key, amount in known.mistakes.items():
-        if (share := min(amount, entries.get(key, 0), excess)) > 0:
-            mistakes[key] = share
-            excess -= share
+    matching = Matching(order, stored)
+    matched = (each for each in matching.repayments if each.matched)
     return StoreChanges(
         is_cancelled=is_cancelled,
         entries=entries,
         deducted=deducted,
-        unlisted=_unlisted(order, stored) if entries else 0,
+        unlisted=matching.offline.rest if entries else 0,
+        matches={each.refund.reference: dict(each.matched) for each in matched},
+        unpaid=dict(+matching.unpaid),
         is_cancelled_by_mistake=is_cancelled and (known.is_cancelled_by_mistake or is_undone),
-        mistakes=mistakes,
-        mistaken_units=known.mistaken_units if mistakes == known.mistakes else {},
+        mistakes=dict(+matching.mistakes),
+        mistaken_units=_mistaken_units(known, matching.mistakes),
     )
+
+
+def _mistaken_units(known: StoreChanges, mistakes: dict[str, int]) -> dict[int, int]:
+    """A mistake ends with its entry, or once a later refund has taken the entry's place."""
+    return {
+        index: portion(count, left, on_line(known.mistakes, index))
+        for index, count in known.mistaken_units.items()
+        if (left := on_line(mistakes, index))
+    }

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import replace
+from math import ceil
 
 from idempotency.rows import remembered, write
 from orders.core import audit_lines
@@ -15,7 +16,14 @@ from orders.core.request_results import units_in_open_return
 from orders.core.rules.fee_rules import name_fees
 from orders.core.rules.item_rules import ItemChoice, plan_item_refund, value_of
 from orders.core.shipping_holds import Code, Hold, shipping_holds
-from orders.core.store_changes import StoreChanges, amount_unpaid, rounding_of
+from orders.core.store_changes import (
+    CANCELLATION_REASON,
+    ENTRY_REASON,
+    StoreChanges,
+    amount_unpaid,
+    on_line,
+    rounding_of,
+)
 from orders.models import Order, RefundRequest
 from orders.models.refund_requests import STORE, new_refund_request_id
 from orders.stores.records import StaffEdits, StoredOrder
@@ -88,7 +96,7 @@ def update_request(
         merchant_id=order.merchant_id,
         order=order,
         currency=order.currency,
-        reason="Cancelled in the store" if is_cancelled else "Entered in the store",
+        reason=CANCELLATION_REASON if is_cancelled else ENTRY_REASON,
         idempotency_key=f"sarvex:store:{request_id}",
         asked_by=STORE,
         asked_at=origin.now,
@@ -104,19 +112,27 @@ def _items(order: Order, stored: StoredOrder | None, amount: int) -> ItemChoice 
         return ItemChoice()
     if not (stored and stored.edits and stored.quantities):
         return None
-    account, mistaken = account_of(order), StoreChanges.of(order).mistaken_units
+    account, changes = account_of(order), StoreChanges.of(order)
+    rounding = rounding_of(order.currency, len(order.line_items))
     quantities = {}
     for line in account.lines:
         missing = line.refundable - stored.quantities[line.index]
-        count = min(missing, stored.edits.units(line.index)) - mistaken.get(line.index, 0)
+        units = stored.edits.units(line.index)
+        count = min(missing, units) - changes.mistaken_units.get(line.index, 0)
+        # A refund by amount can have paid for units without taking them off the order.
+        paid = sum(on_line(parts, line.index) for parts in changes.matches.values())
+        if entered := paid and sum(each[line.index] for each in stored.edits.amounts.values()):
+            count = min(
+                count, ceil(units * (on_line(changes.unpaid, line.index) - rounding) / entered)
+            )
         if count > 0:
             quantities[line.index] = count
     returned = returned_units(order, stored) & Counter(quantities)
     # The amount is already net of unassigned refunds.
     items = ItemChoice(quantities=quantities, returned=returned, despite_unassigned=True)
     rest = amount - _value(order, items)
-    shipping = min(stored.edits.shipping, account.left[-1], rest)
-    if shipping > rounding_of(order.currency, len(order.line_items)):
+    shipping = min(on_line(changes.unpaid, len(account.lines)), account.left[-1], rest)
+    if shipping > rounding:
         items = name_fees(order, replace(items, shipping=shipping), stored.edits.fees)
     value = _value(order, items)
     return replace(items, is_goodwill=amount > value) if value else None

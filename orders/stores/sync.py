@@ -48,10 +48,10 @@ from orders.stores.records import (
     StoredOrder,
     StoredStatus,
 )
+from orders.stores.refund_matching import doubled_refunds
 from orders.stores.registry import connector_for
 from orders.stores.return_notes import return_notes
 from orders.stores.shipped_statuses import with_shipped_status
-from orders.stores.staff_entries import doubled_refunds
 from orders.stores.transport import time_limit
 
 log = structlog.get_logger(__name__)
@@ -167,9 +167,9 @@ class _Sync:
         for refund in refunds:
             send = partial(connector.delete_refund, order, stored, refund)
             self._write(f"delete {refund.reference}", send)
-        deleted = {refund.reference for refund in refunds}
+        deleted = frozenset(refund.reference for refund in refunds)
         left = tuple(entry for entry in stored.refunds if entry.reference not in deleted)
-        return self.with_lines(replace(stored, refunds=left, edits=None))
+        return self.with_lines(replace(stored, refunds=left, edits=None, deleted_refunds=deleted))
 
     def _due_restocks(self, stored: StoredOrder) -> list[Refund]:
         """Return the unrecorded restocks, except those that a note has assigned to staff."""

@@ -161,7 +161,8 @@ def order_document(
             {
                 name: value
                 for name, value in parcel.items()
-                if name not in ("source", "despite_refund", "stored_id", "stored_version")
+                if name
+                not in ("source", "despite_refund", "stored_id", "stored_version", "is_final")
             }
             for parcel in shipments_of(order)
         ],

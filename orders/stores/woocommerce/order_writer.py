@@ -40,10 +40,10 @@ from orders.stores.woocommerce.refund_lines import (
     refund_lines,
     restocked_twice,
     stored_line,
-    with_lines,
 )
 from orders.stores.woocommerce.refund_markers import refund_reason
 from orders.stores.woocommerce.responses import expected_shape
+from orders.stores.woocommerce.staff_edits import with_lines
 from orders.stores.woocommerce.tracking_notes import with_tracking
 from orders.stores.woocommerce.values import plain_name
 

@@ -7,8 +7,9 @@ refunded them. WooCommerce does not require them to add up to the refund's amoun
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from decimal import Decimal
+from math import ceil
 from typing import Any
 
 from orders.base.shares import portion, spread
@@ -16,10 +17,9 @@ from orders.core.order_account import RefundPart
 from orders.core.store_changes import rounding_of
 from orders.currencies import row_of
 from orders.stores.adjustments import restocks
-from orders.stores.base import StoreUnavailable
-from orders.stores.records import OrderSnapshot, Refund, StaffEdits, StoredOrder
+from orders.stores.records import OrderSnapshot, Refund
 from orders.stores.woocommerce import copies
-from orders.stores.woocommerce.fee_refunds import fees_taken_off, shipping_shares
+from orders.stores.woocommerce.fee_refunds import shipping_shares
 from orders.stores.woocommerce.lines import FEES, ITEMS, SHIPPING, TAX_FEE, is_credit, lines_of
 from orders.stores.woocommerce.refund_markers import refund_reference
 from orders.stores.woocommerce.values import decimal, major, minor
@@ -77,9 +77,9 @@ def refund_lines(
 
     The final refund includes all remaining balances, and the tax of any refund that had no lines.
     """
-    lines = _lines_left(record, earlier)
+    lines = lines_left(record, earlier)
     if refund.parts:
-        items = _match_items(order, [line for line in lines if line.kind == ITEMS])
+        items = match_items(order, [line for line in lines if line.kind == ITEMS])
         _take_amounts(refund, lines, items, order.currency)
         _take_units(order, refund, items, {refund_reference(entry) for entry in earlier})
     refundable = decimal(record["total"]) - sum(decimal(entry["amount"]) for entry in earlier)
@@ -95,53 +95,8 @@ def refund_lines(
 
 def stored_line(order: OrderSnapshot, record: Record, index: int) -> Record | None:
     """Return the store's line for one of the order's, unless staff have removed it."""
-    items = _match_items(order, [line for line in _lines_left(record, ()) if line.kind == ITEMS])
+    items = match_items(order, [line for line in lines_left(record, ()) if line.kind == ITEMS])
     return items[index].record if index in items else None
-
-
-def with_lines(
-    order: OrderSnapshot, stored: StoredOrder, record: Record, refunds: Sequence[Record]
-) -> StoredOrder:
-    """Return the copy with its `quantities` and `edits`. Raises `StoreUnavailable`."""
-    current = copies.copy_of(record)
-    if current is None or (current.total, current.refunded) != (stored.total, stored.refunded):
-        raise StoreUnavailable(f"Order {stored.number} was changed while Sarvex read it.")
-    lines = [line for line in _lines_left(record, refunds) if line.kind == ITEMS]
-    items = _match_items(order, lines)
-    quantities, removed, refunded = {}, {}, {}
-    for index, item in enumerate(order.line_items):
-        line = items.get(index)
-        quantities[index] = line.units if line else 0
-        removed[index] = max(item["quantity"] - (int(line.record["quantity"]) if line else 0), 0)
-        refunded[index] = line.units_refunded_by_staff if line else 0
-    kept = sum(min(quantities[i], item["quantity"]) for i, item in enumerate(order.line_items))
-    added = sum(line.units for line in lines) - kept
-    gifts = sum(line.units for line in lines if not line.net and line not in items.values())
-    lowest_total = order.total - rounding_of(order.currency, len(order.line_items))
-    if (stored.total or 0) >= lowest_total or added - gifts >= sum(removed.values()):
-        # Added units stand in for removed ones, as when staff swap a size.
-        for index, count in removed.items():
-            swapped = min(count, added)
-            quantities[index] += swapped
-            removed[index] -= swapped
-            added -= swapped
-    by_staff = [refund for refund in refunds if not refund_reference(refund)]
-    charged = sum(max(line.amount + line.tax, 0) for line in lines_of(order) if line.kind != ITEMS)
-    left = sum(n.gross(order.currency) for n in _lines_left(record, by_staff) if n.kind != ITEMS)
-    fees = (line for line in _lines_left(record, by_staff) if line.kind == FEES)
-    edits = StaffEdits(
-        removed=removed,
-        refunded=refunded,
-        shipping=max(charged - left, 0),
-        fees=fees_taken_off(order, {fee.record["name"]: fee.gross(order.currency) for fee in fees}),
-        itemised=frozenset(
-            str(refund["id"])
-            for refund in by_staff
-            if _named_lines(refund, items) or refund.get(SHIPPING) or refund.get(FEES)
-        ),
-        named=frozenset(index for refund in by_staff for index in _named_lines(refund, items)),
-    )
-    return replace(stored, quantities=quantities, edits=edits)
 
 
 def restocked_twice(
@@ -152,7 +107,7 @@ def restocked_twice(
     Lowering a quantity restocks even a unit that a refund has restocked. WooCommerce corrects the
     stock when it saves the line with the right count, so the update can be repeated.
     """
-    items = _match_items(order, [n for n in _lines_left(record, refunds) if n.kind == ITEMS])
+    items = match_items(order, [n for n in lines_left(record, refunds) if n.kind == ITEMS])
     updates = []
     for index, line in items.items():
         quantity = int(line.record["quantity"])
@@ -163,12 +118,7 @@ def restocked_twice(
     return updates
 
 
-def _named_lines(refund: Record, items: dict[int, _Line]) -> set[int]:
-    ids = {str(copies.meta_value(line, "_refunded_item_id")) for line in refund.get(ITEMS, ())}
-    return {index for index, line in items.items() if str(line.record["id"]) in ids}
-
-
-def _lines_left(record: Record, refunds: Sequence[Record]) -> list[_Line]:
+def lines_left(record: Record, refunds: Sequence[Record]) -> list[_Line]:
     lines = {
         str(line["id"]): _Line(
             kind=FEES if is_credit(line) else kind,
@@ -194,7 +144,7 @@ def _lines_left(record: Record, refunds: Sequence[Record]) -> list[_Line]:
     return list(lines.values())
 
 
-def _match_items(order: OrderSnapshot, store_lines: list[_Line]) -> dict[int, _Line]:
+def match_items(order: OrderSnapshot, store_lines: list[_Line]) -> dict[int, _Line]:
     """Return the store's line for each index: by product, or in order if staff replaced some."""
     own_lines = [line for line in lines_of(order) if line.kind == ITEMS]
     matches = {}
@@ -221,11 +171,13 @@ def _take_amounts(
 ) -> None:
     """Shipping is shared with the fees, except for a fee that represents the order's tax."""
     step, parts = row_of(currency).step, refund.parts
-    if _is_partly_recorded(refund):
+    if refund.amount < sum(part.amount for part in parts):
         # Lines that staff have removed or refunded account for the part that is not recorded.
         left = [items[i].gross(currency) if i in items else 0 for i in range(len(parts) - 1)]
         left.append(sum(line.gross(currency) for line in lines if line.kind != ITEMS))
-        weights = [min(part.amount, limit) for part, limit in zip(parts, left, strict=True)]
+        weights = [
+            min(max(part.amount - _entered(refund, i), 0), left[i]) for i, part in enumerate(parts)
+        ]
         if sum(weights) < refund.amount:
             weights = [part.amount for part in parts]
         amounts = spread(refund.amount, weights, step)
@@ -254,14 +206,15 @@ def _take_units(
 ) -> None:
     others = [r for r in order.refunds if r.parts and r.reference != refund.reference]
     others += [r for r in restocks(order) if r.reference in recorded]
+    rounding = rounding_of(order.currency, len(order.line_items))
     for index, part in enumerate(refund.parts[:-1]):
         if (line := items.get(index)) is None:
             continue
-        by_staff, entered = line.units_refunded_by_staff, 0
-        if _is_partly_recorded(refund):
-            replaced = sum(r.parts[index].quantity for r in others if r.reference not in recorded)
-            removed = max(order.line_items[index]["quantity"] - int(line.record["quantity"]), 0)
-            entered = max(by_staff + removed - replaced, 0)
+        by_staff = line.units_refunded_by_staff
+        removed = max(order.line_items[index]["quantity"] - int(line.record["quantity"]), 0)
+        # Staff can have refunded a unit for less than its price.
+        share = max(_entered(refund, index) - rounding, 0) / max(part.amount, 1)
+        entered = min(ceil(part.quantity * share), by_staff + removed)
         line.refund_units = min(max(part.quantity - entered, 0), line.units)
         line.restocked = min(part.restocked, line.refund_units)
         if (reduced := copies.meta_value(line.record, "_reduced_stock")) is not None:
@@ -272,8 +225,8 @@ def _take_units(
             line.restocked = max(min(line.restocked - unexplained, held), 0)
 
 
-def _is_partly_recorded(refund: Refund) -> bool:
-    return refund.amount < sum(part.amount for part in refund.parts)
+def _entered(refund: Refund, index: int) -> int:
+    return refund.entered[index] if refund.entered else 0
 
 
 def _entry(line: _Line, quantity: int) -> Record | None:

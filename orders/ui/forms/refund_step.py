@@ -17,6 +17,7 @@ from orders.core.refunds_owed import amounts_owed
 from orders.core.rules.item_rules import ItemChoice, amounts_left
 from orders.core.rules.transitions import obstacles
 from orders.core.shipped_refunds import CHECK_PARCELS, has_shipped_despite_refund
+from orders.core.store_changes import amount_unpaid
 from orders.core.wording import provider_name
 from orders.currencies import (
     AmountUnreadable,
@@ -126,6 +127,12 @@ class Refund(OrderStep):
         notice = super().notice()
         if has_shipped_despite_refund(self.row) and amounts_owed([self.row.id])[self.row.id]:
             notice = f"{CHECK_PARCELS} {notice}".strip()
+        if unpaid := amount_unpaid(self.row):
+            notice = (
+                f"The store shows {format_amount(unpaid, self.row.currency)} as taken off, but it"
+                " has not been paid. A refund by amount, or of the same items, counts towards it."
+                f" To refund more, settle that first. {notice}"
+            ).strip()
         if not self.row.amount_refunded_offline:
             return notice
         money = format_amount(self.row.amount_refunded_offline, self.row.currency)

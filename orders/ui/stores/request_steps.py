@@ -10,10 +10,11 @@ from django.utils import timezone
 from idempotency.responses import Answer, Claim
 from orders.base import storable
 from orders.core.order_units import parcels_of
+from orders.core.store_changes import amount_charged
 from orders.currencies import format_amount
 from orders.errors import first_or_404
 from orders.mails.store_notices import requested_items
-from orders.models import RefundRequest
+from orders.models import RefundRequest, StoreOrder
 from orders.models.refund_requests import STORE
 from orders.refunds.approve_refund import approve_refund
 from orders.refunds.record_offline_refund import record_request_as_paid
@@ -34,6 +35,22 @@ class DecisionForm(StepForm):
 
 class PaidForm(DecisionForm):
     note = reason_field("Note", "How and when the buyer was paid, such as a transfer's reference.")
+
+
+class SendForm(DecisionForm):
+    is_additional = forms.BooleanField(
+        help_text="If staff entered one of those refunds again, choose “It was a mistake” instead.",
+        error_messages={"required": "Confirm that this is not one of the earlier refunds."},
+    )
+
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
+        order = self.step.row
+        repaid = order.amount_total - amount_charged(order)
+        money = format_amount(repaid, order.currency)
+        self.fields["is_additional"].label = f"This is in addition to the {money} already returned"
+        # Without a request, this is a resubmission, and its own refund is among the earlier ones.
+        self.ask_only_if("is_additional", is_asked=bool(repaid and self.step.request))
 
 
 class StoreRequestStep(OrderStep):
@@ -67,6 +84,7 @@ class StoreRequestStep(OrderStep):
 class SendStoreRefund(StoreRequestStep):
     verb, route = "store-refund", "approve_refund"
     title, is_grave = "Send the refund", True
+    form_class = SendForm
     effects = [
         "First check that the store's staff have not paid the buyer another way.",
         "The refund goes to the original payment method, and cannot be undone. Stock is unchanged.",
@@ -85,9 +103,10 @@ class SendStoreRefund(StoreRequestStep):
 
     def notice(self) -> str:
         order, sentences = self.row, []
-        if paid := order.amount_captured - order.amount_kept + order.amount_refunded_offline:
-            money = format_amount(paid, order.currency)
-            sentences.append(f"Earlier refunds come to {money}. This refund is in addition.")
+        if StoreOrder.objects.filter(order=order, state=StoreOrder.State.MISSING).exists():
+            sentences.append(
+                "The order was deleted in the store, which cannot confirm this amount."
+            )
         if parcels_of(order):
             sentences.append("Items of this order have shipped.")
         return " ".join(sentences)

@@ -111,6 +111,18 @@ def test_a_cancellation_waits_for_supports_request_and_outlasts_the_copy(acme, s
     assert buyer_reads(order_id) == "Refunded: 35.00 USD was paid to you another way."
 
 
+def test_a_deleted_order_does_not_confirm_a_request(acme, store, manager):
+    order_id = refunded_by_staff(acme, store)
+    form = manager.opens(f"/orders/{order_id}/store-refund")
+    store.erase(order_id)
+    assert form.send().status_code == 409
+    sync_due()
+
+    assert "cannot confirm this amount" in manager.see(form.path)
+    manager.do(form.path)
+    assert acme.order(order_id)["amount_refunded"] == 1000
+
+
 def test_a_mistaken_cancellation_keeps_only_its_hold(acme, store, manager):
     order_id = acme.bought()
     sync(order_id)

@@ -1,20 +1,25 @@
 """Staff's changes beside other refunds, returns and parcels. A mug costs 16.50, and a tee 22.00."""
 
 import pytest
+from django.core.management import call_command
 
-from orders.models import Merchant, Order
+from orders.models import Merchant, Order, StoreOrder
 from orders.refunds.refund_from_store import StoreRefund, _difference
 from tests import order_requests
 from tests.orders.api.woocommerce.conftest import merchant, sale, staff  # noqa: F401
 from tests.orders.stores.test_following import parcels
+from tests.orders.stores.woocommerce.samples import BUYER
+from tests.real_shop.sales import sell
 from tests.real_shop.test_staff_changes import (
     MUG,
     TEE,
     assert_nets,
     manager,  # noqa: F401
     refund_mug,
+    remove_mug_and_tee,
     requested,
 )
+from tests.restores import lose_refunds
 
 # ruff: noqa: F811
 pytestmark = pytest.mark.slow
@@ -52,7 +57,8 @@ def test_a_payment_made_another_way_explains_only_its_own_amount(woo, sale, mana
     refund_amount(woo, sale, amount)
     if amount == "15.00":
         assert (requested(sale.id), sale.row.state) == ((1500, None), "differs")
-        manager.do(f"/orders/{sale.id}/store-refund")
+        assert "not one of the earlier refunds" in manager.do(f"/orders/{sale.id}/store-refund")
+        manager.do(f"/orders/{sale.id}/store-refund", is_additional="on")
         sale.sync()
 
     assert_nets(sale, 77 - float(amount))
@@ -113,7 +119,7 @@ def test_an_amount_beside_items_may_be_for_a_return(acme, woo, sale, manager):
     refund_amount(woo, sale, "16.50")
     for terms in ((1650, {0: 1}), (1650, None)):
         assert requested(sale.id) == terms
-        manager.do(f"/orders/{sale.id}/store-refund")
+        manager.do(f"/orders/{sale.id}/store-refund", is_additional="on")
         sale.sync()
 
     order_requests.decide(acme, request, "accept")
@@ -161,3 +167,85 @@ def test_the_api_does_not_ship_what_staff_refunded(acme, sale):
 
     assert acme.order_action(sale.id, "ship").status == 409
     sale.act("ship", line_items=MUG, despite_holds=["refund_to_approve"])
+
+
+def test_deleting_a_refund_does_not_ship_its_unit(acme, woo, sale):
+    route = refund_mug(sale)
+    woo.fulfil(sale.row.stored_id, {0: 2, 1: 1}, tracking_number="A")
+    sale.edit_in_shop(status="completed")
+
+    sale.staff.rest("DELETE", route, force="true")
+    sale.sync()
+
+    assert parcels(acme, sale.id) == [([2, 1], "A")]
+    assert "in no parcel" in sale.row.detail
+
+
+def test_a_refund_by_amount_stays_with_the_entry_that_it_paid(sale, manager):
+    refund_mug(sale)
+    assert "counts towards it" in manager.see(f"/orders/{sale.id}/refund")
+    sale.act("refund", amount=1650)
+
+    sale.edit_in_shop(line_items=[{"id": sale.in_shop()["line_items"][1]["id"], "quantity": 0}])
+
+    assert requested(sale.id) == (2200, {1: 1})
+
+
+@pytest.mark.parametrize(("failed", "left"), [(TEE, (1650, {0: 1})), (MUG + TEE, None)])
+def test_a_failed_refund_that_is_paid_another_way_settles_only_its_items(
+    merchant, staff, stripe, manager, failed, left
+):
+    sale = sell(merchant, staff, card="pm_card_pendingRefund")
+    refund_mug(sale)
+    refund = merchant.order_action(sale.id, "refund", {"line_items": failed}).json()
+    stripe.end_refund(refund["reference"], "failed")
+    merchant.post_events(stripe, "refund.failed")
+    sale.sync()
+
+    manager.do(f"/orders/{sale.id}/paid-another-way", note="Cash")
+    sale.sync()
+
+    assert requested(sale.id) == left
+
+
+@pytest.mark.parametrize(
+    "capture",
+    [{"amount": 3850}, {"line_items": [{"index": 0, "quantity": 2}], "shipping_amount": 550}],
+)
+def test_a_partial_capture_settles_the_removed_lines(merchant, staff, capture):
+    sale = sell(merchant, staff, capture="manual")
+    remove_mug_and_tee(sale)
+    sale.act("capture", **capture)
+    assert_nets(sale, "38.50")
+
+    refund_mug(sale)
+
+    assert requested(sale.id) == (1650, {0: 1})
+
+
+def test_a_refund_that_a_restore_lost_is_not_sent_again(acme, sale, stripe, manager):
+    refund_mug(sale)
+    manager.do(f"/orders/{sale.id}/store-refund")
+    lose_refunds(acme, sale.id)
+    StoreOrder.wake(StoreOrder.objects.filter(order=sale.id))
+    sale.sync()
+    assert requested(sale.id) == (1650, {0: 1})
+
+    assert manager.opens(f"/orders/{sale.id}/store-refund").send().status_code == 409
+    sale.sync()
+
+    assert acme.provider().summary().refunds == 1
+    assert_nets(sale, "60.50")
+
+
+def test_a_fee_is_paid_back_to_an_erased_buyer(merchant, staff, woo, manager):
+    woo.add_fee("Gift wrap", "4.00")
+    sale = sell(merchant, staff)
+    call_command("erase_buyer", merchant.id, "--email", BUYER["email"], "--force", "--yes")
+    sale.edit_in_shop(fee_lines=[{"id": sale.in_shop()["fee_lines"][0]["id"], "total": "0.00"}])
+    assert "Gift wrap" in manager.see(f"/orders/{sale.id}/store-refund")
+
+    manager.do(f"/orders/{sale.id}/store-refund")
+    sale.sync()
+
+    assert_nets(sale, "77.00")

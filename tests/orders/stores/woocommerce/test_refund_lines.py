@@ -124,6 +124,7 @@ def test_an_order_that_staff_edited_is_refunded_up_to_its_own_total(woo, store, 
 def test_a_line_is_found_after_staff_removed_another(woo, store):
     woo.add_product("CAP", "5.00", stock=10)
     order = quoted_order(store, {"CAP": 1, "MUG": 3})
+    order = replace(order, line_items=[{"quantity": 1}, {"quantity": 3}])
     stored = write_paid(store, order)
     cap = woo.order(stored.id)["line_items"][0]
     woo.edit_order(stored.id, line_items=[{"id": cap["id"], "quantity": 0}])

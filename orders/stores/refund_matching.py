@@ -1,0 +1,191 @@
+"""Match the money that a buyer got back to what a store's staff took off. Pure functions.
+
+A matched amount is not written to the store, which shows it already. A match lasts as long as both
+of its sides, so a later change by staff cannot take an earlier one's payment.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+from itertools import accumulate
+
+from orders.base.shares import portion
+from orders.core.order_account import OFFLINE
+from orders.core.store_changes import REASONS, entry_of, line_of, on_line, part_key, rounding_of
+from orders.stores.records import OrderSnapshot, Refund, StoredOrder
+from orders.stores.staff_entries import TOTAL, entry_parts, lowered_by
+
+# The part of Sarvex's own records in the store that no longer counts, as after a bounced refund.
+BOUNCED = "bounced"
+
+
+@dataclass(slots=True)
+class Repayment:
+    """`rest` is the amount of the refund that the store neither records nor has a match for."""
+
+    refund: Refund
+    rest: int
+    matched: Counter[str] = field(default_factory=Counter)
+
+    def on_line(self, index: int) -> int:
+        return on_line(self.matched, index)
+
+    def take(self, pool: Counter[str], keys: Iterable[str], limit: int | None = None) -> None:
+        limit = self.rest if limit is None else min(limit, self.rest)
+        for key in keys:
+            if (share := min(limit, pool[key])) > 0:
+                pool[key] -= share
+                self.matched[key] += share
+                self.rest -= share
+                limit -= share
+
+
+class Matching:
+    """`unpaid` and `mistakes` have the parts of the staff's entries that nothing has paid."""
+
+    def __init__(self, order: OrderSnapshot, stored: StoredOrder) -> None:
+        self._order, self._stored = order, stored
+        self._rounding = rounding_of(order.currency, len(order.line_items))
+        self.recorded = Counter[str]()
+        for entry in stored.refunds:
+            if entry.reference:
+                self.recorded[entry.reference] += entry.amount
+        self.refunds = [
+            Repayment(refund, max(refund.amount - self.recorded[refund.reference], 0))
+            for refund in order.refunds
+        ]
+        cash = Refund(
+            reference=OFFLINE,
+            amount=order.refunded_offline,
+            parts=order.offline_parts,
+            is_by_item=bool(order.offline_parts),
+        )
+        self.offline = Repayment(cash, cash.amount)
+        self.repayments = [self.offline, *self.refunds]
+        bounced = self.recorded.total() + sum(each.rest for each in self.refunds) - order.refunded
+        self.unpaid = +Counter(entry_parts(order, stored) | {BOUNCED: bounced})
+        self.mistakes = self._keep_known()
+        for pool in (self.unpaid, self.mistakes):
+            self._match(pool)
+
+    def _keep_known(self) -> Counter[str]:
+        """Repeat the earlier matches, and return the mistakes. An entry's lines can change."""
+        known = self._order.known_changes
+        declined = Repayment(Refund(reference="", amount=0), sum(known.mistakes.values()))
+        earlier = [(each, known.matches.get(each.refund.reference, {})) for each in self.repayments]
+        earlier.append((declined, known.mistakes))
+        for repayment, parts in earlier:
+            for key, amount in parts.items():
+                repayment.take(self.unpaid, [key], amount)
+        for repayment, parts in earlier:
+            for key, amount in (Counter(parts) - repayment.matched).items():
+                repayment.take(self.unpaid, [entry_of(key)], amount)
+        return declined.matched
+
+    def _match(self, pool: Counter[str]) -> None:
+        for each in self.repayments:
+            lines = _lines(each.refund)
+            for key in self._keys(each, pool):
+                if (index := line_of(key)) is not None and index in lines:
+                    each.take(pool, [key], each.refund.parts[index].amount - each.on_line(index))
+        for each in self.repayments:
+            each.take(pool, self._of_same_amount(each, pool))
+        # One entry without lines can stand for several refunds.
+        bare = [key for key in +pool if line_of(key) is None]
+        unmatched = [each for each in self.repayments if each.rest]
+        entered = set(accumulate(pool[key] for key in bare))
+        totals = enumerate(accumulate(each.rest for each in unmatched), 1)
+        for each in unmatched[: max((n for n, total in totals if total in entered), default=0)]:
+            each.take(pool, bare)
+        for each in sorted(unmatched, key=lambda each: each.refund.reference not in self.recorded):
+            if _lines(each.refund) and not each.matched:
+                near = [key for key in bare if self._may_be_same(each.refund, pool[key])]
+                each.take(pool, near[:1])
+            each.take(pool, self._keys(each, pool), self._amount_for_anything(each))
+            each.take(pool, [BOUNCED])
+
+    def _keys(self, repayment: Repayment, pool: Counter[str]) -> list[str]:
+        """A refund whose record Sarvex has just deleted is for the removed units, and no others."""
+        is_deleted = repayment.refund.reference in self._stored.deleted_refunds
+        return [key for key in +pool if entry_of(key) == TOTAL or not is_deleted]
+
+    def _of_same_amount(self, repayment: Repayment, pool: Counter[str]) -> list[str]:
+        """Return the parts of one entry, or of the oldest ones, that add up to the `rest`."""
+        keys, lines = self._keys(repayment, pool), _lines(repayment.refund)
+        if lines:  # staff may have split the same money differently over the same lines
+            shared = lines if all(map(repayment.on_line, lines)) else ()
+            keys = [key for key in keys if line_of(key) in (None, *shared)]
+        entries = defaultdict(list)
+        for key in keys:
+            entries[entry_of(key)].append(key)
+        for group in (*entries.values(), *accumulate(entries.values())):
+            if abs(sum(pool[key] for key in group) - repayment.rest) <= self._rounding:
+                return group
+        return []
+
+    def _may_be_same(self, refund: Refund, entered: int) -> bool:
+        """Staff may have entered the refund's items with or without their tax and the shipping."""
+        order = self._order
+        items = refund.parts[: len(order.line_items)]
+        shipping = order.shipping_amount * order.total // max(order.total - order.tax_amount, 1)
+        named = items if any(part.quantity for part in items) else refund.parts
+        lowest = min(refund.amount, sum(part.amount - part.tax for part in named))
+        highest = max(refund.amount, sum(part.amount for part in items) + shipping)
+        return lowest - self._rounding <= entered <= highest + self._rounding
+
+    def _amount_for_anything(self, repayment: Repayment) -> int:
+        """Return how much of a repayment counts towards the entries, whatever they are for."""
+        refund, known = repayment.refund, self._order.known_changes
+        if repayment is self.offline:  # only money that was paid after the entries were made
+            is_later = known.entries and not _lines(refund)
+            earlier = known.unlisted + sum(known.matches.get(OFFLINE, {}).values())
+            return refund.amount - max(earlier, repayment.matched.total()) if is_later else 0
+        is_rounding = repayment.matched and repayment.rest <= self._rounding
+        if is_rounding or refund.reference in self.recorded:  # a refund has only one record
+            return repayment.rest
+        is_general = refund.reason in REASONS or not _lines(refund)
+        return repayment.rest if is_general and refund.reference not in known.matches else 0
+
+
+def _lines(refund: Refund) -> list[int]:
+    """Return the indexes of the parts that a refund is for. A refund by amount has none."""
+    lines = [index for index, part in enumerate(refund.parts) if part.quantity]
+    has_shipping = (lines or refund.is_by_item) and refund.parts[-1].amount
+    return [*lines, len(refund.parts) - 1] if has_shipping else lines
+
+
+def listed_offline(order: OrderSnapshot, stored: StoredOrder) -> int:
+    """Return the money that was paid another way for something that the store has taken off."""
+    return order.refunded_offline and Matching(order, stored).offline.matched.total()
+
+
+def excess_deducted(order: OrderSnapshot, stored: StoredOrder) -> int:
+    """Return how much the store has taken off the order that the buyer has not got back."""
+    repaid = order.refunded + listed_offline(order, stored)
+    return stored.refunded + lowered_by(order, stored) - repaid
+
+
+def doubled_refunds(order: OrderSnapshot, stored: StoredOrder) -> list[Refund]:
+    """Return Sarvex's refunds that the store deducts twice, as staff also removed their items."""
+    if not (stored.edits and lowered_by(order, stored) and order.kept > 0):
+        return []
+    matching, rounding = Matching(order, stored), rounding_of(order.currency, len(order.line_items))
+    lowered = Counter({key: n for key, n in matching.unpaid.items() if entry_of(key) == TOTAL})
+    excess, doubled = lowered.total() - order.refund_pending, []
+    for each in matching.refunds:
+        refund, shared = each.refund, Counter[str]()
+        for index, part in enumerate(refund.parts):
+            if part.quantity and stored.edits.removed.get(index):
+                key = part_key(TOTAL, index)
+                amount = min(lowered[key], part.amount - each.on_line(index))
+                # Anything less than a unit is a lower price.
+                if amount + rounding >= portion(part.amount, 1, part.quantity):
+                    shared[key] = amount
+        if not (_lines(refund) or each.matched) and refund.amount == excess:
+            shared = lowered.copy()
+        if matching.recorded[refund.reference] and rounding < shared.total() <= excess + rounding:
+            doubled.append(refund)
+            lowered, excess = lowered - shared, excess - shared.total()
+    return doubled
