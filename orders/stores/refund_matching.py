@@ -67,8 +67,11 @@ class Matching:
         bounced = self.recorded.total() + sum(each.rest for each in self.refunds) - order.refunded
         self.unpaid = +Counter(entry_parts(order, stored) | {BOUNCED: bounced})
         self.mistakes = self._keep_known()
-        for pool in (self.unpaid, self.mistakes):
-            self._match(pool)
+        unrequested = [each for each in self.repayments if each.refund.reason not in REASONS]
+        self._match_exactly(self.repayments, self.unpaid)
+        self._match_exactly(unrequested, self.mistakes)
+        self._match_loosely(self.unpaid)
+        self._match_loosely(self.mistakes)
 
     def _keep_known(self) -> Counter[str]:
         """Repeat the earlier matches, and return the mistakes. An entry's lines can change."""
@@ -84,14 +87,16 @@ class Matching:
                 repayment.take(self.unpaid, [entry_of(key)], amount)
         return declined.matched
 
-    def _match(self, pool: Counter[str]) -> None:
-        for each in self.repayments:
+    def _match_exactly(self, repayments: list[Repayment], pool: Counter[str]) -> None:
+        for each in repayments:
             lines = _lines(each.refund)
             for key in self._keys(each, pool):
                 if (index := line_of(key)) is not None and index in lines:
                     each.take(pool, [key], each.refund.parts[index].amount - each.on_line(index))
-        for each in self.repayments:
+        for each in repayments:
             each.take(pool, self._of_same_amount(each, pool))
+
+    def _match_loosely(self, pool: Counter[str]) -> None:
         # One entry without lines can stand for several refunds.
         bare = [key for key in +pool if line_of(key) is None]
         unmatched = [each for each in self.repayments if each.rest]

@@ -213,7 +213,8 @@ def test_a_failed_refund_that_is_paid_another_way_settles_only_its_items(
     [{"amount": 3850}, {"line_items": [{"index": 0, "quantity": 2}], "shipping_amount": 550}],
 )
 def test_a_partial_capture_settles_the_removed_lines(merchant, staff, capture):
-    sale = sell(merchant, staff, capture="manual")
+    merchant.set_capture_mode("manual")
+    sale = sell(merchant, staff)
     remove_mug_and_tee(sale)
     sale.act("capture", **capture)
     assert_nets(sale, "38.50")
