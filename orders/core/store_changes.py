@@ -14,6 +14,8 @@ CANCELLED = "The shop has cancelled this order."
 # The reasons of a store's refund requests, which their refunds keep.
 REASONS = ENTRY_REASON, CANCELLATION_REASON = "Entered in the store", "Cancelled in the store"
 ON_LINE = " on line "
+# The part of Sarvex's own records in the store that no longer counts, as after a bounced refund.
+BOUNCED = "bounced"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -81,7 +83,9 @@ class StoreChanges:
     def _requested(self, amount: int, units: Mapping[int, int]) -> Counter[str]:
         """Take the units' lines first, and the newest: older parts can have a pending refund."""
         parts, newest_first = Counter[str](), reversed(self.unpaid)
-        for key in sorted(newest_first, key=lambda key: line_of(key) not in units):
+        for key in sorted(
+            newest_first, key=lambda key: (key == BOUNCED, line_of(key) not in units)
+        ):
             parts[key] = min(amount - parts.total(), self.unpaid[key])
         return parts
 

@@ -50,8 +50,8 @@ def unrecorded_refunds(order: OrderSnapshot, stored: StoredOrder) -> list[Refund
     matching, missing, room = Matching(order, stored), [], order.refunded
     if stored.total is not None and stored.currency == order.currency:
         room = stored.total - stored.refunded
-    for each in matching.refunds:
-        refund = each.refund
+    # A refund is matched by its current items, but written in its original form.
+    for refund, each in zip(order.refunds, matching.refunds, strict=True):
         if refund.reference not in matching.recorded and (amount := min(each.rest, room)) > 0:
             entered = tuple(map(each.on_line, range(len(refund.parts))))
             missing.append(replace(refund, amount=amount, entered=entered))

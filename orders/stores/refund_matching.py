@@ -13,12 +13,17 @@ from itertools import accumulate
 
 from orders.base.shares import portion
 from orders.core.order_account import OFFLINE
-from orders.core.store_changes import REASONS, entry_of, line_of, on_line, part_key, rounding_of
+from orders.core.store_changes import (
+    BOUNCED,
+    REASONS,
+    entry_of,
+    line_of,
+    on_line,
+    part_key,
+    rounding_of,
+)
 from orders.stores.records import OrderSnapshot, Refund, StoredOrder
 from orders.stores.staff_entries import TOTAL, entry_parts, lowered_by
-
-# The part of Sarvex's own records in the store that no longer counts, as after a bounced refund.
-BOUNCED = "bounced"
 
 
 @dataclass(slots=True)
@@ -54,7 +59,7 @@ class Matching:
                 self.recorded[entry.reference] += entry.amount
         self.refunds = [
             Repayment(refund, max(refund.amount - self.recorded[refund.reference], 0))
-            for refund in order.refunds
+            for refund in (order.items.refunds if order.items else order.refunds)
         ]
         cash = Refund(
             reference=OFFLINE,
@@ -85,6 +90,10 @@ class Matching:
         for repayment, parts in earlier:
             for key, amount in (Counter(parts) - repayment.matched).items():
                 repayment.take(self.unpaid, [entry_of(key)], amount)
+        # Staff correct a refund by deleting it and entering another.
+        new = [key for key in self.unpaid if entry_of(key) not in known.entries]
+        for repayment, parts in earlier[:-1]:
+            repayment.take(self.unpaid, new, sum(parts.values()) - repayment.matched.total())
         return declined.matched
 
     def _match_exactly(self, repayments: list[Repayment], pool: Counter[str]) -> None:
@@ -97,19 +106,13 @@ class Matching:
             each.take(pool, self._of_same_amount(each, pool))
 
     def _match_loosely(self, pool: Counter[str]) -> None:
-        # One entry without lines can stand for several refunds.
-        bare = [key for key in +pool if line_of(key) is None]
-        unmatched = [each for each in self.repayments if each.rest]
-        entered = set(accumulate(pool[key] for key in bare))
-        totals = enumerate(accumulate(each.rest for each in unmatched), 1)
-        for each in unmatched[: max((n for n, total in totals if total in entered), default=0)]:
-            each.take(pool, bare)
-        for each in sorted(unmatched, key=lambda each: each.refund.reference not in self.recorded):
-            if _lines(each.refund) and not each.matched:
-                near = [key for key in bare if self._may_be_same(each.refund, pool[key])]
-                each.take(pool, near[:1])
-            each.take(pool, self._keys(each, pool), self._amount_for_anything(each))
+        for each in sorted(self.repayments, key=lambda r: r.refund.reference not in self.recorded):
+            keys = self._keys(each, pool)
+            bare = (key for key in keys if line_of(key) is None)
+            each.take(pool, [key for key in bare if self._may_be_for_items(each, pool[key])])
+            each.take(pool, keys, self._amount_for_anything(each))
             each.take(pool, [BOUNCED])
+        self._match_exactly(self.repayments, pool)
 
     def _keys(self, repayment: Repayment, pool: Counter[str]) -> list[str]:
         """A refund whose record Sarvex has just deleted is for the removed units, and no others."""
@@ -130,15 +133,16 @@ class Matching:
                 return group
         return []
 
-    def _may_be_same(self, refund: Refund, entered: int) -> bool:
-        """Staff may have entered the refund's items with or without their tax and the shipping."""
-        order = self._order
-        items = refund.parts[: len(order.line_items)]
-        shipping = order.shipping_amount * order.total // max(order.total - order.tax_amount, 1)
-        named = items if any(part.quantity for part in items) else refund.parts
-        lowest = min(refund.amount, sum(part.amount - part.tax for part in named))
-        highest = max(refund.amount, sum(part.amount for part in items) + shipping)
-        return lowest - self._rounding <= entered <= highest + self._rounding
+    def _may_be_for_items(self, repayment: Repayment, entered: int) -> bool:
+        """Whether an amount without lines reaches a unit's net price, or is the shipping's."""
+        parts, rounding = repayment.refund.parts, self._rounding
+        for index in _lines(repayment.refund):
+            part = parts[index]
+            is_left = part.amount - repayment.on_line(index) > rounding
+            is_enough = entered + rounding >= (part.amount - part.tax) // (part.quantity or 1)
+            if is_left and is_enough and (part.quantity or entered <= part.amount + rounding):
+                return True
+        return False
 
     def _amount_for_anything(self, repayment: Repayment) -> int:
         """Return how much of a repayment counts towards the entries, whatever they are for."""
@@ -178,7 +182,7 @@ def doubled_refunds(order: OrderSnapshot, stored: StoredOrder) -> list[Refund]:
         return []
     matching, rounding = Matching(order, stored), rounding_of(order.currency, len(order.line_items))
     lowered = Counter({key: n for key, n in matching.unpaid.items() if entry_of(key) == TOTAL})
-    excess, doubled = lowered.total() - order.refund_pending, []
+    doubled = []
     for each in matching.refunds:
         refund, shared = each.refund, Counter[str]()
         for index, part in enumerate(refund.parts):
@@ -188,9 +192,11 @@ def doubled_refunds(order: OrderSnapshot, stored: StoredOrder) -> list[Refund]:
                 # Anything less than a unit is a lower price.
                 if amount + rounding >= portion(part.amount, 1, part.quantity):
                     shared[key] = amount
-        if not (_lines(refund) or each.matched) and refund.amount == excess:
-            shared = lowered.copy()
-        if matching.recorded[refund.reference] and rounding < shared.total() <= excess + rounding:
+        if not (_lines(refund) or each.matched):
+            groups = (lowered, *(Counter({key: amount}) for key, amount in lowered.items()))
+            same = (group for group in groups if abs(group.total() - refund.amount) <= rounding)
+            shared = next(same, shared)
+        if matching.recorded[refund.reference] and shared.total() > rounding:
             doubled.append(refund)
-            lowered, excess = lowered - shared, excess - shared.total()
+            lowered = lowered - shared
     return doubled

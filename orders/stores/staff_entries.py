@@ -16,9 +16,11 @@ def lowered_by(order: OrderSnapshot, stored: StoredOrder) -> int:
 
     A lower total alone is no proof: a store may round it, or not have added the order up yet.
     """
-    if stored.edits is None or stored.total is None or stored.currency != order.currency:
+    if stored.total is None or stored.currency != order.currency:
         return 0
     lowered = max(order.total - stored.total, 0)
+    if stored.edits is None:
+        return lowered if lowered == order.known_changes.entries.get(TOTAL) else 0
     rounding = rounding_of(order.currency, len(order.line_items))
     if order.quote is None:  # the store may have no decimals
         rounding = max(

@@ -52,8 +52,11 @@ class _Line:
         """Keep the fractions of a cent, so that the line ends at zero under any rounding rule."""
         self.refund_net, self.refund_taxes = self.net, self.taxes
 
-    def take(self, amount: int, tax: int, currency: str) -> None:
-        """Refund `amount` minor units, split across the tax rates. `tax` decides the rounding."""
+    def take(self, amount: int, tax: int, currency: str, *, is_exact: bool = False) -> None:
+        """Refund `amount` minor units, split across the tax rates.
+
+        The tax is prorated, and `tax` only decides its rounding, unless it `is_exact`.
+        """
         gross, step = self.gross(currency), row_of(currency).step
         if amount and amount >= gross:
             self.take_all()
@@ -62,7 +65,7 @@ class _Line:
             share = portion(
                 minor(f"{sum(self.taxes.values(), Decimal(0)):f}", currency), amount, gross, step
             )
-            tax = min(tax if abs(tax - share) <= step else share, sum(limits), amount)
+            tax = min(tax if is_exact or abs(tax - share) <= step else share, sum(limits), amount)
             shares = (
                 (major(value, currency) for value in spread(tax, limits, step)) if limits else ()
             )
@@ -191,9 +194,10 @@ def _take_amounts(
         tax_fee.take(sum(part.tax for part in parts), 0, currency)
         others = [line for line in others if line is not tax_fee]
         parts = tuple(RefundPart(amount=part.amount - part.tax, tax=0) for part in parts)
+    has_credit = any(is_credit(line.record) for line in lines)  # it lowers prices, not their tax
     for index, part in enumerate(parts[:-1]):
         if index in items:
-            items[index].take(part.amount, part.tax, currency)
+            items[index].take(part.amount, part.tax, currency, is_exact=has_credit)
     if others := [line for line in others if line.gross(currency)]:
         balances = [(line.record, line.gross(currency)) for line in others]
         shares = shipping_shares(parts[-1], refund.parts[-1].parts, balances, step)

@@ -3,8 +3,12 @@
 import pytest
 from django.core.management import call_command
 
+from orders.core.refund_records import read_account
 from orders.models import Merchant, Order, StoreOrder
 from orders.refunds.refund_from_store import StoreRefund, _difference
+from orders.stores.compare import differences
+from orders.stores.registry import connector_for
+from orders.stores.snapshots import snapshot_of
 from tests import order_requests
 from tests.orders.api.woocommerce.conftest import merchant, sale, staff  # noqa: F401
 from tests.orders.stores.test_following import parcels
@@ -41,7 +45,7 @@ def refund_amount(woo, sale, amount, line=None):
         ("20.00", 1, None),
         ("20.00", None, None),
         ("27.50", None, 550),
-        ("30.00", None, 3000),
+        ("38.50", None, 1650),
     ],
 )
 def test_a_refund_by_item_replaces_only_the_same_refund(woo, sale, amount, line, left):
@@ -129,17 +133,23 @@ def test_an_amount_beside_items_may_be_for_a_return(acme, woo, sale, manager):
 
 
 def test_a_removal_does_not_delete_a_refund_by_amount(sale):
-    sale.act("refund", amount=2201)
+    sale.act("refund", amount=2300)
     sale.edit_in_shop(line_items=[{"id": sale.in_shop()["line_items"][1]["id"], "quantity": 0}])
 
     assert (len(sale.in_shop()["refunds"]), requested(sale.id)) == (1, (2200, {1: 1}))
 
 
-def test_a_removal_of_exactly_a_refunded_amount_is_deducted_once(sale):
-    sale.act("refund", amount=2200)
+@pytest.mark.parametrize(("amount", "net"), [(2200, "55.00"), (2201, "54.99"), (2500, "52.00")])
+def test_a_removal_of_a_refunded_amount_is_deducted_once(sale, manager, amount, net):
+    sale.act("refund", amount=amount)
+    if amount == 2500:
+        [refund] = read_account(Order.objects.get(id=sale.id)).refunds
+        manager.do(
+            f"/orders/{sale.id}/assign", refund=refund.reference, unshipped_1="1", goodwill="on"
+        )
     sale.edit_in_shop(line_items=[{"id": sale.in_shop()["line_items"][1]["id"], "quantity": 0}])
 
-    assert_nets(sale, "55.00")
+    assert_nets(sale, net)
 
 
 def test_a_settled_entry_does_not_match_a_second_refund_of_its_line(woo, sale):
@@ -213,8 +223,7 @@ def test_a_failed_refund_that_is_paid_another_way_settles_only_its_items(
     [{"amount": 3850}, {"line_items": [{"index": 0, "quantity": 2}], "shipping_amount": 550}],
 )
 def test_a_partial_capture_settles_the_removed_lines(merchant, staff, capture):
-    merchant.set_capture_mode("manual")
-    sale = sell(merchant, staff)
+    sale = sell(merchant, staff, capture="manual", role="merchant")
     remove_mug_and_tee(sale)
     sale.act("capture", **capture)
     assert_nets(sale, "38.50")
@@ -250,3 +259,33 @@ def test_a_fee_is_paid_back_to_an_erased_buyer(merchant, staff, woo, manager):
     sale.sync()
 
     assert_nets(sale, "77.00")
+
+
+def test_a_removal_that_was_paid_another_way_agrees_without_its_lines(sale, manager):
+    remove_mug_and_tee(sale)
+    manager.do(f"/orders/{sale.id}/store-refund-paid", note="Cash")
+    sale.sync()
+
+    listed = connector_for(sale.row.store).read_order(sale.id, sale.row.stored_id)
+
+    assert differences(snapshot_of(sale.row.order), listed) == []
+
+
+def test_a_corrected_entry_keeps_its_payment(woo, sale, manager):
+    route = refund_mug(sale)
+    manager.do(f"/orders/{sale.id}/store-refund-paid", note="Cash")
+    sale.sync()
+
+    sale.staff.rest("DELETE", route, force="true")
+    refund_amount(woo, sale, "22.00", line=1)
+
+    assert requested(sale.id) == (550, None)
+
+
+def test_a_pending_refund_does_not_hide_a_removal_of_refunded_items(sale):
+    sale.act("refund", line_items=MUG + TEE)
+    Order.objects.filter(id=sale.id).update(amount_refund_pending=500)
+
+    remove_mug_and_tee(sale)
+
+    assert_nets(sale, "38.50")
