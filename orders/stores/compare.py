@@ -22,6 +22,12 @@ def is_closed(order: OrderSnapshot) -> bool:
     return order.is_cancelled or (order.refunded + offline > 0 and order.kept <= offline)
 
 
+def is_repaid(order: OrderSnapshot) -> bool:
+    """Whether the buyer has nothing to get back. That changes if the merchant wins a dispute."""
+    is_charged_back = 0 < order.kept - order.refunded_offline <= order.disputed
+    return is_closed(order) or is_charged_back or not order.total
+
+
 def is_edited(order: OrderSnapshot, stored: StoredOrder) -> bool:
     """Whether the store's staff have entered a refund or changed the total."""
     return stored.total != order.total or not all(refund.reference for refund in stored.refunds)
@@ -99,7 +105,8 @@ def _amount_differences(order: OrderSnapshot, stored: StoredOrder) -> list[str]:
     if (stored.total, stored.currency) != (charged, order.currency):
         total = format_amount(stored.total, stored.currency)
         messages.append(f"The store's total is {total}, but the payment is {money(charged)}.")
-    is_explained = 0 <= stored.refunded - order.refunded <= listed_offline(order, stored)
+    otherwise_repaid = listed_offline(order, stored) + order.disputed
+    is_explained = 0 <= stored.refunded - order.refunded <= otherwise_repaid
     if not is_explained and stored.currency == order.currency:
         messages.append(
             f"The store shows {money(stored.refunded)} as refunded, but it should be"
@@ -124,13 +131,13 @@ def _tax_difference(order: OrderSnapshot, stored: StoredOrder) -> str:
 
 def _status_difference(order: OrderSnapshot, stored: StoredOrder) -> str:
     if stored.status == StoredStatus.CANCELLED:
-        if is_closed(order) or not order.total:
+        if is_repaid(order):
             return ""
         undone = "refunded" if order.is_paid else "voided"
         return f"The order is cancelled in the store, but the payment has not been {undone}."
     if order.is_cancelled:
         return f"The payment was voided, but the order is {stored.status} in the store."
-    if stored.status == StoredStatus.REFUNDED and order.total and not is_closed(order):
+    if stored.status == StoredStatus.REFUNDED and not is_repaid(order):
         return "The order is marked as refunded in the store, but the buyer is still charged."
     if not order.is_paid and (stored.is_paid or stored.status == StoredStatus.SHIPPED):
         state = "shipped" if stored.status == StoredStatus.SHIPPED else "paid"

@@ -9,7 +9,7 @@ from orders.core.line_items import line_name
 from orders.core.replacements import parcel_purpose
 from orders.currencies import format_amount, row_of
 from orders.stores import adjustments
-from orders.stores.compare import is_closed
+from orders.stores.compare import is_repaid
 from orders.stores.records import (
     HoldsUpdate,
     Note,
@@ -42,7 +42,7 @@ def notes_for(order: OrderSnapshot, stored: StoredOrder) -> list[Note]:
 
 def note_for(order: OrderSnapshot, stored: StoredOrder) -> Note | None:
     """Warn staff, once per refund, removal or cancellation in the store, that it moved no money."""
-    if is_closed(order) or not order.total or stored.status == StoredStatus.DELETED:
+    if is_repaid(order) or stored.status == StoredStatus.DELETED:
         return None
 
     def refund(amount: int) -> str:
@@ -55,11 +55,13 @@ def note_for(order: OrderSnapshot, stored: StoredOrder) -> Note | None:
 
     if stored.status == StoredStatus.CANCELLED:
         void = f"To release the buyer's money, void order {order.order_id} in Sarvex."
-        advice = refund(order.kept) if order.is_paid else void
+        advice = (
+            refund(order.kept - order.refunded_offline - order.disputed) if order.is_paid else void
+        )
         text = f"Cancelling this order here does not return any money to the buyer. {advice}"
         return Note(reference="cancelled", text=text, url=order.url)
     by_staff = sum(staff_entries(order, stored).values())
-    unpaid = min(by_staff, excess_deducted(order, stored) - order.refund_pending)
+    unpaid = min(by_staff, excess_deducted(order, stored) - order.refund_pending - order.disputed)
     if unpaid <= 0:
         return None
     capture = (

@@ -145,7 +145,8 @@ class OrderSnapshot:
     # The captured amount less refunds, and their sum with any amount that was never captured.
     kept: int = 0
     refunded: int = 0
-    # Neither of these is in `refunded`, or is written to the store.
+    # None of these three is in `refunded`, or is written to the store.
+    disputed: int = 0
     refund_pending: int = 0
     refunded_offline: int = 0
     # The items that `refunded_offline` was for, like a refund's `parts`. Their `tax` is 0.

@@ -56,6 +56,7 @@ def snapshot_of(
         items=items,
         kept=captured - order.amount_refunded,
         refunded=order.amount_refunded + uncaptured,
+        disputed=order.amount_disputed,
         refund_pending=order.amount_refund_pending,
         refunded_offline=order.amount_refunded_offline,
         offline_parts=offline_parts(order),

@@ -289,3 +289,15 @@ def test_a_pending_refund_does_not_hide_a_removal_of_refunded_items(sale):
     remove_mug_and_tee(sale)
 
     assert_nets(sale, "38.50")
+
+
+@pytest.mark.parametrize("status", ["cancelled", "refunded"])
+def test_staff_are_not_told_to_refund_a_chargeback(acme, stripe, sale, status):
+    dispute = stripe.dispute(sale.in_sarvex()["payment"]["reference"], account=acme.account)
+    stripe.move_dispute(dispute["id"], "lost")
+    acme.post_events(stripe)
+
+    sale.edit_in_shop(status=status)
+
+    assert not [note for note in sale.notes() if "refund 77.00" in note]
+    assert (sale.row.state, requested(sale.id)) == ("synced", None)

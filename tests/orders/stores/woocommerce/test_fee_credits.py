@@ -71,9 +71,8 @@ def test_refunds_reverse_all_of_the_tax(alone, acme, woo):
     woo.add_fee("Voucher", "-10.00", after_tax=True)
     with connected(acme, woo.credentials()):
         _, order_id = buy(acme, buyer=BUYER, shipping_address=ADDRESS)
-        for body in ({"line_items": [{"index": 0, "quantity": 1}]}, {}):
+        for body, tax in (({"line_items": [{"index": 0, "quantity": 1}]}, "2.85"), ({}, "0")):
             assert acme.order_action(order_id, "refund", body).status == 200
             sync_due()
             assert StoreOrder.objects.get(order=order_id).state == "synced"
-
-    assert net_tax(woo) == {"Full": 0}
+            assert net_tax(woo) == {"Full": Decimal(tax)}
