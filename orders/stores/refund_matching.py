@@ -11,8 +11,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from itertools import accumulate
 
-from orders.base.shares import portion
-from orders.core.order_account import OFFLINE
+from orders.core.order_account import OFFLINE, RefundPart
 from orders.core.store_changes import (
     BOUNCED,
     REASONS,
@@ -22,7 +21,7 @@ from orders.core.store_changes import (
     part_key,
     rounding_of,
 )
-from orders.stores.records import OrderSnapshot, Refund, StoredOrder
+from orders.stores.records import OrderSnapshot, Refund, StaffEdits, StoredOrder
 from orders.stores.staff_entries import TOTAL, entry_parts, lowered_by
 
 
@@ -78,23 +77,27 @@ class Matching:
         self._match_loosely(self.unpaid)
         self._match_loosely(self.mistakes)
 
+    def lost(self, repayment: Repayment) -> int:
+        """Return the amount whose match has gone from the store since the last sync."""
+        earlier = self._order.known_changes.matches.get(repayment.refund.reference, {})
+        return max(min(sum(earlier.values()) - repayment.matched.total(), repayment.rest), 0)
+
     def _keep_known(self) -> Counter[str]:
-        """Repeat the earlier matches, and return the mistakes. An entry's lines can change."""
+        """Repeat the earlier matches, and return the mistakes."""
         known = self._order.known_changes
-        declined = Repayment(Refund(reference="", amount=0), sum(known.mistakes.values()))
         earlier = [(each, known.matches.get(each.refund.reference, {})) for each in self.repayments]
-        earlier.append((declined, known.mistakes))
         for repayment, parts in earlier:
             for key, amount in parts.items():
                 repayment.take(self.unpaid, [key], amount)
+        mistakes = Counter(known.mistakes) & self.unpaid
+        self.unpaid -= mistakes
+        # An entry's lines can change, and staff correct a refund by entering it again.
+        new = set(map(entry_of, self.unpaid)) - {TOTAL, *known.entries}
         for repayment, parts in earlier:
-            for key, amount in (Counter(parts) - repayment.matched).items():
-                repayment.take(self.unpaid, [entry_of(key)], amount)
-        # Staff correct a refund by deleting it and entering another.
-        new = [key for key in self.unpaid if entry_of(key) not in known.entries]
-        for repayment, parts in earlier[:-1]:
-            repayment.take(self.unpaid, new, sum(parts.values()) - repayment.matched.total())
-        return declined.matched
+            for entries in (set(map(entry_of, parts)), new):
+                keys = [key for key in self.unpaid if entry_of(key) in entries]
+                repayment.take(self.unpaid, keys, self.lost(repayment))
+        return mistakes
 
     def _match_exactly(self, repayments: list[Repayment], pool: Counter[str]) -> None:
         for each in repayments:
@@ -139,7 +142,7 @@ class Matching:
         for index in _lines(repayment.refund):
             part = parts[index]
             is_left = part.amount - repayment.on_line(index) > rounding
-            is_enough = entered + rounding >= (part.amount - part.tax) // (part.quantity or 1)
+            is_enough = entered + rounding >= _net_price(part)
             if is_left and is_enough and (part.quantity or entered <= part.amount + rounding):
                 return True
         return False
@@ -151,9 +154,10 @@ class Matching:
             is_later = known.entries and not _lines(refund)
             earlier = known.unlisted + sum(known.matches.get(OFFLINE, {}).values())
             return refund.amount - max(earlier, repayment.matched.total()) if is_later else 0
-        is_rounding = repayment.matched and repayment.rest <= self._rounding
-        if is_rounding or refund.reference in self.recorded:  # a refund has only one record
+        if repayment.matched and repayment.rest <= self._rounding:
             return repayment.rest
+        if refund.reference in self.recorded:  # it was reduced for one of the entries
+            return repayment.rest - self.lost(repayment)
         is_general = refund.reason in REASONS or not _lines(refund)
         return repayment.rest if is_general and refund.reference not in known.matches else 0
 
@@ -163,6 +167,10 @@ def _lines(refund: Refund) -> list[int]:
     lines = [index for index, part in enumerate(refund.parts) if part.quantity]
     has_shipping = (lines or refund.is_by_item) and refund.parts[-1].amount
     return [*lines, len(refund.parts) - 1] if has_shipping else lines
+
+
+def _net_price(part: RefundPart) -> int:
+    return (part.amount - part.tax) // (part.quantity or 1)
 
 
 def listed_offline(order: OrderSnapshot, stored: StoredOrder) -> int:
@@ -176,27 +184,39 @@ def excess_deducted(order: OrderSnapshot, stored: StoredOrder) -> int:
     return stored.refunded + lowered_by(order, stored) - repaid
 
 
-def doubled_refunds(order: OrderSnapshot, stored: StoredOrder) -> list[Refund]:
-    """Return Sarvex's refunds that the store deducts twice, as staff also removed their items."""
-    if not (stored.edits and lowered_by(order, stored) and order.kept > 0):
+def outdated_refunds(order: OrderSnapshot, stored: StoredOrder) -> list[Refund]:
+    """Return Sarvex's refunds whose record must be deleted, since a store cannot change one.
+
+    Staff have either removed their items too, or deleted an entry that the record was reduced by.
+    """
+    if order.kept <= 0:
         return []
     matching, rounding = Matching(order, stored), rounding_of(order.currency, len(order.line_items))
     lowered = Counter({key: n for key, n in matching.unpaid.items() if entry_of(key) == TOTAL})
-    doubled = []
+    outdated = []
     for each in matching.refunds:
-        refund, shared = each.refund, Counter[str]()
-        for index, part in enumerate(refund.parts):
-            if part.quantity and stored.edits.removed.get(index):
-                key = part_key(TOTAL, index)
-                amount = min(lowered[key], part.amount - each.on_line(index))
-                # Anything less than a unit is a lower price.
-                if amount + rounding >= portion(part.amount, 1, part.quantity):
-                    shared[key] = amount
-        if not (_lines(refund) or each.matched):
-            groups = (lowered, *(Counter({key: amount}) for key, amount in lowered.items()))
-            same = (group for group in groups if abs(group.total() - refund.amount) <= rounding)
-            shared = next(same, shared)
-        if matching.recorded[refund.reference] and shared.total() > rounding:
-            doubled.append(refund)
-            lowered = lowered - shared
+        if matching.recorded[each.refund.reference]:
+            doubled = _doubled(each, lowered, stored.edits or StaffEdits(), rounding)
+            if max(doubled.total(), matching.lost(each)) > rounding:
+                outdated.append(each.refund)
+                lowered = lowered - doubled
+    return outdated
+
+
+def _doubled(
+    repayment: Repayment, lowered: Counter[str], edits: StaffEdits, rounding: int
+) -> Counter[str]:
+    """Return the parts of a lowered total that the refund's record deducts as well."""
+    refund, doubled = repayment.refund, Counter[str]()
+    if not (_lines(refund) or repayment.matched):
+        groups = (lowered, *(Counter({key: amount}) for key, amount in lowered.items()))
+        same = (group for group in groups if abs(group.total() - refund.amount) <= rounding)
+        return next(same, doubled)
+    for index in _lines(refund):
+        key, part = part_key(TOTAL, index), refund.parts[index]
+        amount = min(lowered[key], part.amount - repayment.on_line(index))
+        # Any other amount is a lower price, or another fee.
+        is_same = edits.removed.get(index) if part.quantity else lowered[key] <= amount + rounding
+        if is_same and amount + rounding >= _net_price(part):
+            doubled[key] = amount
     return doubled

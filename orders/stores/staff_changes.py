@@ -20,7 +20,7 @@ from orders.stores.adjustments import CODES
 from orders.stores.base import OrderLines
 from orders.stores.compare import is_closed, is_edited
 from orders.stores.records import OrderSnapshot, Progress, StoredOrder, StoredStatus
-from orders.stores.refund_matching import Matching, doubled_refunds
+from orders.stores.refund_matching import Matching, outdated_refunds
 from orders.stores.registry import connector_for
 from orders.stores.snapshots import snapshot_of
 from orders.stores.staff_entries import lowered_by, staff_entries
@@ -67,7 +67,7 @@ def has_changed_again(row: StoreOrder) -> bool:
     if isinstance(connector, OrderLines) and is_edited(snapshot, stored):
         stored = connector.read_lines(snapshot, stored)
     has_changed = _changes_in(snapshot, stored) != snapshot.known_changes
-    return has_changed or bool(doubled_refunds(snapshot, stored))
+    return has_changed or bool(outdated_refunds(snapshot, stored))
 
 
 def read_unsettled_again(store: Store) -> None:

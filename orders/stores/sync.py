@@ -48,7 +48,7 @@ from orders.stores.records import (
     StoredOrder,
     StoredStatus,
 )
-from orders.stores.refund_matching import doubled_refunds
+from orders.stores.refund_matching import outdated_refunds
 from orders.stores.registry import connector_for
 from orders.stores.return_notes import return_notes
 from orders.stores.shipped_statuses import with_shipped_status
@@ -144,8 +144,9 @@ class _Sync:
             stored = self._write("cancel", partial(connector.record_cancellation, order, stored))
         elif stored.status == StoredStatus.OPEN and order.is_paid and not stored.is_paid:
             stored = self._write(writes.PAY, partial(connector.record_payment, order, stored))
-        if is_edited(order, stored) or adjustments.may_repeat_restock(order):
-            stored = self._without_doubled_refunds(self.with_lines(stored))
+        has_entries = is_edited(order, stored) or order.known_changes.entries
+        if has_entries or adjustments.may_repeat_restock(order):
+            stored = self._without_outdated_refunds(self.with_lines(stored))
         # Restocks come first, since a fully refunded copy accepts none.
         refunds = [*self._due_restocks(stored), *unrecorded_refunds(order, stored)]
         for refund in refunds:
@@ -160,9 +161,9 @@ class _Sync:
         copy = connector.read_order(order.order_id, stored.id) if refunds else stored
         return copy and self._adjust(self._update_shipping(self._update_items(copy)))
 
-    def _without_doubled_refunds(self, stored: StoredOrder) -> StoredOrder:
+    def _without_outdated_refunds(self, stored: StoredOrder) -> StoredOrder:
         connector, order = self._connector, self.order
-        if not (isinstance(connector, OrderLines) and (refunds := doubled_refunds(order, stored))):
+        if not (isinstance(connector, OrderLines) and (refunds := outdated_refunds(order, stored))):
             return stored
         for refund in refunds:
             send = partial(connector.delete_refund, order, stored, refund)

@@ -225,7 +225,9 @@ def _take_units(
             # Deleting a refund leaves its units in stock, and Sarvex then writes it again.
             held = int(decimal(reduced or 0))
             by_sarvex = sum(r.parts[index].restocked for r in others if r.reference in recorded)
-            unexplained = max(int(line.record["quantity"]) - held - by_sarvex - by_staff, 0)
+            # A partly recorded refund shares units with the staff's, so the sum can be too high.
+            expected = max(int(line.record["quantity"]) - by_sarvex - by_staff, line.units)
+            unexplained = max(expected - held, 0)
             line.restocked = max(min(line.restocked - unexplained, held), 0)
 
 

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from operator import sub
 
+from orders.base.shares import spread
 from orders.core.store_changes import rounding_of
 from orders.stores.base import StoreUnavailable
 from orders.stores.records import OrderSnapshot, StaffEdits, StoredOrder
@@ -13,8 +14,9 @@ from orders.stores.staff_entries import TOTAL
 from orders.stores.woocommerce import copies
 from orders.stores.woocommerce.fee_refunds import fees_taken_off
 from orders.stores.woocommerce.lines import FEES, ITEMS, TAX_FEE, lines_of
-from orders.stores.woocommerce.refund_lines import Record, lines_left, match_items
+from orders.stores.woocommerce.refund_lines import KINDS, Record, lines_left, match_items
 from orders.stores.woocommerce.refund_markers import refund_reference
+from orders.stores.woocommerce.values import minor
 
 
 def with_lines(
@@ -66,6 +68,11 @@ def _amounts_taken_off(
     charged.append(sum(max(line.amount + line.tax, 0) for line in others))
     edited = _balances(order, record, ())
     amounts = {TOTAL: list(map(sub, charged, edited))}
+    if order.quote is None:  # the merchant's prices are net, and the shop may have taxed them
+        untaxed = {kind: [line | {"taxes": []} for line in record[kind]] for kind in KINDS}
+        net = [max(amount, 0) for amount in map(sub, charged, _balances(order, untaxed, ()))]
+        lowered = max(order.total - minor(record["total"], order.currency), 0)
+        amounts[TOTAL] = spread(lowered, net) if any(net) else net
     for refund in refunds:
         amounts[str(refund["id"])] = list(map(sub, edited, _balances(order, record, [refund])))
     return amounts

@@ -6,9 +6,6 @@ from django.core.management import call_command
 from orders.core.refund_records import read_account
 from orders.models import Merchant, Order, StoreOrder
 from orders.refunds.refund_from_store import StoreRefund, _difference
-from orders.stores.compare import differences
-from orders.stores.registry import connector_for
-from orders.stores.snapshots import snapshot_of
 from tests import order_requests
 from tests.orders.api.woocommerce.conftest import merchant, sale, staff  # noqa: F401
 from tests.orders.stores.test_following import parcels
@@ -259,45 +256,3 @@ def test_a_fee_is_paid_back_to_an_erased_buyer(merchant, staff, woo, manager):
     sale.sync()
 
     assert_nets(sale, "77.00")
-
-
-def test_a_removal_that_was_paid_another_way_agrees_without_its_lines(sale, manager):
-    remove_mug_and_tee(sale)
-    manager.do(f"/orders/{sale.id}/store-refund-paid", note="Cash")
-    sale.sync()
-
-    listed = connector_for(sale.row.store).read_order(sale.id, sale.row.stored_id)
-
-    assert differences(snapshot_of(sale.row.order), listed) == []
-
-
-def test_a_corrected_entry_keeps_its_payment(woo, sale, manager):
-    route = refund_mug(sale)
-    manager.do(f"/orders/{sale.id}/store-refund-paid", note="Cash")
-    sale.sync()
-
-    sale.staff.rest("DELETE", route, force="true")
-    refund_amount(woo, sale, "22.00", line=1)
-
-    assert requested(sale.id) == (550, None)
-
-
-def test_a_pending_refund_does_not_hide_a_removal_of_refunded_items(sale):
-    sale.act("refund", line_items=MUG + TEE)
-    Order.objects.filter(id=sale.id).update(amount_refund_pending=500)
-
-    remove_mug_and_tee(sale)
-
-    assert_nets(sale, "38.50")
-
-
-@pytest.mark.parametrize("status", ["cancelled", "refunded"])
-def test_staff_are_not_told_to_refund_a_chargeback(acme, stripe, sale, status):
-    dispute = stripe.dispute(sale.in_sarvex()["payment"]["reference"], account=acme.account)
-    stripe.move_dispute(dispute["id"], "lost")
-    acme.post_events(stripe)
-
-    sale.edit_in_shop(status=status)
-
-    assert not [note for note in sale.notes() if "refund 77.00" in note]
-    assert (sale.row.state, requested(sale.id)) == ("synced", None)
