@@ -137,6 +137,10 @@ class History:
         net = sum(Decimal(part["total"]) for part in [copy, *copy["refunds"]])
         assert net * 100 == TOTAL - price(self.taken_off)
         assert self.sale.row.state == ("differs" if self.entries else "synced")
+        to_pack = Counter({line["product_id"]: line["quantity"] for line in copy["line_items"]})
+        for refund in self.sale.staff.rest("GET", f"{self.sale.route}/refunds", per_page=100):
+            to_pack.update({line["product_id"]: line["quantity"] for line in refund["line_items"]})
+        assert list(to_pack.values()) == list((ORDERED - self.taken_off).values())
         for line, count in enumerate(stock(self.sale)):
             assert line in self.miscounted or count == STOCK - ORDERED[line] + self.taken_off[line]
 

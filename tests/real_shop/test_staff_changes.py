@@ -170,3 +170,15 @@ def test_lowered_shipping_is_requested_as_shipping(manager, sale):
     sale.sync()
 
     assert_nets(sale, "71.50")
+
+
+def test_a_refund_names_a_unit_that_a_deleted_refund_restocked(sale):
+    mugs, tees = stock(sale)
+    sale.staff.rest("DELETE", refund_mug(sale), force="true")
+
+    sale.act("refund", line_items=MUG + TEE, restock=True)
+
+    [refund] = sale.staff.rest("GET", f"{sale.route}/refunds")
+    assert [line["quantity"] for line in refund["line_items"]] == [-1, -1]
+    assert stock(sale) == (mugs + 1, tees + 1)
+    assert_nets(sale, "38.50")

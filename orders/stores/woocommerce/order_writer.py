@@ -39,6 +39,7 @@ from orders.stores.woocommerce.refund_lines import (
     KINDS,
     refund_lines,
     restocked_twice,
+    restocks_to_undo,
     stored_line,
 )
 from orders.stores.woocommerce.refund_markers import refund_reason
@@ -95,7 +96,11 @@ class OrderWriter:
     def record_refund(self, order: OrderSnapshot, stored: StoredOrder, refund: Refund) -> None:
         record = self._read_again(order, stored)
         with expected_shape():
-            lines = refund_lines(order, refund, record, self._refunds_of(record))
+            earlier = self._refunds_of(record)
+            if refund.parts and (updates := restocks_to_undo(order, refund, record, earlier)):
+                with suppress(WriteRejected):
+                    record = self._update(order, record, {"line_items": updates})
+            lines = refund_lines(order, refund, record, earlier)
         body = {
             "amount": decimal_text(refund.amount, order.currency),
             "reason": refund_reason(refund),

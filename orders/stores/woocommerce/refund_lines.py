@@ -44,6 +44,13 @@ class _Line:
     refund_taxes: dict[int, Decimal] = field(default_factory=dict)
     refund_units: int = 0
     restocked: int = 0
+    already_restocked: int = 0  # by a refund that was deleted
+
+    @property
+    def held(self) -> int | None:
+        """The units that are out of stock for this line, if the shop counts them."""
+        reduced = copies.meta_value(self.record, "_reduced_stock")
+        return None if reduced is None else int(decimal(reduced or 0))
 
     def gross(self, currency: str) -> int:
         return max(minor(f"{self.net + sum(self.taxes.values()):f}", currency), 0)
@@ -116,9 +123,30 @@ def restocked_twice(
         quantity = int(line.record["quantity"])
         restocked = decimal(copies.meta_value(line.record, RESTOCKED_KEY) or 0)
         if quantity < order.line_items[index]["quantity"] and restocked > quantity - line.units:
-            meta = {"key": RESTOCKED_KEY, "value": str(quantity - line.units)}
-            updates.append({"id": line.record["id"], "meta_data": [meta]})
+            updates.append(_set_restocked(line, quantity - line.units))
     return updates
+
+
+def restocks_to_undo(
+    order: OrderSnapshot, refund: Refund, record: Record, earlier: Sequence[Record]
+) -> list[Record]:
+    """Return updates that let a refund restock all of its units, if some are in stock already.
+
+    Otherwise it could not name those units, and staff would pack them.
+    """
+    items = match_items(order, [n for n in lines_left(record, earlier) if n.kind == ITEMS])
+    _take_units(order, refund, items, {refund_reference(entry) for entry in earlier})
+    if not any(line.restocked for line in items.values()):
+        return []
+    return [
+        _set_restocked(line, int(line.record["quantity"]) - line.held - line.already_restocked)
+        for line in items.values()
+        if line.already_restocked and line.held is not None
+    ]
+
+
+def _set_restocked(line: _Line, count: int) -> Record:
+    return {"id": line.record["id"], "meta_data": [{"key": RESTOCKED_KEY, "value": str(count)}]}
 
 
 def lines_left(record: Record, refunds: Sequence[Record]) -> list[_Line]:
@@ -221,13 +249,13 @@ def _take_units(
         entered = min(ceil(part.quantity * share), by_staff + removed)
         line.refund_units = min(max(part.quantity - entered, 0), line.units)
         line.restocked = min(part.restocked, line.refund_units)
-        if (reduced := copies.meta_value(line.record, "_reduced_stock")) is not None:
+        if (held := line.held) is not None:
             # Deleting a refund leaves its units in stock, and Sarvex then writes it again.
-            held = int(decimal(reduced or 0))
             by_sarvex = sum(r.parts[index].restocked for r in others if r.reference in recorded)
             # A partly recorded refund shares units with the staff's, so the sum can be too high.
             expected = max(int(line.record["quantity"]) - by_sarvex - by_staff, line.units)
             unexplained = max(expected - held, 0)
+            line.already_restocked = min(unexplained, line.restocked)
             line.restocked = max(min(line.restocked - unexplained, held), 0)
 
 
