@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import asdict
 from datetime import datetime, timedelta
 from typing import Any
@@ -59,6 +60,7 @@ def import_products(
     progress: Progress | None = None,
     shop_url: str = "",
     skip_invalid: bool = False,
+    answers: Mapping[str, str] | None = None,
 ) -> ImportReport:
     """Preview a file, and apply it unless it has errors. Call it outside a transaction."""
     report = preview_import(
@@ -68,6 +70,7 @@ def import_products(
         now=now,
         shop_url=shop_url,
         skip_invalid=skip_invalid,
+        answers=answers,
     )
     if report.writes and not dry_run:
         saved = save_import(report, merchant=merchant, file_name=file_name, actor=actor, now=now)

@@ -8,6 +8,7 @@ import re
 from collections.abc import Iterable, Iterator
 
 from orders.stores.catalogue.fields import MAX_DESCRIPTION_LENGTH, clean
+from orders.stores.catalogue.questions import Questions
 from orders.stores.catalogue.row_notes import RowNotes
 
 # A row's cells by column. After `Layout.product`, they are those of a plain file.
@@ -43,6 +44,7 @@ class Layout:
         self.columns = columns
         self.shop_url = shop_url
         self.notes = RowNotes()
+        self.questions = Questions()
         self.replaced: set[str] = set()  # SKUs to deactivate, unless a row has them
 
     def texts(self, cells: list[str]) -> Texts:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
@@ -18,6 +18,7 @@ from orders.models import Merchant, Product
 from orders.stores.catalogue.columns import excerpt
 from orders.stores.catalogue.layout import clean_shop_url
 from orders.stores.catalogue.product_file import FIELDS, ProductFile, Progress, read_products
+from orders.stores.catalogue.questions import Question, Questions
 from orders.stores.catalogue.row_notes import RowNotes
 from orders.stores.catalogue.spool import SpooledList
 
@@ -61,6 +62,7 @@ class ImportReport:
     skipped_error_count: int = 0
     skipped_rows: int = 0
     can_skip: bool = False  # whether a file with errors also has valid rows
+    questions: list[Question] = field(default_factory=list)
     writes: Sequence[dict[str, Any]] = field(default_factory=list, repr=False)
 
 
@@ -72,15 +74,18 @@ def preview_import(
     now: datetime | None = None,
     shop_url: str = "",
     skip_invalid: bool = False,
+    answers: Mapping[str, str] | None = None,
 ) -> ImportReport:
     """Report what importing a file would do. A bad file gives `errors`, and never an exception.
 
-    `shop_url` gives the products of a shop's export their page URLs.
+    `shop_url` gives the products of a shop's export their page URLs. `answers` has the choice for
+    each of the report's `questions`, by key; an unanswered question counts as an error.
 
     Raises:
         ValueError: `shop_url` is not valid.
     """
     progress = progress or (lambda stage, done, total: None)
+    questions = Questions(answers)
     try:
         file = read_products(
             content,
@@ -89,10 +94,21 @@ def preview_import(
             now=(now or timezone.now()).astimezone(ZoneInfo(merchant.time_zone)),
             shop_url=clean_shop_url(shop_url),
             skip_invalid=skip_invalid,
+            questions=questions,
         )
-        report = _compare(merchant, file, progress)
+        report = _with_problems(_compare(merchant, file, progress), file, skip_invalid=skip_invalid)
     except UnreadableFile as error:
-        return ImportReport(errors=[error.problem], error_count=1)
+        report = ImportReport(errors=[error.problem], error_count=1)
+    if unanswered := questions.unanswered():
+        errors = [Problem(None, "", question.text) for question in unanswered]
+        report = ImportReport(errors=errors, error_count=len(errors))
+    report.questions = list(questions.asked.values())
+    if merchant.store_id and not report.errors:
+        report.notes.append("A store is connected, so agents do not see the built-in catalogue.")
+    return report
+
+
+def _with_problems(report: ImportReport, file: ProductFile, *, skip_invalid: bool) -> ImportReport:
     problems = file.first_problems()
     can_skip = bool(report.new or report.changed or report.unchanged)
     if problems and not (skip_invalid and can_skip):
@@ -104,8 +120,6 @@ def preview_import(
         )
     report.skipped, report.skipped_error_count = problems, file.problem_count
     report.skipped_rows = len(file.invalid_rows)
-    if merchant.store_id:
-        report.notes.append("A store is connected, so agents do not see the built-in catalogue.")
     return report
 
 

@@ -14,6 +14,7 @@ from orders.base.spreadsheet import Problem, Row, Table, UnreadableFile, open_ta
 from orders.stores.catalogue import cells
 from orders.stores.catalogue.columns import column_label, excerpt, heading_key
 from orders.stores.catalogue.layout import MAX_PRODUCTS, Layout, Texts
+from orders.stores.catalogue.questions import Questions
 from orders.stores.catalogue.row_values import FIELDS, RowReader
 from orders.stores.catalogue.shop_exports import find_layout, layout_score
 from orders.stores.catalogue.spool import SpooledDict
@@ -72,6 +73,7 @@ def read_products(
     now: datetime | None = None,
     shop_url: str = "",
     skip_invalid: bool = False,
+    questions: Questions | None = None,
 ) -> ProductFile:
     """Read every row, collecting the errors in `problems`. Raises `UnreadableFile`.
 
@@ -80,7 +82,7 @@ def read_products(
     """
     table = open_table(content, score=layout_score)
     headings = table.header[1]
-    layout = find_layout(table.header, currency=currency, shop_url=shop_url)
+    layout = find_layout(table.header, currency=currency, shop_url=shop_url, questions=questions)
     survey = _survey(table, layout)
     rows = ((number, layout.texts(row)) for number, row in _body(table))
     layout.plan(rows, capacity=MAX_PRODUCTS - survey.products, mark=survey.mark)

@@ -7,6 +7,7 @@ from dataclasses import replace
 from orders.base.spreadsheet import Row, Sheet
 from orders.stores.catalogue.columns import find_columns, header_score
 from orders.stores.catalogue.layout import MAX_PRODUCTS, Layout
+from orders.stores.catalogue.questions import Questions
 from orders.stores.catalogue.shopify_export import ShopifyExport, shopify_columns
 from orders.stores.catalogue.woocommerce_columns import columns_by_order, woocommerce_columns
 from orders.stores.catalogue.woocommerce_export import WooCommerceExport
@@ -17,10 +18,14 @@ def layout_score(cells: list[str]) -> int:
     return len(columns_by_order(cells)) or header_score(cells)
 
 
-def find_layout(header: Row, *, currency: str, shop_url: str = "") -> Layout:
+def find_layout(
+    header: Row, *, currency: str, shop_url: str = "", questions: Questions | None = None
+) -> Layout:
     """Raises `UnreadableFile`."""
     kind, export = _recognise(header[1])
-    return kind(find_columns(header, currency, export), shop_url=shop_url)
+    layout = kind(find_columns(header, currency, export), shop_url=shop_url)
+    layout.questions = questions or layout.questions
+    return layout
 
 
 def without_shop_layout(sheet: Sheet, columns: dict[str, int]) -> Sheet:

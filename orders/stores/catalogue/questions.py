@@ -1,0 +1,41 @@
+"""Ask the merchant about what a product file leaves open, instead of guessing."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Question:
+    """`choices` maps each answer to its label. Without a `default`, the import waits for one."""
+
+    key: str
+    text: str
+    choices: dict[str, str]
+    default: str = ""
+    answer: str = ""
+
+
+class Questions:
+    """The questions of one preview. The file is read again whenever an answer changes."""
+
+    def __init__(self, answers: Mapping[str, str] | None = None) -> None:
+        self._answers = answers or {}
+        self.asked: dict[str, Question] = {}
+
+    def ask(self, key: str, text: str, choices: dict[str, str], *, default: str = "") -> str:
+        """Return the answer, or "" if there is none yet. The first wording of a key is kept."""
+        if key not in self.asked:
+            given = self._answers.get(key, default)
+            self.asked[key] = Question(
+                key=key,
+                text=text,
+                choices=choices,
+                default=default,
+                answer=given if given in choices else "",
+            )
+        return self.asked[key].answer
+
+    def unanswered(self) -> list[Question]:
+        return [question for question in self.asked.values() if not question.answer]
