@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from datetime import timedelta
-from typing import ClassVar, Protocol, runtime_checkable
+from typing import ClassVar, Literal, Protocol, runtime_checkable
 
 from orders.base.order_items import ItemQuantity
-from orders.stores.quotes import Cart, ProductPage, Quote
+from orders.stores.quotes import Cart, ListedProduct, ProductPage, Quote
 from orders.stores.records import (
     Changes,
     HoldsUpdate,
@@ -44,6 +45,28 @@ class UnknownProducts(Exception):
         self.skus = tuple(skus)
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ProductFilter:
+    """Inclusive bounds on `unit_amount`, and whether to leave out sold-out products."""
+
+    min_price: int | None = None
+    max_price: int | None = None
+    in_stock: bool = False
+
+    def __bool__(self) -> bool:
+        return self != NO_FILTER
+
+    def accepts(self, product: ListedProduct) -> bool:
+        return (
+            (self.min_price is None or product.unit_amount >= self.min_price)
+            and (self.max_price is None or product.unit_amount <= self.max_price)
+            and (not self.in_stock or product.stock is None or product.stock > 0)
+        )
+
+
+NO_FILTER = ProductFilter()
+
+
 class Storefront(Protocol):
     """Products and prices. Every store provides them."""
 
@@ -64,6 +87,25 @@ class Storefront(Protocol):
         Raises:
             UnknownProducts, StoreUnavailable
         """
+        ...
+
+
+@runtime_checkable
+class FilteredProducts(Protocol):
+    """A `Storefront` that declares `takes_filters`. Sarvex filters the pages of any other."""
+
+    takes_filters: ClassVar[Literal[True]]
+
+    def find_products(
+        self,
+        *,
+        query: str = "",
+        sku: str = "",
+        cursor: str = "",
+        limit: int = 20,
+        filters: ProductFilter = NO_FILTER,
+    ) -> ProductPage:
+        """Also leave out products that fail `filters`. Sarvex removes any that remain."""
         ...
 
 

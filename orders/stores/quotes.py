@@ -281,5 +281,8 @@ class ListedProduct:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ProductPage:
+    """`near` means that nothing matched the query, and that these products only resemble it."""
+
     products: tuple[ListedProduct, ...]
     next_cursor: str | None = None
+    near: bool = False
