@@ -1,4 +1,4 @@
-"""import_products MERCHANT FILE [--dry-run] [--skip-invalid] [--shop-url URL]."""
+"""import_products MERCHANT FILE [--dry-run] [--skip-invalid] [--shop-url URL] [--answer K=V]."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.db import OperationalError
 from django.utils import timezone
 
 from orders.merchants.lookup import NoSuchMerchant, find_merchant
@@ -13,6 +14,7 @@ from orders.stores.catalogue.importer import import_products
 from orders.stores.catalogue.layout import clean_shop_url
 from orders.stores.catalogue.preview import MAX_FILE_SIZE, ImportReport
 from orders.stores.catalogue.product_file import MAX_PRODUCTS
+from orders.stores.catalogue.questions import Question
 
 
 class Command(BaseCommand):
@@ -39,9 +41,18 @@ class Command(BaseCommand):
             default="",
             help="the shop's home page, to give the products of its export their page URLs",
         )
+        parser.add_argument(
+            "--answer",
+            metavar="KEY=CHOICE",
+            action="append",
+            help="answer a question that the import prints, such as missing=withdraw; repeatable",
+        )
 
     def handle(self, *args: Any, **options: Any) -> None:
         path = Path(options["file"])
+        if any("=" not in answer for answer in options["answer"] or ()):
+            raise CommandError("--answer takes KEY=CHOICE, such as missing=withdraw")
+        answers = dict(answer.split("=", 1) for answer in options["answer"] or ())
         try:
             shop_url = clean_shop_url(options["shop_url"])
         except ValueError as error:
@@ -55,17 +66,33 @@ class Command(BaseCommand):
         except OSError as error:
             raise CommandError(f"cannot read {path}: {error.strerror}") from error
         self._shown = ("", 0)
-        report = import_products(
-            merchant=merchant,
-            content=content,
-            file_name=path.name,
-            dry_run=options["dry_run"],
-            shop_url=shop_url,
-            skip_invalid=options["skip_invalid"],
-            progress=self._show_progress if options["verbosity"] else None,
-            actor="system:command",
-            now=timezone.now(),
-        )
+        try:
+            report = import_products(
+                merchant=merchant,
+                content=content,
+                file_name=path.name,
+                dry_run=options["dry_run"],
+                shop_url=shop_url,
+                answers=answers,
+                skip_invalid=options["skip_invalid"],
+                progress=self._show_progress if options["verbosity"] else None,
+                actor="system:command",
+                now=timezone.now(),
+            )
+        except OperationalError as error:
+            raise CommandError(
+                "the database is too busy or unavailable. Finished batches stay imported; run the"
+                " command again"
+            ) from error
+        for key in answers.keys() - {"columns", *(question.key for question in report.questions)}:
+            self._print(f"note: --answer {key} was not used, as the file raises no such question.")
+        self._print_report(report, dry_run=options["dry_run"])
+
+    def _print_report(self, report: ImportReport, *, dry_run: bool) -> None:
+        for question in report.questions:
+            self._print_question(question)
+        if unanswered := [question.key for question in report.questions if not question.answer]:
+            raise CommandError(f"nothing was imported; add --answer for {', '.join(unanswered)}")
         for note in report.notes:
             self._print(f"note: {note}")
         if report.can_skip:
@@ -80,11 +107,21 @@ class Command(BaseCommand):
         if more := report.skipped_error_count - len(report.skipped):
             self._print(f"and {more:,} more errors")
         skipped = f" Rows skipped: {report.skipped_rows:,}." if report.skipped_rows else ""
-        outcome = "Dry run, nothing was imported" if options["dry_run"] else "Imported"
+        outcome = "Dry run, nothing was imported" if dry_run else "Imported"
         self.stdout.write(
             f"{outcome}: {report.new:,} new, {report.changed:,} changed,"
             f" {report.unchanged:,} unchanged.{skipped}"
         )
+
+    def _print_question(self, question: Question) -> None:
+        self._print(f"question: {question.text}")
+        for line in question.details:
+            self._print(f"    {line}")
+        for choice, label in question.choices.items():
+            is_chosen = choice == question.answer
+            # Every column is a choice for every field.
+            if is_chosen or not (question.answer and question.key.startswith("column.")):
+                self._print(f"  --answer {question.key}={choice}  {label}{' (chosen)' * is_chosen}")
 
     def _print(self, line: str) -> None:
         """Escape characters that the terminal cannot show, rather than fail after the import."""

@@ -7,8 +7,9 @@ from typing import Any
 from uuid import UUID
 
 from django import forms
+from django.db import transaction
 from django.db.models import QuerySet
-from django.http import HttpRequest, HttpResponse
+from django.http import HttpRequest, HttpResponse, QueryDict
 from django.shortcuts import redirect
 from django.utils import timezone
 from django.views.decorators.http import require_http_methods
@@ -18,8 +19,10 @@ from orders.models import Merchant, ProductImport
 from orders.pages.store.tabs import PERMISSION, SECTION
 from orders.stores.catalogue.importer import KEEP_IMPORTS, apply_import, save_import
 from orders.stores.catalogue.layout import clean_shop_url
-from orders.stores.catalogue.preview import MAX_FILE_SIZE, preview_import
+from orders.stores.catalogue.preview import MAX_FILE_SIZE, ImportReport, preview_import
 from orders.stores.catalogue.product_file import MAX_PRODUCTS
+from orders.stores.catalogue.questions import MAX_DETAILS
+from orders.stores.catalogue.stored_batches import stored_file
 from orders.ui.forms.steps import UNPROCESSABLE
 from orders.ui.spending.steps import own_merchant
 from orders.ui.viewer import Viewer
@@ -52,6 +55,11 @@ class UploadForm(forms.Form):
         required=False,
         help_text="Import the valid rows. The preview lists the others.",
     )
+    choose_columns = forms.BooleanField(
+        label="Choose the columns",
+        required=False,
+        help_text="Say which column is which, even if Sarvex recognises the headings.",
+    )
 
     def clean_shop_url(self) -> str:
         try:
@@ -68,34 +76,86 @@ def upload(request: HttpRequest, viewer: Viewer) -> HttpResponse:
         return _render(request, viewer, "upload", form=UploadForm())
     form, report = UploadForm(request.POST, request.FILES), None
     if form.is_valid():
-        file = form.cleaned_data["file"]
-        report = preview_import(
-            merchant=merchant,
-            content=file.read(),
-            shop_url=form.cleaned_data["shop_url"],
-            skip_invalid=form.cleaned_data["skip_invalid"],
-        )
-        if not report.error_count:
-            saved = save_import(
-                report,
-                merchant=merchant,
-                file_name=file.name,
-                actor=viewer.actor,
-                now=timezone.now(),
-            )
-            return redirect(viewer.address("product-import", import_id=str(saved.id)))
+        data = form.cleaned_data
+        options = {name: data[name] for name in ("shop_url", "skip_invalid")}
+        options["answers"] = {"columns": "choose"} if data["choose_columns"] else {}
+        content = data["file"].read()
+        report = preview_import(merchant=merchant, content=content, **options)
+        if report.questions or not report.error_count:
+            return _save(viewer, report, data["file"].name, content, options)
     return _render(request, viewer, "upload", status=UNPROCESSABLE, form=form, report=report)
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
 def product_import(request: HttpRequest, viewer: Viewer, import_id: UUID) -> HttpResponse:
-    """Show the preview or the progress. A POST writes the next batches, each of them once."""
-    imports = current_imports(_managed_merchant(viewer)).filter(id=import_id)
+    """Show the preview or the progress. A POST writes the next batches, each of them once.
+
+    A POST that changes an answer only leads to a new preview.
+    """
+    merchant = _managed_merchant(viewer)
+    imports = current_imports(merchant).filter(id=import_id)
     saved = first_or_404(imports, "No such import.")
     if request.method != "POST":
-        return _render(request, viewer, "import", saved=saved, summary=saved.summary)
-    apply_import(saved, actor=viewer.actor, now=timezone.now(), at_most=TIME_PER_REQUEST)
+        return _show(request, viewer, saved)
+    if options := _changed_options(saved.summary, request.POST):
+        with transaction.atomic():
+            if not imports.select_for_update().filter(done=0, finished_at=None):
+                return redirect(request.path)
+            content = stored_file(saved)
+        report = preview_import(merchant=merchant, content=content, **options)
+        return _save(viewer, report, saved.file_name, content, options)
+    if saved.total and "preview" not in request.POST:
+        apply_import(saved, actor=viewer.actor, now=timezone.now(), at_most=TIME_PER_REQUEST)
     return redirect(request.path)
+
+
+def _changed_options(summary: dict[str, Any], form: QueryDict) -> dict[str, Any]:
+    """Return the options for a new preview, or none if the form agrees with this one."""
+    questions, skips = summary.get("questions", []), "skip_invalid" in form
+    changed = {
+        question["key"]: answer
+        for question in questions
+        for answer, _ in question["choices"]
+        if form.get(f"answer.{question['key']}") == answer != question["answer"]
+    }
+    if not questions or not (changed or skips):
+        return {}
+    options: dict[str, Any] = summary["options"]
+    return options | {
+        "answers": options["answers"] | changed,
+        "skip_invalid": options["skip_invalid"] or skips,
+    }
+
+
+def _save(
+    viewer: Viewer, report: ImportReport, file_name: str, content: bytes, options: dict[str, Any]
+) -> HttpResponse:
+    saved = save_import(
+        report,
+        merchant=own_merchant(viewer),
+        file_name=file_name,
+        content=content,
+        options=options,
+        actor=viewer.actor,
+        now=timezone.now(),
+    )
+    return redirect(viewer.address("product-import", import_id=str(saved.id)))
+
+
+def _show(request: HttpRequest, viewer: Viewer, saved: ProductImport) -> HttpResponse:
+    questions = [] if saved.done else saved.summary.get("questions", [])
+    columns = [question for question in questions if question["key"].startswith("column.")]
+    return _render(
+        request,
+        viewer,
+        "import",
+        saved=saved,
+        summary=saved.summary,
+        columns=columns,
+        questions=[question for question in questions if question not in columns],
+        needs_answers=not all(question["answer"] for question in questions),
+        max_details=MAX_DETAILS,
+    )
 
 
 def current_imports(merchant: Merchant) -> QuerySet[ProductImport]:

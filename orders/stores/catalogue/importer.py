@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import asdict
 from datetime import datetime, timedelta
 from typing import Any
 
 import orjson
-from django.db import connection, transaction
+from django.db import OperationalError, connection, transaction
+from psycopg.errors import DeadlockDetected, LockNotAvailable, QueryCanceled
 
 from audit.record import record
 from orders.base import storable
@@ -32,6 +33,7 @@ DEFAULTS = {
     if field.name in PRODUCT_FIELDS
 }
 
+_BUSY = (QueryCanceled, LockNotAvailable, DeadlockDetected)
 _COLUMNS = [f'"{name}"' for name in PRODUCT_FIELDS]
 # One JSON parameter: building the same statement with `bulk_create` takes longer than running it.
 _INSERT = f"""
@@ -79,9 +81,19 @@ def import_products(
 
 
 def save_import(
-    report: ImportReport, *, merchant: Merchant, file_name: str, actor: str, now: datetime
+    report: ImportReport,
+    *,
+    merchant: Merchant,
+    file_name: str,
+    actor: str,
+    now: datetime,
+    content: bytes = b"",
+    options: dict[str, Any] | None = None,
 ) -> ProductImport:
-    """Store a preview without errors for `apply_import`, and delete the merchant's old ones."""
+    """Store a preview for `apply_import`, and delete the merchant's old ones.
+
+    `content` and `options` are the preview's arguments, to repeat it with other answers.
+    """
     merchant.product_imports.filter(created_at__lt=now - KEEP_IMPORTS).delete()
     product_import = ProductImport(
         merchant=merchant,
@@ -96,11 +108,23 @@ def save_import(
             "skipped": [str(problem) for problem in report.skipped],
             "skipped_error_count": report.skipped_error_count,
             "skipped_rows": report.skipped_rows,
+            "withdrawn": report.withdrawn,
+            "errors": [str(problem) for problem in report.errors],
+            "error_count": report.error_count,
+            "can_skip": report.can_skip,
+            # A JSON column does not keep the order of an object's keys.
+            "questions": [
+                asdict(question) | {"choices": list(question.choices.items())}
+                for question in report.questions
+            ],
+            "options": options or {},
         },
         total=len(report.writes),
         created_at=now,
     )
-    save_with_batches(product_import, report.writes, size=BATCH_SIZE)
+    save_with_batches(
+        product_import, report.writes, size=BATCH_SIZE, content=content if report.questions else b""
+    )
     return product_import
 
 
@@ -115,26 +139,45 @@ def apply_import(
     """Write batches until the import finishes or `at_most` has passed; return its new state.
 
     The position commits with each batch. Writing a batch twice would put sold stock back.
+    A batch that times out on a busy database is retried in smaller parts.
     """
-    imports = ProductImport.objects.filter(id=product_import.id)
     next_batch = batch_reader(product_import, size=BATCH_SIZE)
-    stopwatch = Stopwatch.now()
+    stopwatch, size = Stopwatch.now(), BATCH_SIZE
     while True:
-        with transaction.atomic(durable=True):
-            current = imports.select_for_update().defer("rows", "summary").get()
-            if current.finished_at:
-                return current
-            if batch := next_batch(current.done):
-                _apply_batch(current, batch, actor=actor, now=now)
-            current.done += len(batch)
-            if current.done == current.total:
-                current.finished_at = now
-                imports.update(rows=b"")
-            current.save(update_fields=["done", "finished_at"])
+        try:
+            current = _advance(product_import, next_batch, size=size, actor=actor, now=now)
+        except OperationalError as error:
+            size //= 5
+            if not size or not isinstance(error.__cause__, _BUSY):
+                raise
+            continue
         if progress:
             progress("Writing", current.done, current.total)
         if current.finished_at or (at_most is not None and stopwatch.ago() >= at_most):
             return current
+
+
+@transaction.atomic(durable=True)
+def _advance(
+    product_import: ProductImport,
+    next_batch: Callable[[int], list[dict[str, Any]]],
+    *,
+    size: int,
+    actor: str,
+    now: datetime,
+) -> ProductImport:
+    imports = ProductImport.objects.filter(id=product_import.id)
+    current = imports.select_for_update().defer("rows", "summary").get()
+    if current.finished_at:
+        return current
+    if batch := next_batch(current.done)[:size]:
+        _apply_batch(current, batch, actor=actor, now=now)
+    current.done += len(batch)
+    if current.done == current.total:
+        current.finished_at = now
+        imports.update(rows=b"")
+    current.save(update_fields=["done", "finished_at"])
+    return current
 
 
 def _apply_batch(

@@ -21,6 +21,7 @@ from orders.stores.catalogue.product_file import FIELDS, ProductFile, Progress, 
 from orders.stores.catalogue.questions import Question, Questions
 from orders.stores.catalogue.row_notes import RowNotes
 from orders.stores.catalogue.spool import SpooledList
+from orders.stores.catalogue.unlisted import resolve_unlisted
 
 __all__ = ["MAX_FILE_SIZE", "ImportReport", "Sample", "preview_import"]
 
@@ -54,6 +55,7 @@ class ImportReport:
     new: int = 0
     changed: int = 0
     unchanged: int = 0
+    withdrawn: int = 0  # the changed products that have no row
     samples: list[Sample] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
     errors: list[Problem] = field(default_factory=list)
@@ -96,6 +98,8 @@ def preview_import(
             skip_invalid=skip_invalid,
             questions=questions,
         )
+        if not questions.unanswered():
+            resolve_unlisted(merchant, file, questions)
         report = _with_problems(_compare(merchant, file, progress), file, skip_invalid=skip_invalid)
     except UnreadableFile as error:
         report = ImportReport(errors=[error.problem], error_count=1)
@@ -110,7 +114,7 @@ def preview_import(
 
 def _with_problems(report: ImportReport, file: ProductFile, *, skip_invalid: bool) -> ImportReport:
     problems = file.first_problems()
-    can_skip = bool(report.new or report.changed or report.unchanged)
+    can_skip = report.new + report.changed + report.unchanged > report.withdrawn
     if problems and not (skip_invalid and can_skip):
         return ImportReport(
             notes=file.notes,
@@ -135,13 +139,15 @@ def _compare(merchant: Merchant, file: ProductFile, progress: Progress) -> Impor
     empty_cells: Counter[str] = Counter()
     for start in range(0, len(skus), BATCH_SIZE):
         batch = skus[start : start + BATCH_SIZE]
-        rows = products_with(merchant.id, batch).values(*PRODUCT_FIELDS)
+        predecessors = [file.predecessors[sku] for sku in batch if sku in file.predecessors]
+        rows = products_with(merchant.id, sorted(batch + predecessors)).values(*PRODUCT_FIELDS)
         stored: dict[str, Any] = {row["sku"]: row for row in rows}
         for sku in batch:
             if sku in file.replaced:
                 _deactivate(report, writes, stored.get(sku), merchant.currency)
                 continue
             number, values = file.rows[sku]
+            values = stored.get(file.predecessors.get(sku, ""), {}) | values
             if sku in stored:
                 if differing := _add_existing(report, values, stored[sku], merchant.currency):
                     writes.append({"sku": sku} | differing)
@@ -194,6 +200,7 @@ def _deactivate(
     currency: str,
 ) -> None:
     if stored and (differing := _add_existing(report, {"is_active": False}, stored, currency)):
+        report.withdrawn += 1
         writes.append({"sku": stored["sku"]} | differing)
 
 

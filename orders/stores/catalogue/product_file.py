@@ -32,16 +32,19 @@ class ProductFile:
     """A file's valid rows, as SKU → row number and `Product` values. Empty cells have no value.
 
     `problems` has at least the first `MAX_PROBLEMS` of `problem_count`. `replaced` has the SKUs
-    that others have replaced, which are deactivated if they exist.
+    that others have replaced, which are deactivated if they exist. `predecessors` maps a new SKU
+    to the replaced one, whose values apply where the row has none.
     """
 
     labels: dict[str, str]
     notes: list[str]
     rows: MutableMapping[str, tuple[int, dict[str, Any]]] = field(default_factory=SpooledDict)
     replaced: set[str] = field(default_factory=set)
+    predecessors: dict[str, str] = field(default_factory=dict)
     problems: list[Problem] = field(default_factory=list)
     problem_count: int = 0
     invalid_rows: set[int] = field(default_factory=set)
+    invalid_skus: set[str] = field(default_factory=set)
 
     def reject(self, problem: Problem) -> None:
         self.problems.append(problem)
@@ -172,7 +175,9 @@ class _Collector:
             problems = [*problems, self._duplicate(sku, number, other=first)]
         for problem in problems:
             file.reject(problem)
-        if not problems:
+        if problems:
+            file.invalid_skus.add(sku)
+        else:
             file.rows[sku] = number, values
 
     def add_draft(self, number: int, values: dict[str, Any], *, is_valid: bool) -> None:

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+
+MAX_DETAILS = 200
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -15,6 +17,7 @@ class Question:
     choices: dict[str, str]
     default: str = ""
     answer: str = ""
+    details: Sequence[str] = ()  # the first of the products that it is about
 
 
 class Questions:
@@ -24,7 +27,15 @@ class Questions:
         self._answers = answers or {}
         self.asked: dict[str, Question] = {}
 
-    def ask(self, key: str, text: str, choices: dict[str, str], *, default: str = "") -> str:
+    def ask(
+        self,
+        key: str,
+        text: str,
+        choices: dict[str, str],
+        *,
+        default: str = "",
+        details: Sequence[str] = (),
+    ) -> str:
         """Return the answer, or "" if there is none yet. The first wording of a key is kept."""
         if key not in self.asked:
             given = self._answers.get(key, default)
@@ -33,6 +44,7 @@ class Questions:
                 text=text,
                 choices=choices,
                 default=default,
+                details=details,
                 answer=given if given in choices else "",
             )
         return self.asked[key].answer

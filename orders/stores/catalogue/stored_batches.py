@@ -2,12 +2,15 @@
 
 `ProductImport.rows` is a series of compressed JSON arrays. `summary["batches"]` maps the number of
 products before each to its offset and length. Version 0.3.0 stored one uncompressed array.
+
+If the preview has questions, the file follows in compressed parts, which `summary["file"]` locates.
 """
 
 from __future__ import annotations
 
 import zlib
 from collections.abc import Callable, Iterable, Iterator
+from io import BytesIO
 from typing import Any
 
 import orjson
@@ -15,12 +18,15 @@ from django.db import connection, transaction
 
 from orders.models import ProductImport
 
-MAX_BATCH_BYTES = 2 * 2**20
+MAX_BATCH_BYTES = 2**19  # purchases of a batch's products wait while its text is indexed
+FILE_PART_BYTES = 4 * 2**20
 
 Values = dict[str, Any]
 
 
-def save_with_batches(product_import: ProductImport, rows: Iterable[Values], *, size: int) -> None:
+def save_with_batches(
+    product_import: ProductImport, rows: Iterable[Values], *, size: int, content: bytes = b""
+) -> None:
     """Insert the import, with `rows` in batches of at most `size` products."""
     batches: dict[str, tuple[int, int]] = {}
     done = offset = 0
@@ -28,11 +34,21 @@ def save_with_batches(product_import: ProductImport, rows: Iterable[Values], *, 
     with transaction.atomic(), connection.cursor() as cursor:
         cursor.execute("SELECT lo_create(0)")
         (buffer,) = cursor.fetchone()
-        for batch in _batches(rows, size):
-            packed = zlib.compress(b"[%b]" % b",".join(batch), level=1)
+
+        def append(data: bytes) -> tuple[int, int]:
+            nonlocal offset
+            packed = zlib.compress(data, level=1)
             cursor.execute("SELECT lo_put(%s, %s, %s)", [buffer, offset, packed])
-            batches[str(done)] = offset, len(packed)
-            done, offset = done + len(batch), offset + len(packed)
+            offset += len(packed)
+            return offset - len(packed), len(packed)
+
+        for batch in _batches(rows, size):
+            batches[str(done)] = append(b"[%b]" % b",".join(batch))
+            done += len(batch)
+        product_import.summary["file"] = [
+            append(content[start : start + FILE_PART_BYTES])
+            for start in range(0, len(content), FILE_PART_BYTES)
+        ]
         product_import.summary["batches"] = batches
         product_import.save(force_insert=True)
         cursor.execute(
@@ -53,16 +69,28 @@ def batch_reader(product_import: ProductImport, *, size: int) -> Callable[[int],
     def read(done: int) -> list[Values]:
         if not batches:
             return []
-        offset, length = batches[str(done)]
-        with connection.cursor() as cursor:
-            cursor.execute(
-                "SELECT substr(rows, %s, %s) FROM orders_productimport WHERE id = %s",
-                [offset + 1, length, product_import.id],
-            )
-            batch: list[Values] = orjson.loads(zlib.decompress(cursor.fetchone()[0]))
-        return batch
+        start = max(start for start in map(int, batches) if start <= done)
+        batch: list[Values] = orjson.loads(_read(product_import, *batches[str(start)]))
+        return batch[done - start :]
 
     return read
+
+
+def stored_file(product_import: ProductImport) -> bytes:
+    """Return the file of a preview with questions. It needs the unfinished import locked."""
+    content = BytesIO()
+    for offset, length in product_import.summary["file"]:
+        content.write(_read(product_import, offset, length))
+    return content.getvalue()
+
+
+def _read(product_import: ProductImport, offset: int, length: int) -> bytes:
+    with connection.cursor() as cursor:
+        cursor.execute(
+            "SELECT substr(rows, %s, %s) FROM orders_productimport WHERE id = %s",
+            [offset + 1, length, product_import.id],
+        )
+        return zlib.decompress(cursor.fetchone()[0])
 
 
 def _batches(rows: Iterable[Values], size: int) -> Iterator[list[bytes]]:

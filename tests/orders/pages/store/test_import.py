@@ -87,6 +87,31 @@ def test_skips_invalid_rows_and_links_products_on_request(acme, manager):
     ]
 
 
+@pytest.mark.fast
+def test_asks_questions_and_imports_only_what_was_previewed(acme, manager):
+    for sku in ("007", "<b>CAP"):
+        add_product(acme, sku, stock=1)
+
+    def answer(url, form):
+        return manager.client.post(url, form).headers["Location"]
+
+    url = preview(manager, "sku,stock\n7,5\nHAT,many\n")
+    assert "<b>CAP" in text(manager.see(url))
+    assert answer(url, {"answer.rewritten": "perhaps"}) == url
+    url = answer(url, {"answer.rewritten": "merge"})
+    assert "Row 3, column B (stock)" in section(manager.see(url), "errors")
+    url = answer(url, {"skip_invalid": "1"})
+    url = answer(url, {"answer.missing": "withdraw"})
+    assert answer(url, {"preview": "1"}) == url
+    assert "Changed 2, of which 1 withdrawn" in text(manager.see(url))
+    assert list(products(acme).values_list("stock", "is_active")) == [(1, True), (1, True)]
+
+    answer(url, {"answer.rewritten": "merge", "answer.missing": "withdraw"})
+
+    assert list(products(acme).values_list("stock", "is_active")) == [(5, True), (1, False)]
+    assert answer(url, {"answer.missing": "keep"}) == url
+
+
 def test_says_when_a_file_changes_nothing(acme, manager):
     add_product(acme, stock=10)
 

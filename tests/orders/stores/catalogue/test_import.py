@@ -2,6 +2,7 @@
 
 import json
 import time
+from contextlib import nullcontext
 from datetime import timedelta
 from functools import partial
 from io import BytesIO, StringIO, TextIOWrapper
@@ -176,6 +177,18 @@ class TestCommand:
         with pytest.raises(CommandError, match="nothing was imported"):
             run("sku,name,price\nHAT,Hat,x\n", "--skip-invalid")
 
+    def test_prints_questions_and_takes_their_answers(self, run, merchant):
+        run("sku,name,price\n007,Vase,10\nCAP,Cap,5")
+        for wrong in ((), ("--answer", "rewritten=yes"), ("--answer", "merge")):
+            with pytest.raises(CommandError, match="--answer"):
+                run("sku,price\n7,12", *wrong)
+
+        output = run("sku,price\n7,12", "--answer", "rewritten=merge", "--answer", "misisng=keep")
+
+        assert "    CAP (Cap)\n  --answer missing=keep  Keep them on sale (chosen)" in output
+        assert "--answer misisng was not used" in output
+        assert stored(merchant) == [("007", "Vase", 1200, None), ("CAP", "Cap", 500, None)]
+
     def test_counts_more_errors_than_it_lists(self, run):
         rows = "".join(f"A{number},Ant,x\n" for number in range(2500))
 
@@ -219,6 +232,20 @@ class TestApply:
         assert apply_import(upload, at_most=timedelta(0), **AUDIT_ARGS).done == 1
         assert apply_import(upload, **AUDIT_ARGS).finished_at
         assert stored(merchant) == STORED
+
+    @pytest.mark.parametrize("capacity", [1, 0])
+    def test_splits_a_batch_that_times_out(self, run, merchant, capacity):
+        def busy(execute, sql, params, many, context):
+            if "json_populate_recordset" in sql and len(json.loads(params[1])) > capacity:
+                execute("SET LOCAL statement_timeout = 20", None, many, context)
+                execute("SELECT pg_sleep(5)", None, many, context)
+            return execute(sql, params, many, context)
+
+        outcome = nullcontext() if capacity else pytest.raises(CommandError, match="too busy")
+        with connection.execute_wrapper(busy), outcome:
+            run(FILE)
+
+        assert stored(merchant) == (STORED if capacity else [])
 
     def test_continues_an_import_that_0_3_stored(self, merchant):
         rows = [{"sku": sku, "name": "Old", "unit_amount": 100} for sku in "AB"]

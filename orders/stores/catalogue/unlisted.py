@@ -1,0 +1,155 @@
+"""Name the stored products that a file omits or lists under another SKU, and ask what to do."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+from orders.models import Merchant
+from orders.stores.catalogue.product_file import ProductFile
+from orders.stores.catalogue.questions import MAX_DETAILS, Questions
+from orders.stores.catalogue.row_notes import RowNotes
+from orders.stores.catalogue.spool import SpooledDict
+
+PAGE_SIZE = 5000
+SAME_PRODUCT = {
+    "merge": "Merge: update the stored products, and keep their SKUs",
+    "withdraw": "Withdraw the stored products, and sell under the file's SKUs",
+    "keep": "Keep both: they are different products",
+}
+MISSING = {"keep": "Keep them on sale", "withdraw": "Withdraw them from sale"}
+_NUMBER = re.compile(r"'?\+?([0-9]+)(?:[.,]([0-9]+))?")
+
+Values = dict[str, Any]
+
+
+def resolve_unlisted(merchant: Merchant, file: ProductFile, questions: Questions) -> None:
+    """Apply the answers to `file`: merged rows get the stored SKU, and withdrawn SKUs are added."""
+    products: SpooledDict[Values] = SpooledDict()
+    new, groups, notes = set(file.rows), set(), RowNotes()
+    for product in _stored_products(merchant):
+        if (sku := product["sku"]) in new:
+            new.remove(sku)
+            groups.add(product["group"])
+            if not product["is_active"] and "is_active" not in file.rows[sku][1]:
+                subject = "Inactive products that stay so, as the file gives no status"
+                notes.add(subject, file.rows[sku][0])
+        elif sku not in file.replaced and sku not in file.invalid_skus:
+            products[sku] = product
+    file.notes += notes.sentences()
+    if products and file.rows:
+        unlisted = _Unlisted(file, questions, products)
+        unlisted.ask_about_other_skus(new)
+        unlisted.ask_about_missing(groups - {""})
+
+
+class _Unlisted:
+    """A product leaves `products` once a question has named it."""
+
+    def __init__(
+        self, file: ProductFile, questions: Questions, products: SpooledDict[Values]
+    ) -> None:
+        self._file, self._questions, self._products = file, questions, products
+
+    def ask_about_other_skus(self, new: set[str]) -> None:
+        rows, products = self._file.rows, self._products
+        by_number = _pairs(
+            ((_number(sku), sku) for sku in products), ((_number(sku), sku) for sku in new)
+        )
+        rewritten = {
+            old: sku
+            for old, sku in by_number.items()
+            if rows[sku][1].get("name") in {None, products[old]["name"]}
+        }
+        by_name = _pairs(
+            (
+                (_name(product), sku)
+                for sku, product in products.items()
+                if product["is_active"] and sku not in by_number
+            ),
+            ((_name(rows[sku][1]), sku) for sku in new.difference(by_number.values())),
+        )
+        has_names = all("name" in rows[sku][1] for sku in rewritten.values())
+        subject = "SKUs that differ only as a spreadsheet rewrites numbers"
+        self._ask_about_pairs("rewritten", subject, rewritten, default="merge" if has_names else "")
+        renamed = {old: sku for old, sku in (by_number | by_name).items() if old not in rewritten}
+        subject = "Products that may be in the file under another SKU"
+        self._ask_about_pairs("renamed", subject, renamed, default="keep")
+
+    def ask_about_missing(self, listed_groups: set[str]) -> None:
+        variants: list[str] = []
+        others: list[str] = []
+        for sku, product in self._products.items():
+            if product["is_active"]:
+                (variants if product["group"] in listed_groups else others).append(sku)
+        is_update = not {"name", "price"} <= self._file.labels.keys()
+        if is_update and len(self._file.rows) < len(variants) + len(others):
+            return
+        for key, subject, skus in (
+            ("missing_variants", "Variants on sale that the file's products lack", variants),
+            ("missing", "Products on sale that are not in the file", others),
+        ):
+            text, details = f"{subject}: {len(skus):,}.", list(map(self._label, skus[:MAX_DETAILS]))
+            if (
+                skus
+                and self._questions.ask(key, text, MISSING, default="keep", details=details)
+                == "withdraw"
+            ):
+                self._file.replaced.update(skus)
+
+    def _ask_about_pairs(
+        self, key: str, subject: str, pairs: dict[str, str], *, default: str
+    ) -> None:
+        if not pairs:
+            return
+        rows, stored = self._file.rows, sorted(pairs)
+        details = [
+            f"{self._label(old)} is {pairs[old]} in row {rows[pairs[old]][0]}"
+            for old in stored[:MAX_DETAILS]
+        ]
+        text = f"{subject}: {len(pairs):,}."
+        answer = self._questions.ask(key, text, SAME_PRODUCT, default=default, details=details)
+        for old, sku in pairs.items():
+            del self._products[old]
+            if answer == "merge":
+                number, values = rows.pop(sku)
+                rows[old] = number, values | {"sku": old}
+            elif answer == "withdraw":
+                self._file.replaced.add(old)
+                self._file.predecessors[sku] = old
+
+    def _label(self, sku: str) -> str:
+        return f"{sku} ({self._products[sku]['name']})"
+
+
+def _stored_products(merchant: Merchant) -> Iterator[Any]:
+    products = merchant.products.order_by("sku").values("sku", "name", "group", "is_active")
+    last = ""
+    while page := list(products.filter(sku__gt=last)[:PAGE_SIZE]):
+        yield from page
+        last = page[-1]["sku"]
+
+
+def _number(sku: str) -> str:
+    """Return the number that a spreadsheet reads in a SKU, or ""."""
+    match = _NUMBER.fullmatch(sku)
+    return f"{int(match[1])}.{(match[2] or '').rstrip('0')}" if match else ""
+
+
+def _name(values: Values) -> str:
+    return str(values.get("name", "")).casefold()
+
+
+def _pairs(stored: Iterable[tuple[str, str]], listed: Iterable[tuple[str, str]]) -> dict[str, str]:
+    """Map each stored SKU to the listed one with its key, if no other has that key."""
+    new = _unique(listed)
+    old = _unique(pair for pair in stored if pair[0] in new) if new else {}
+    return {sku: new[key] for key, sku in old.items()}
+
+
+def _unique(keyed: Iterable[tuple[str, str]]) -> dict[str, str]:
+    skus: dict[str, str] = {}
+    for key, sku in keyed:
+        skus[key] = "" if key in skus else sku
+    return {key: sku for key, sku in skus.items() if key and sku}
