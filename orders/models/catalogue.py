@@ -60,6 +60,12 @@ class Product(models.Model):
     url = models.CharField(max_length=2000, blank=True, default="", db_default="")
     brand = models.CharField(max_length=200, blank=True, default="", db_default="")
     gtin = models.CharField(max_length=14, blank=True, default="", db_default="")
+    # The SKU in the merchant's own shop, if several variants have shared it. Staff pick by it.
+    shop_sku = models.CharField(max_length=100, blank=True, default="", db_default="")
+    # Identifies such a variant in the shop's later exports.
+    shop_variant = models.CharField(max_length=100, blank=True, default="", db_default="")
+    # The shop sells it whatever its count, so an inventory export leaves unlimited stock alone.
+    always_in_stock = models.BooleanField(default=False, db_default=False)
     # A trigger fills it, whatever is written. See `orders.stores.catalogue.search`.
     search = SearchVectorField(null=True, editable=False)
 
