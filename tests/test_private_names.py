@@ -32,6 +32,7 @@ from tests.upgrades.releases import ROOT
         "django-fsm-2",
         "django-oauth-toolkit",
         "djangorestframework",
+        "openpyxl",
         "prometheus-client",
         "psycopg",
         "reportlab",

@@ -17,9 +17,11 @@ MAX_ROW_DELIMITERS = 250_000  # including those inside quoted cells
 CHUNK_SIZE = 256 * 1024
 DELIMITERS = ",;\t|"
 SAVE_AS_CSV = 'In your spreadsheet, choose Save As and the type "CSV UTF-8".'
+SAVE_AS_WORKBOOK = 'In your spreadsheet, choose Save As and the type ".xlsx" or "CSV UTF-8".'
+ACCEPTED_FILES = ".csv,.tsv,.txt,.xlsx,text/csv"  # for upload fields
 OTHER_FORMATS = {
     b"PK\x03\x04": "a workbook (.xlsx, .ods or .numbers) or a ZIP archive",
-    b"\xd0\xcf\x11\xe0": "an Excel workbook (.xls)",
+    b"\xd0\xcf\x11\xe0": "an Excel 97–2003 workbook (.xls)",
     b"%PDF": "a PDF document",
 }
 # UTF-32's little-endian mark starts with UTF-16's, so it comes first.
@@ -133,6 +135,15 @@ def column_letter(index: int) -> str:
     return (column_letter(index // 26 - 1) if index >= 26 else "") + chr(ord("A") + index % 26)
 
 
+def trimmed(cell: str) -> str:
+    """Return a workbook's cell as it would be read from a CSV file."""
+    return _with_newlines(cell).strip(_PADDING)
+
+
+def too_much_text(max_size: int) -> UnreadableFile:
+    return UnreadableFile(f"The workbook has more than {max_size >> 20} MB of text. Split it.")
+
+
 def decode(content: bytes) -> tuple[str, list[str]]:
     """Return a file's text, and notes on its encoding. Raises `UnreadableFile`."""
     encoding, notes = _text_format(content)
@@ -144,7 +155,9 @@ def _text_format(content: bytes) -> tuple[str, list[str]]:
         raise UnreadableFile(f"The file is larger than {MAX_FILE_SIZE >> 20} MB. Split it.")
     for signature, name in OTHER_FORMATS.items():
         if content.startswith(signature):
-            raise UnreadableFile(f"The file is {name}, not a CSV file. {SAVE_AS_CSV}")
+            if "EncryptedPackage".encode("utf-16-le") in content:
+                raise UnreadableFile("The workbook is encrypted. Save a copy without a password.")
+            raise UnreadableFile(f"The file is {name}. {SAVE_AS_WORKBOOK}")
     encoding = _encoding(content)
     if encoding != "cp1252":
         return encoding, []

@@ -5,7 +5,17 @@ from __future__ import annotations
 import re
 
 FORMAT_AS_TEXT = "Format the column as text and copy the number from its source again."
+# These stand for cells of a workbook that have no usable value.
+UNCALCULATED, DATE_AS_IDENTIFIER = "#FORMULA!", "#DATE!"
 
+_CELL_ERRORS = {
+    **dict.fromkeys(
+        ("#N/A", "#REF!", "#VALUE!", "#NAME?", "#DIV/0!", "#NUM!", "#NULL!", "#SPILL!"),
+        "This is a formula error. Correct the formula.",
+    ),
+    UNCALCULATED: "The formula has no saved result. Recalculate the workbook and save it again.",
+    DATE_AS_IDENTIFIER: f"A spreadsheet has turned this into a date. {FORMAT_AS_TEXT}",
+}
 _DAMAGE = {
     r"\d(?:[.,]\d+E[+-]?|E\+)\d{1,3}": "was shortened to scientific notation by a spreadsheet",
     r"\d{6,}[.,]0+": "was given decimals by a spreadsheet",
@@ -23,6 +33,11 @@ def damage(text: str) -> str:
         if re.fullmatch(pattern, text, re.IGNORECASE):
             return f"{text} {cause}. {FORMAT_AS_TEXT}"
     return ""
+
+
+def formula_error(text: str) -> str:
+    """Return what to do about a cell that has an error in place of its value, or ""."""
+    return _CELL_ERRORS.get(text, "")
 
 
 def may_be_rounded(text: str) -> bool:

@@ -8,9 +8,10 @@ from django import forms
 from django.utils.text import Truncator
 
 from orders.base import storable
-from orders.base.spreadsheet import UnreadableFile, column_letter, decode
+from orders.base.spreadsheet import ACCEPTED_FILES, UnreadableFile, column_letter, decode
+from orders.base.workbook import is_workbook
 from orders.ui.purchases.shipment_columns import HEADINGS, Columns, columns_named
-from orders.ui.purchases.shipment_lines import ShipmentTable, read_table
+from orders.ui.purchases.shipment_lines import ShipmentTable, read_table, workbook_text
 
 MAX_MEGABYTES = 2
 MAX_SIZE = MAX_MEGABYTES * 2**20
@@ -48,8 +49,8 @@ class LinesForm(forms.Form):
 
 class FileForm(forms.Form):
     file = forms.FileField(
-        label="CSV file",
-        widget=forms.FileInput({"accept": ".csv,.tsv,.txt,text/csv"}),
+        label="CSV file or Excel workbook",
+        widget=forms.FileInput({"accept": ACCEPTED_FILES}),
         help_text="An export from your carrier or shipping software, or a Sarvex orders export.",
         error_messages={"required": "Choose a file.", "empty": "The file is empty."},
     )
@@ -60,7 +61,10 @@ class FileForm(forms.Form):
         if file.size > MAX_SIZE:
             raise forms.ValidationError(TOO_LARGE)
         try:
-            text = storable.text(decode(file.read())[0])
+            if is_workbook(content := file.read()):
+                text = storable.text(workbook_text(content, max_size=MAX_SIZE))
+            else:
+                text = storable.text(decode(content)[0])
         except UnreadableFile as error:
             raise forms.ValidationError(str(error.problem)) from error
         _table(text)

@@ -1,4 +1,4 @@
-"""Read the rows of a shipment: pasted text or a CSV file, with or without headings."""
+"""Read the rows of a shipment: pasted text, a CSV file or a workbook, with or without headings."""
 
 from __future__ import annotations
 
@@ -8,6 +8,8 @@ from dataclasses import dataclass, replace
 
 from orders.base import storable
 from orders.base.spreadsheet import DELIMITERS, UNDECODABLE, Row, UnreadableFile, read_sheet
+from orders.base.spreadsheet_damage import formula_error
+from orders.base.workbook import open_worksheet
 from orders.fulfilment.tracking_numbers import tracking_error, tracking_warning
 from orders.ui.purchases.shipment_columns import (
     MORE_TRACKING,
@@ -98,6 +100,11 @@ class ShipmentTable:
             _cell_error("carrier", carrier, LONGEST_CARRIER),
             _cell_error("SKU", sku, LONGEST_LINE),
             *map(tracking_error, numbers),
+            *(
+                f"{cell}: {advice}"
+                for cell in (order, *numbers, carrier, sku, quantity)
+                if (advice := formula_error(cell))
+            ),
         ]
         count = _QUANTITY.fullmatch(quantity)
         if quantity and not count:
@@ -146,6 +153,18 @@ def read_table(text: str) -> ShipmentTable:
     if table.width > MAX_COLUMNS:
         raise UnreadableFile(f"There are more than {MAX_COLUMNS} columns. Remove the unused ones.")
     return table
+
+
+def workbook_text(content: bytes, *, max_size: int) -> str:
+    """Return a workbook's parcels as text for `read_table`. Raises `UnreadableFile`."""
+
+    def refuse(names: list[str]) -> str:
+        sheets = " or ".join(f"“{name}”" for name in names)
+        raise UnreadableFile(
+            f"The parcels could be in the sheet {sheets}. Hide the other sheets, or paste the rows."
+        )
+
+    return open_worksheet(content, score=_heading_score, choose=refuse, max_size=max_size).as_csv()
 
 
 def written_lines(text: str) -> list[WrittenLine]:

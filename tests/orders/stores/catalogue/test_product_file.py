@@ -95,7 +95,7 @@ def test_never_guesses_or_rounds_a_price(currency, price, other_price, amount):
 
 ERRORS = [
     ("", "The file is empty."),
-    (b"PK\x03\x04\x14\0", "The file is a workbook (.xlsx"),
+    (b"PK\x03\x04\x14\0", "The workbook is damaged"),
     (HEADER, "Row 1: The file has no products"),
     ("TEE,Tee,15,3\n", "Row 1: The header needs a sku column"),
     ("sku,name,price,Price\nA,B,1,2", "Row 1, column D (Price): Column C (price) is also"),

@@ -14,6 +14,7 @@ from tests.orders.reconciliation.test_lagging_reads import lagging
 from tests.shop import Shop
 from tests.threads import at_once
 from tests.users import SignedInUser, member_of, staff_of
+from tests.workbooks import workbook
 
 NUMBER = "AB123456785GB"
 
@@ -200,7 +201,18 @@ class TestImport:
         shipping = acme.order(order_id)["shipping"]
         assert shipping == {"carrier": "Österreich Post", "tracking_number": NUMBER}
 
-    def test_explains_that_a_workbook_is_not_csv(self, manager: SignedInUser) -> None:
+    def test_reads_a_workbook(self, acme: Shop, manager: SignedInUser) -> None:
+        order_id = acme.bought(metadata={"merchant_order_id": "#1001"})
+        rows = [["Order", "Carrier", "Tracking"], [1001, "DPD, Wien", (1234567890123, "0" * 14)]]
+        file = SimpleUploadedFile("labels.xlsx", workbook(rows))
+
+        preview = manager.client.post("/orders/ship", {"upload": "", "file": file})
+
+        assert "1 of 1 shipped" in manager.do(preview.url)
+        shipping = acme.order(order_id)["shipping"]
+        assert shipping == {"carrier": "DPD, Wien", "tracking_number": "01234567890123"}
+
+    def test_explains_that_a_workbook_is_damaged(self, manager: SignedInUser) -> None:
         file = SimpleUploadedFile("labels.xlsx", b"PK\x03\x04\x14\x00")
 
         page = manager.client.post("/orders/ship", {"upload": "", "file": file})

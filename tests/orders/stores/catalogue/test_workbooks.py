@@ -1,0 +1,163 @@
+"""Products and parcels from .xlsx workbooks."""
+
+from datetime import date, datetime
+
+import pytest
+
+from orders.base.spreadsheet import UnreadableFile
+from orders.stores.catalogue.product_file import read_products
+from orders.stores.catalogue.questions import Questions
+from orders.ui.purchases.shipment_lines import workbook_text, written_lines
+from tests.workbooks import edited, workbook
+
+HEADER = ["sku", "name", "price"]
+MUG = [HEADER, ["MUG", "Mug", 12.5]]
+
+
+def read(content, currency="eur", **options):
+    return read_products(content, currency=currency, progress=lambda *_: None, **options)
+
+
+def check_price(file, expected):
+    if isinstance(expected, int):
+        assert file.rows["A"][1]["unit_amount"] == expected
+    else:
+        assert "A" not in file.rows
+        assert expected in file.problems[0].message
+
+
+@pytest.mark.parametrize(
+    ("cell", "neighbour", "currency", "expected"),
+    [
+        (1.299, "12,50", "eur", "at most 2 decimals"),
+        (1.299, 5, "jpy", "no decimals"),
+        ((1.25, "0.000"), "12,50", "kwd", 1250),
+        ((1299, "#,##0"), "12,50", "eur", 129900),
+        ("1,299", 12.5, "eur", "thousands or decimals"),
+        ((12.5, "0"), 1, "eur", 1250),
+        ((12.5, "#,##0.00\\ [$€-407]"), 1, "eur", 1250),
+        ((12.5, '0.00 "each"'), 1, "eur", 1250),
+        ((990, '"$"0'), 1, "clp", 990),
+        ((12.5, "[$$-409]#,##0.00"), 1, "eur", "not in $"),
+        ((12, '0 "CHF"'), 1, "eur", "not in CHF"),
+        ((0.2, "0%"), 1, "eur", "'20%'"),
+        (date(2027, 5, 12), 1, "eur", "'2027-05-12'"),
+        (True, 1, "eur", "'TRUE'"),
+        ("#DIV/0!", 1, "eur", "formula error"),
+    ],
+)
+def test_prices(cell, neighbour, currency, expected):
+    content = workbook([HEADER, ["A", "Mug", cell], ["B", "Cup", neighbour]])
+
+    check_price(read(content, currency), expected)
+
+
+@pytest.mark.parametrize(
+    ("stored", "expected"),
+    [
+        ("<v>19.900000000000002</v>", 1990),
+        ("<v>11.8881</v>", "at most 2 decimals"),
+        ("<f>9.99*1.19</f><v>11.8881</v>", 1189),
+        ("<f>2*3</f>", "no saved result"),
+        ("<f>2*3</f><v>0</v>", "no saved result"),
+    ],
+)
+def test_stored_values_and_formulas(stored, expected):
+    file = read(edited(workbook([HEADER, ["A", "Mug", (77, "0.00")]]), "<v>77</v>", stored))
+
+    check_price(file, expected)
+    assert any("rounded" in note for note in file.notes) == (expected == 1189)
+
+
+def test_identifiers_are_read_as_shown_and_rows_keep_their_numbers():
+    skus = [(417, "00000"), (7, '"A-"000'), 1.299, 12345678901234567, date(2027, 3, 1)]
+    rest = ["Mug_x000D_", 5, (4006381333931, "0.00E+00"), (3, '0 "pcs"'), False]
+    rows = [["Prices"], [], [*HEADER, "gtin", "stock", "active"], *([sku, *rest] for sku in skus)]
+
+    file = read(edited(workbook(rows), 'ref="A1:F8"', 'ref="A1:A1"'))
+
+    assert list(file.rows) == ["00417", "A-007", "1.299"]
+    expected = {"name": "Mug", "gtin": "4006381333931", "stock": 3, "is_active": False}
+    assert file.rows["00417"][1].items() >= expected.items()
+    assert [problem.row for problem in file.problems] == [7, 8]
+
+
+def test_shared_texts_are_joined_without_their_pronunciation():
+    kind = "application/vnd.openxmlformats-officedocument.spreadsheetml.sharedStrings+xml"
+    strings = (
+        '<sst xmlns="http://schemas.openxmlformats.org/spreadsheetml/2006/main">'
+        f"{'<si><t>Other</t></si>' * 2000}"
+        "<si><r><t>Blue </t></r><r><t>茶碗</t></r><rPh><t>チャワン</t></rPh></si></sst>"
+    )
+    content = edited(workbook([[2000]]), 't="n"', 't="s"', added={"xl/texts.xml": strings})
+    start = '<Default Extension="rels"'
+    content = edited(
+        content, start, f'<Override PartName="/xl/texts.xml" ContentType="{kind}"/>{start}'
+    )
+
+    assert workbook_text(content, max_size=2**20).splitlines()[1] == "Blue 茶碗"
+
+
+def test_dates_have_the_year_first():
+    content = workbook([[(date(2099, 2, 1), "d/m/yy"), datetime.fromisoformat("2099-02-01 18:30")]])
+
+    assert "2099-02-01\t2099-02-01 18:30:00" in workbook_text(content, max_size=2**20)
+
+
+def test_only_visible_tables_are_offered():
+    sheets = {"Notes": [["Read me"]], "Old": [HEADER, ["OLD", "Mug", 1]], "New": MUG}
+    file, questions = read(workbook(hidden=["Old"], **sheets)), Questions()
+    assert list(file.rows) == ["MUG"]
+    assert "The sheet “New” was read, and not “Notes”, “Old” (hidden)." in file.notes
+
+    with pytest.raises(UnreadableFile, match="several sheets"):
+        read(workbook(**sheets), questions=questions)
+    assert list(questions.asked["sheet"].choices) == ["Old", "New"]
+    assert list(read(workbook(**sheets), questions=Questions({"sheet": "Old"})).rows) == ["OLD"]
+
+
+def test_a_csv_file_in_the_first_column():
+    rows = [[], ["sku,name,price"], ['A,"Mug, blue",12.50'], [], ["B,Cup,free"]]
+    file = read(workbook(rows))
+
+    check_price(file, 1250)
+    assert [problem.row for problem in file.problems] == [5]
+    with pytest.raises(UnreadableFile, match="split over several"):
+        read(workbook([*rows, ["C,Cup,1", 50]]))
+
+
+def test_unreadable_files_say_why():
+    content, old = workbook(MUG), b"\xd0\xcf\x11\xe0"
+    for broken, message in [
+        (content[:-100], "damaged"),
+        (edited(content, "</worksheet>", ""), "damaged"),
+        (edited(content, "<worksheet ", "<!DOCTYPE worksheet><worksheet "), "damaged"),
+        (edited(content, '<row r="2"', '<row r="2000000"'), "damaged"),
+        (edited(content, "Mug", "x" * 4_100_000), "too long"),
+        (workbook(), "empty"),
+        (old, r"\(\.xls\)"),
+        (old + "EncryptedPackage".encode("utf-16-le"), "without a password"),
+    ]:
+        with pytest.raises(UnreadableFile, match=message):
+            read(broken)
+
+
+@pytest.mark.parametrize(("rows", "message"), [(1, "MB of text"), (10, "when unpacked")])
+def test_the_limit_applies_to_the_unpacked_workbook(rows, message):
+    content = workbook([[str(number) * 20_000] for number in range(rows)])
+
+    with pytest.raises(UnreadableFile, match=message):
+        workbook_text(content, max_size=10_000)
+
+
+def test_parcels_with_lost_digits_or_results_do_not_ship():
+    numbers = [794613123456, 9400111899223344556677, "=A1"]
+    rows = [[], ["Monday"], ["Order", "Tracking"], *([1001, number] for number in numbers)]
+
+    intact, rounded, formula = written_lines(workbook_text(workbook(rows), max_size=2**20))
+
+    assert (intact.number, intact.tracking_number, intact.error) == (4, "794613123456", "")
+    assert "Format the column as text" in rounded.error
+    assert "no saved result" in formula.error
+    with pytest.raises(UnreadableFile, match="“Monday” or “Tuesday”"):
+        workbook_text(workbook(Monday=rows, Tuesday=rows), max_size=2**20)
