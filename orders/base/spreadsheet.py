@@ -5,7 +5,7 @@ from __future__ import annotations
 import codecs
 import csv
 import re
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from itertools import islice
 
@@ -84,6 +84,10 @@ class Table:
     notes: list[str]
     content: bytes = field(repr=False)
     encoding: str
+
+    def with_columns(self, columns: Mapping[str, int], currency: str) -> Table:
+        """Return the table for reading these columns. Only a workbook's cells depend on them."""
+        return self
 
     def rows(self) -> Iterator[Row]:
         """Yield the rows below the header that are not blank. Raises `UnreadableFile`."""

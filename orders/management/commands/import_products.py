@@ -19,14 +19,14 @@ from orders.stores.catalogue.questions import Question
 
 class Command(BaseCommand):
     help = (
-        "Create and update products in the built-in catalogue from a CSV file with the columns"
+        "Create and update products in the built-in catalogue from a spreadsheet with the columns"
         " sku, name, price (such as 19.99) and stock, or from a Shopify or WooCommerce export."
         f" The file can have {MAX_PRODUCTS:,} products in {MAX_FILE_SIZE >> 20} MB."
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("merchant_id", metavar="MERCHANT", help="merchant id, such as acme")
-        parser.add_argument("file", metavar="FILE", help="path of the CSV file")
+        parser.add_argument("file", metavar="FILE", help="path of the CSV file or .xlsx workbook")
         parser.add_argument(
             "--dry-run", action="store_true", help="show the changes without making them"
         )

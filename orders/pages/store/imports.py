@@ -1,4 +1,4 @@
-"""Import products from a CSV file: upload, preview, confirm, and follow the progress."""
+"""Import products from a file: upload, preview, confirm, and follow the progress."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ from django.shortcuts import redirect
 from django.utils import timezone
 from django.views.decorators.http import require_http_methods
 
+from orders.base.spreadsheet import ACCEPTED_FILES
 from orders.errors import first_or_404
 from orders.models import Merchant, ProductImport
 from orders.pages.store.tabs import PERMISSION, SECTION
@@ -36,8 +37,8 @@ TIME_PER_REQUEST = timedelta(seconds=2)
 
 class UploadForm(forms.Form):
     file = forms.FileField(
-        label="CSV file",
-        widget=forms.FileInput({"accept": ".csv,.tsv,.txt,text/csv"}),
+        label="CSV file or Excel workbook",
+        widget=forms.FileInput({"accept": ACCEPTED_FILES}),
         help_text=(
             f"At most {MAX_PRODUCTS:,} products and {MAX_MEGABYTES} MB. Nothing changes until you"
             " confirm the preview."

@@ -9,6 +9,7 @@ from datetime import datetime, tzinfo
 import orjson
 
 from orders import currencies
+from orders.base.spreadsheet_damage import formula_error
 
 UNLIMITED = frozenset({"unlimited", "infinite", "∞"})
 TRUE = frozenset({"1", "true", "yes", "y", "active", "wahr", "ja", "vrai", "oui"})
@@ -22,7 +23,6 @@ _COUNT = re.compile(
     r"(?:(?!(?P=mark))[.,]0+)?"
 )
 _SCIENTIFIC = re.compile(r"[0-9](?:[.,][0-9]+)?E\+[0-9]{2,3}", re.IGNORECASE)
-_FORMULA_ERROR = re.compile(r"#(?:N/A|REF!|VALUE!|NAME\?|DIV/0!|NUM!|NULL!|SPILL!)")
 _NEGATIVE = re.compile(r"\D*[-−(]\D*[0-9].*|.*[0-9]-")
 _DATE = re.compile(
     r"(\d{4})[-/](\d\d?)[-/](\d\d?)(?:[ T](\d\d?):(\d\d)(?::(\d\d))?)?", flags=re.ASCII
@@ -44,8 +44,8 @@ def decimal_mark(prices: Iterable[str]) -> str:
 
 
 def read_text(text: str) -> str:
-    if _FORMULA_ERROR.fullmatch(text):
-        raise ValueError("This is a formula error. Correct the formula.")
+    if advice := formula_error(text):
+        raise ValueError(advice)
     return text
 
 

@@ -1,4 +1,4 @@
-"""Turn a CSV file into validated product values. Pure: no database."""
+"""Turn a CSV file or a workbook into validated product values. Pure: no database."""
 
 from __future__ import annotations
 
@@ -11,9 +11,11 @@ from typing import Any
 from django.utils import timezone
 
 from orders.base.spreadsheet import Problem, Row, Table, UnreadableFile, open_table
+from orders.base.workbook import is_workbook
 from orders.stores.catalogue import cells
 from orders.stores.catalogue.columns import column_label, excerpt, heading_key
 from orders.stores.catalogue.layout import MAX_PRODUCTS, Layout, Texts
+from orders.stores.catalogue.product_workbook import Number, open_workbook
 from orders.stores.catalogue.questions import Questions
 from orders.stores.catalogue.row_values import FIELDS, RowReader
 from orders.stores.catalogue.shop_exports import find_layout, layout_score
@@ -83,9 +85,14 @@ def read_products(
     Sale dates are compared with `now`, in its time zone. With `skip_invalid`, rows that share a
     SKU but differ are all invalid, so that `rows` is safe to import.
     """
-    table = open_table(content, score=layout_score)
+    table = (
+        open_workbook(content, score=layout_score, questions=questions, progress=progress)
+        if is_workbook(content)
+        else open_table(content, score=layout_score)
+    )
     headings = table.header[1]
     layout = find_layout(table.header, currency=currency, shop_url=shop_url, questions=questions)
+    table = table.with_columns(layout.columns, currency)
     survey = _survey(table, layout)
     rows = ((number, layout.texts(row)) for number, row in _body(table))
     layout.plan(rows, capacity=MAX_PRODUCTS - survey.products, mark=survey.mark)
@@ -134,7 +141,8 @@ def _survey(table: Table, layout: Layout) -> _Survey:
         if layout.is_product(texts):
             survey.products += 1
             for column in ("price", "sale_price"):
-                if len(price := texts.get(column, "")) <= cells.MAX_NUMBER_LENGTH:
+                price = texts.get(column, "")
+                if len(price) <= cells.MAX_NUMBER_LENGTH and type(price) is not Number:
                     prices.add(price)
         else:
             survey.other_rows += 1
@@ -203,6 +211,8 @@ def _shift_check(
     price = layout.columns.get("price", len(headings))
     named = max(index for index, heading in enumerate(headings) if heading) + 1
     advice = f"Put quotation marks around any cell that contains {table.delimiter!r}"
+    if not table.delimiter:  # a workbook
+        advice = "Delete the cell"
 
     def check(number: int, row: list[str]) -> list[Problem]:
         if any(row[named:]):

@@ -63,13 +63,17 @@ class WorkbookTable(Table):
 
 
 def open_workbook(
-    content: bytes, *, score: Score, questions: Questions, progress: Callable[[str, int, int], None]
+    content: bytes,
+    *,
+    score: Score,
+    questions: Questions | None,
+    progress: Callable[[str, int, int], None],
 ) -> Table:
     """Raises `UnreadableFile`."""
 
     def choose(names: list[str]) -> str:
         text = "The workbook has several sheets. Which one do you want to import?"
-        if name := questions.ask("sheet", text, {name: name for name in names}):
+        if questions and (name := questions.ask("sheet", text, {name: name for name in names})):
             return name
         raise UnreadableFile(text)
 
