@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from contextlib import suppress
+from dataclasses import asdict
 from datetime import datetime, timedelta
 from typing import Any
 
@@ -15,6 +16,7 @@ from idempotency.rows import Rows
 from idempotency.statements import fetch_row
 from orders.base.actor_names import is_guest
 from orders.checkouts import pricing
+from orders.checkouts.chargeable_totals import total_error
 from orders.checkouts.contact_details import check_contact
 from orders.checkouts.create_checkout import (
     DEFAULT_LIFETIME,
@@ -261,6 +263,9 @@ def _price(
         agent=previous.get("agent", ""),
         available=dated.available(merchant, counts),
     )
+    # Not a part of the quote: a payment is checked against its own provider's limits.
+    if unchargeable := total_error(merchant.id, quote):
+        current["messages"].append(asdict(unchargeable))
     checkout.pricing = previous | current | {"seen_totals": totals}
 
 

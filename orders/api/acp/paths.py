@@ -8,6 +8,7 @@ from typing import Any
 ADDRESS = "$.fulfillment_details.address"
 PATHS = {
     "currency": "$.currency",
+    "amount_total": "$.totals",
     "line_items": "$.line_items",
     "buyer.email": "$.buyer.email",
     "buyer.name": "$.buyer",

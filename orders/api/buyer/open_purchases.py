@@ -35,7 +35,10 @@ PLATFORM = "Buyer's page"
 
 @dataclass(frozen=True, kw_only=True)
 class OpenPurchase:
-    """A checkout that its buyer can pay now. The first of `forms` is the default."""
+    """A checkout that its buyer can pay now. The first of `forms` is the default.
+
+    There are none while the total cannot be charged, but the buyer can still change the delivery.
+    """
 
     checkout: CheckoutSession
     status: BuyerStatus
@@ -109,6 +112,7 @@ def read_open_purchase(link: BuyerLink, *, now: datetime) -> OpenPurchase | None
     if principal is None or checkout.belongs_to_other_agent_than(principal.actor):
         return None
     forms = _forms(checkout, principal)
+    awaits_total = not forms and _awaits_total(checkout)
     if principal.requires_mandate:  # the other forms pay under the mandate, so they come last
         verified = {name: form for name, form in forms.items() if form.verifies_entry}
         # An assistant's buyer can sign in, and then pays outside any mandate.
@@ -116,9 +120,18 @@ def read_open_purchase(link: BuyerLink, *, now: datetime) -> OpenPurchase | None
             checkout, principal, now=now
         )
         forms = verified | (forms if is_usable else {})
-    if checkout.amount_total and not forms:
+    if checkout.amount_total and not (forms or awaits_total):
         return None
     return OpenPurchase(checkout=checkout, status=status, principal=principal, forms=forms)
+
+
+def _awaits_total(checkout: CheckoutSession) -> bool:
+    """Whether another address or delivery option may lead to a total that the page can charge."""
+    has_error = any(
+        message["type"] == "error" and message["field"].startswith(("shipping_", "amount_total"))
+        for message in (checkout.pricing or {}).get("messages", ())
+    )
+    return has_error and shop_of(checkout.merchant_id).takes_buyer_payments
 
 
 def _principal(checkout: CheckoutSession, link: BuyerLink) -> Principal | None:

@@ -22,6 +22,7 @@ from orders.api.buyer.saved_addresses import address_context
 from orders.api.buyer.tickets import Ticket
 from orders.api.capacity import slow_request
 from orders.base.client_address import client_address
+from orders.checkouts.chargeable_totals import NOT_CHARGEABLE
 from orders.checkouts.delivery import EMAIL_REQUIRED, is_parcel, lacks_recipient
 from orders.core.wording import address_lines
 from orders.currencies import format_amount
@@ -57,6 +58,8 @@ def payment_page(
     messages = [Message(**message) for message in (checkout.pricing or {}).get("messages", ())]
     # Every payment attempt includes an email address.
     messages = [message for message in messages if message.code != EMAIL_REQUIRED.code]
+    if purchase.forms:  # the merchant may have added a provider since the cart was priced
+        messages = [message for message in messages if message.code != NOT_CHARGEABLE]
     errors = [message for message in messages if message.type == "error"]
     context = {
         **shop_context(checkout.merchant),

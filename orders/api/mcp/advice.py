@@ -95,6 +95,7 @@ UNKNOWN_KEY = (
 )
 RETRY = "Wait a few seconds, then call the same tool again with the same arguments."
 CHANGE_CART = "Tell the buyer. Change the checkout with update_checkout, or call cancel_checkout."
+CHANGE_TOTAL = "Tell the buyer. Change the items or codes, or use another of `payment_handlers`."
 ASK_OWNER = "Call get_mandate to see what is allowed, and tell the person you are acting for."
 CORRECT = "Correct the arguments as the tool's input schema describes, and call the tool again."
 CORRECT_ITEMS = (
@@ -177,6 +178,8 @@ def error_document(problem: dict[str, Any]) -> dict[str, Any]:
         fallback = RETRY
     elif any(field.startswith("line_items") for field in error.get("errors", ())):
         fallback = CORRECT_ITEMS
+    elif "amount_total" in error.get("errors", ()):
+        fallback = CHANGE_TOTAL
     else:
         fallback = CORRECT
     return {

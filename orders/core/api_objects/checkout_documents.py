@@ -60,10 +60,10 @@ class CheckoutMessageDocument(Document):
         str,
         "One of out_of_stock, item_unavailable, address_required, address_undeliverable,"
         " email_required, name_required, phone_required, shipping_option_unavailable,"
-        " discount_code_invalid, item_backordered."
+        " discount_code_invalid, item_backordered, total_not_chargeable."
         " New values may be added.",
     ]
-    field: Annotated[str, "The request field to change."]
+    field: Annotated[str, "The request field to change, or `amount_total`."]
     message: str
 
 
