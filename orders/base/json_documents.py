@@ -62,6 +62,7 @@ class Document:
 
     members: ClassVar[dict[str, Any]]  # field types, in declaration order
     optional: ClassVar[frozenset[str]]
+    page_members: ClassVar[dict[str, Any]] = {}  # types of further fields in a page of these
     _expression: ClassVar[str]
     _names: ClassVar[dict[str, Any]]  # the expression's globals
     _render: ClassVar[Callable[[Any], dict[str, Any]]]

@@ -91,6 +91,9 @@ LIST_PRODUCTS = describe_route(
     parameters=[
         query("q", "Only products that match these words."),
         query("sku", "Only the product with this SKU."),
+        query("min_price", "The lowest `unit_amount`, in minor units.", int),
+        query("max_price", "The highest `unit_amount`, in minor units.", int),
+        query("in_stock", "If true, leave out products whose `stock` is 0.", bool),
         *PAGE,
     ],
     codes=("store_unavailable",),

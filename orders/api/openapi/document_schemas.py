@@ -102,6 +102,7 @@ def _page_schema(document: type[Document]) -> Schema:
                     "Pass this value as `cursor` to get the next page. Null on the last page."
                 ),
             },
+            **{name: schema_of(type_) for name, type_ in document.page_members.items()},
         },
         "required": ["data", "next_cursor"],
     }

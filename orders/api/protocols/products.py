@@ -2,20 +2,25 @@
 
 from __future__ import annotations
 
+import re
 from contextlib import ExitStack
+from functools import partial
 from typing import Any
 
 import structlog
 
 from orders.api import capacity
 from orders.api.validation.catalogue_documents import ListedProductDocument
+from orders.api.validation.inputs import Amount
 from orders.checkouts.quoter import StoreNotReached
 from orders.clock import database_now
 from orders.core.access import Principal
 from orders.core.paging import limit_of
+from orders.errors import Invalid
 from orders.models import Merchant
 from orders.stores.allowance import count_store_call
-from orders.stores.base import StoreUnavailable
+from orders.stores.base import ProductFilter, StoreUnavailable
+from orders.stores.filtered_pages import batch_reader, filtered_page
 from orders.stores.listed_stock import less_held
 from orders.stores.registry import storefront_for
 from orders.stores.transport import time_limit
@@ -31,7 +36,7 @@ def product_page(principal: Principal, parameters: dict[str, str]) -> dict[str, 
     Raises:
         Invalid, StoreNotReached, ServiceUnavailable, RateLimited
     """
-    limit = limit_of(parameters)
+    limit, filters = limit_of(parameters), _filters(parameters)
     merchant = Merchant.objects.select_related("store").get(id=principal.merchant_id)
     counted_at = database_now() if merchant.store else None
     try:
@@ -40,20 +45,45 @@ def product_page(principal: Principal, parameters: dict[str, str]) -> dict[str, 
                 count_store_call()
                 stack.enter_context(capacity.slow_request(merchant.id))
                 stack.enter_context(time_limit(TIMEOUT))
-            page = storefront_for(merchant).find_products(
+            read = batch_reader(
+                storefront_for(merchant),
+                filters,
                 query=parameters.get("q", ""),
                 sku=parameters.get("sku", ""),
-                cursor=parameters.get("cursor", ""),
-                limit=limit,
+                less_held=partial(less_held, merchant, counted_at=counted_at),
             )
+            page = filtered_page(read, filters, cursor=parameters.get("cursor", ""), limit=limit)
     except StoreUnavailable as error:
         log.warning("store_listing_failed", merchant=merchant.id, error=str(error))
         cause = "" if principal.is_agent else f" {error}"
         raise StoreNotReached(f"The merchant's store did not list its products.{cause}") from error
     return {
         "data": [
-            ListedProductDocument.of(product, stock=product.stock)
-            for product in less_held(merchant, page.products, counted_at=counted_at)
+            ListedProductDocument.of(product, stock=product.stock) for product in page.products
         ],
         "next_cursor": page.next_cursor,
+        "near": page.near,
     }
+
+
+def _filters(parameters: dict[str, str]) -> ProductFilter:
+    min_price, max_price = _price(parameters, "min_price"), _price(parameters, "max_price")
+    if min_price is not None and max_price is not None and max_price < min_price:
+        raise _invalid("max_price", "Must not be less than min_price.")
+    in_stock = parameters.get("in_stock", "").lower()
+    if in_stock not in ("", "true", "false", "1", "0"):
+        raise _invalid("in_stock", "Must be true or false.")
+    return ProductFilter(
+        min_price=min_price, max_price=max_price, in_stock=in_stock in ("true", "1")
+    )
+
+
+def _price(parameters: dict[str, str], name: str) -> int | None:
+    text = parameters.get(name, "")
+    if not re.fullmatch("[0-9]{0,12}", text):
+        raise _invalid(name, Amount.expected)
+    return int(text) if text else None
+
+
+def _invalid(name: str, message: str) -> Invalid:
+    return Invalid(f"{name}: {message}", errors={name: [message]})

@@ -117,7 +117,7 @@ class OneEntry(CatalogueEndpoint):
 class Products(Collection):
     resource = PRODUCTS
     roles = {"GET": READERS | {AGENT}, "POST": WRITERS}
-    filters = frozenset({"q", "sku"})
+    filters = frozenset({"q", "sku", "min_price", "max_price", "in_stock"})
 
     @extend_schema(**schemas.LIST_PRODUCTS)
     def get(self, request: Request, merchant_id: str) -> Response:

@@ -149,6 +149,10 @@ PageUrl = Annotated[str, "The product's page in the merchant's shop."]
 class ListedProductDocument(Document):
     """A product that the merchant's store sells."""
 
+    page_members = {
+        "near": Annotated[bool, "True if no match was found, and these products only resemble `q`."]
+    }
+
     object: Literal["listed_product"]
     sku: str
     name: str
