@@ -14,6 +14,9 @@ from orders.search.merchant_scope import Merchants, owned_by, probing
 from orders.search.order_numbers import respelt, serial_in
 
 BANK_REFERENCE = re.compile(r"(?=.*\d)[0-9A-Za-z]{6,100}")
+SERIAL_WAS_SHOWN = (
+    Q(merchant_order_id=None) | Q(merchant_order_id="") | Q(store_order__isnull=False)
+)
 
 
 def find_named(text: str, *, merchants: Merchants) -> tuple[Named, bool]:
@@ -43,8 +46,7 @@ def _numbered(number: str, merchants: Merchants) -> list[tuple[str, str, bool]]:
     own = (number, respelt(number))
     orders = Order.objects.filter(probing(merchants)).order_by()
     rows = orders.values_list("created_at", "id", "checkout_id", "merchant_order_id")
-    was_shown = Q(merchant_order_id=None) | Q(merchant_order_id="") | Q(store_order__isnull=False)
-    by_serial = rows.filter(was_shown, serial=serial)
+    by_serial = rows.filter(SERIAL_WAS_SHOWN, serial=serial)
     matches = rows.filter(merchant_order_id__in=own)[:MOST].union(by_serial[:MOST])
     newest_first = sorted(matches, reverse=True)
     ranked = sorted(newest_first, key=lambda row: (row[3] not in own, bool(row[3])))

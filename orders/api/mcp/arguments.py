@@ -16,10 +16,12 @@ from orders.api.protocols.calls import Call
 from orders.api.validation.cart_inputs import CartAddress
 from orders.api.validation.inputs import (
     OF_LISTS,
+    Amount,
     Integer,
     Matching,
     Members,
     Text,
+    Truth,
 )
 from orders.api.validation.order_inputs import ItemQuantityInput
 from orders.core.access import Principal
@@ -74,12 +76,15 @@ class Caller:
 class ProductQuery(Members):
     q = Text(required=False, allow_blank=True)
     sku = Text(required=False, allow_blank=True, max_length=100)
+    min_price = Amount(required=False)
+    max_price = Amount(required=False)
+    in_stock = Truth(required=False)
     limit = Integer(required=False, min_value=1, max_value=MOST)
     cursor = Text(required=False, allow_blank=True, max_length=2000)
 
 
 class OrderQuery(Members):
-    order_id = Matching(OrderId.regex, "Must be an `order_id` from an earlier result.")
+    order_id = Matching(OrderId.regex, "Must be an order's `order_id` or number.")
 
 
 class CancellationArguments(OrderQuery):

@@ -31,8 +31,9 @@ JOINED_CART_TOOLS = {
 }
 ONLY_READ = "Only the buyer's connected assistant can change it or pay for it. Call get_checkout."
 USE_WHOLE_ID = (
-    f"Pass the id exactly as a result gave it, with the part after `{SEPARATOR}`. This does not"
-    " mean that nothing was paid: ask the buyer before you create another checkout."
+    f"Pass the id exactly as a result gave it, with the part after `{SEPARATOR}`. An order's"
+    " number is not enough for a guest. This does not mean that nothing was paid: ask the buyer"
+    " before you create another checkout."
 )
 
 

@@ -1,4 +1,4 @@
-"""The tools that read products, orders, mandates and the status of a request."""
+"""The tools that read orders, mandates and the status of a request."""
 
 from __future__ import annotations
 
@@ -12,16 +12,15 @@ from orders.api.mcp.arguments import (
     Caller,
     MandateQuery,
     OrderQuery,
-    ProductQuery,
     invalid,
     pop_key,
 )
 from orders.api.mcp.budgets import budgets_step
 from orders.api.mcp.checkout_results import can_complete, current_checkout
 from orders.api.mcp.order_details import DETAILS, request_step, with_requests
+from orders.api.mcp.order_numbers import ASK_FOR_EMAIL, EmailNeeded, with_order_id
 from orders.api.mcp.order_status import status_fields
 from orders.api.protocols.checkouts import unless_lost
-from orders.api.protocols.products import product_page
 from orders.api.protocols.shops import shop_of
 from orders.api.validation.inputs import NothingInput, validated
 from orders.base.actor_names import connection_id_of
@@ -46,20 +45,13 @@ Status = CheckoutSession.Status
 TOO_LATE = ("refused:checkout_already_completed", "refused:checkout_in_progress")
 
 
-def find_products(caller: Caller, arguments: Arguments) -> dict[str, Any]:
-    fields = validated(ProductQuery, arguments)
-    result = product_page(caller.principal, {name: str(value) for name, value in fields.items()})
-    next_step = "To buy, call create_checkout with each product's `sku` and a quantity."
-    if not result["data"] and result["next_cursor"]:  # a connected store is searched in batches
-        next_step = "Nothing on this page matches."
-    elif not result["data"]:
-        next_step = "Nothing matches. Call find_products with fewer words, or without arguments."
-    if result["next_cursor"]:
-        next_step += " For more products, repeat this call with `next_cursor` as `cursor`."
-    return result | {"next_step": next_step}
-
-
 def get_order(caller: Caller, arguments: Arguments) -> dict[str, Any]:
+    try:
+        arguments = with_order_id(caller, arguments, read_only=True)
+    except EmailNeeded as error:
+        detail = status_fields(caller, error.order)["status_detail"]
+        summary = {"number": error.order.number, "status": error.order.status}
+        return summary | {"status_detail": detail, "next_step": ASK_FOR_EMAIL}
     order_id = validated(OrderQuery, arguments)["order_id"]
     with unless_lost(caller.call(), order_id):
         order = access.order(caller.principal, order_id)

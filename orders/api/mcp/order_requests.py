@@ -18,6 +18,7 @@ from orders.api.mcp.arguments import (
     pop_key,
 )
 from orders.api.mcp.order_details import request_step
+from orders.api.mcp.order_numbers import with_order_id
 from orders.api.protocols.checkouts import unless_lost
 from orders.api.validation.inputs import Members, validated
 from orders.core import access
@@ -63,6 +64,7 @@ def _request(
     caller: Caller, arguments: Arguments, request_type: str, form: type[Members]
 ) -> dict[str, Any]:
     """Create the request and return its current state, which a stored response lacks."""
+    arguments = with_order_id(caller, arguments)
     key = pop_key(arguments)
     fields = validated(form, arguments)
     with unless_lost(caller.call(), fields["order_id"]):

@@ -1,6 +1,6 @@
 """JSON Schemas of the tools. They have no `$ref`, which many clients cannot resolve.
 
-The schemas are only documentation. The REST API's serializers validate the arguments.
+Arguments are converted to these types, and then the REST API's serializers validate them.
 """
 
 from __future__ import annotations
@@ -106,13 +106,21 @@ PAYMENT = _object(
 
 FIND_PRODUCTS = _object(
     {
-        "q": _text("Words to search for. Omit it to list all products."),
+        "q": _text("Words to search for, never a price. Omit it to list all."),
         "sku": _text("An exact SKU."),
+        "min_price": {"type": "integer"},
+        "max_price": {"type": "integer", "description": "Minor units: under $20 is 2000."},
+        "in_stock": {"type": "boolean"},
         "limit": LIMIT,
         "cursor": CURSOR,
     }
 )
-# It also accepts `metadata`, whose free keys strict mode cannot describe.
+# Also accepted by create_checkout. Strict mode cannot describe free keys.
+UNLISTED_CART = {
+    "metadata": {"type": "object"},
+    "provider_customers": {"type": "object"},
+    "expires_in": {"type": "integer"},
+}
 CREATE_CHECKOUT = _object({**CART, "idempotency_key": KEY}, "line_items")
 UPDATE_CHECKOUT = _object(
     {
@@ -146,10 +154,10 @@ COMPLETE_CHECKOUT = _object(
     "checkout_id",
 )
 LIST_ORDERS = _object({"limit": LIMIT, "cursor": CURSOR})
-ORDER_ID = _text("The `order_id` of an earlier result.")
-GET_ORDER = _object({"order_id": ORDER_ID}, "order_id")
+NAMED_ORDER = {"order_id": _text("The order's id or number."), "email": _text("Only if asked for.")}
+GET_ORDER = _object(NAMED_ORDER, "order_id")
 REQUEST = {
-    "order_id": ORDER_ID,
+    **NAMED_ORDER,
     "reason": _text("The buyer's reason, for the merchant.", maxLength=500),
     "idempotency_key": KEY,
 }
@@ -188,6 +196,7 @@ PAYMENT_HANDLERS = _array(
 PRODUCTS = _result(
     {
         "data": _array({"type": "object", "properties": _fields(ListedProductDocument)}),
+        "near": {"type": "boolean"},
         "next_cursor": NEXT_CURSOR,
     }
 )

@@ -5,7 +5,15 @@ from __future__ import annotations
 from functools import partial
 from typing import Any
 
-from orders.api.mcp import checkouts, completion, lookups, order_list, order_requests, schemas
+from orders.api.mcp import (
+    checkouts,
+    completion,
+    lookups,
+    order_list,
+    order_requests,
+    products,
+    schemas,
+)
 from orders.api.mcp.callers import Action, run_tool
 from orders.api.mcp_server.servers import Tool
 
@@ -25,7 +33,7 @@ def _tool(action: Action, title: str, description: str, *io_schemas: Any, **hint
 
 TOOLS = (
     _tool(
-        lookups.find_products,
+        products.find_products,
         "Find products",
         "Search or list the merchant's products, with their prices and stock. Start here, then"
         " pass a product's `sku` to create_checkout. Amounts are in minor units (cents).",
@@ -43,6 +51,7 @@ TOOLS = (
         schemas.CREATE_CHECKOUT,
         schemas.CHECKOUT,
         idempotent=False,
+        unlisted_arguments=schemas.UNLISTED_CART,
     ),
     _tool(
         checkouts.update_checkout,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 import orjson
@@ -51,6 +51,7 @@ class Tool:
     destructive: bool = False
     idempotent: bool = True
     security_schemes: Sequence[dict[str, Any]] = ()  # an extension that ChatGPT reads
+    unlisted_arguments: dict[str, Any] = field(default_factory=dict)  # their schemas, by name
 
     def describe(self) -> dict[str, Any]:
         security = {"securitySchemes": self.security_schemes}

@@ -10,6 +10,7 @@ from django.http import HttpRequest, HttpResponse
 
 from orders.api.bodies import read_body
 from orders.api.mcp_server import jsonrpc, versions
+from orders.api.mcp_server.argument_types import with_types
 from orders.api.mcp_server.jsonrpc import Request, RpcError
 from orders.api.mcp_server.servers import Server, Tool, ToolCall
 from orders.api.public_url import public_url
@@ -123,6 +124,9 @@ def _describe(
 def _read_call(request: HttpRequest, server: Server, message: Request) -> tuple[Tool, ToolCall]:
     name, arguments = message.params.get("name"), message.params.get("arguments")
     tool = next((tool for tool in server.tools if tool.name == name), None)
+    if tool:
+        properties = tool.input_schema.get("properties", {}) | tool.unlisted_arguments
+        arguments = with_types(arguments, {"type": "object", "properties": properties})
     if tool is None or not isinstance(arguments, dict | None):
         server.authenticate(request)
         names = ", ".join(tool.name for tool in server.listed(request, server.tools))

@@ -304,7 +304,7 @@ class TestAccess:
                 "payment.handler",
             ),
             ("complete_checkout", {**checkout, "payment": payment, "total": 1}, "total"),
-            ("get_order", {"order_id": "7"}, "order_id"),
+            ("get_order", {"order_id": "mine"}, "order_id"),
             ("get_request_status", {}, "idempotency_key"),
         ]
         for tool, arguments, field in cases:

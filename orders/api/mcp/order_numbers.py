@@ -1,0 +1,100 @@
+"""Find the order that a tool's `order_id` names by its number.
+
+Anyone can guess a number, so it is enough only for a caller that acts for one buyer. An agent's key
+with orders of several buyers must add the order's email. A guest always needs the cart's secret.
+"""
+
+from __future__ import annotations
+
+import re
+
+from django.db.models import Q
+
+from orders.api.mcp.arguments import ORDER_ID, Arguments, Caller, invalid
+from orders.base.actor_names import connection_id_of
+from orders.core import access
+from orders.core.access import Principal
+from orders.core.buyer_links import ID_PREFIX, SEPARATOR
+from orders.errors import Invalid, NotFound
+from orders.models import Order
+from orders.search.labels import without_id_label
+from orders.search.order_numbers import respelt, serial_in
+from orders.search.references import SERIAL_WAS_SHOWN
+
+MAX_MATCHES = 20
+CHECK_NUMBER = (
+    "Check the number, and any `email`, with the buyer. You see only your own orders, so this does"
+    " not mean that nothing was paid."
+)
+ASK_FOR_EMAIL = (
+    "You order for several buyers, so a number alone shows only an order's status. For more, ask"
+    " the buyer for the order's email and send it as `email`, or use the `order_id` of an earlier"
+    " result."
+)
+USE_ID = "Ask the buyer which order they mean, and send its `order_id` from list_orders."
+
+
+class EmailNeeded(Invalid):
+    """The caller placed the order, but perhaps for another buyer than the one who is asking."""
+
+    def __init__(self, order: Order) -> None:
+        message = "Required with an order's number."
+        super().__init__(f"email: {message}", errors={"email": [message]}, next_step=ASK_FOR_EMAIL)
+        self.order = order
+
+
+def with_order_id(caller: Caller, arguments: Arguments, *, read_only: bool = False) -> Arguments:
+    """Return the arguments without `email`, and with the order's id in place of a number.
+
+    Raises:
+        NotFound, EmailNeeded
+        Invalid: several orders have, or have had, this number.
+    """
+    arguments, principal = dict(arguments), caller.principal
+    number, email = arguments.get("order_id"), arguments.pop("email", "")
+    if not isinstance(email, str):
+        raise invalid("email", "Must be a string.")
+    if caller.guest or not isinstance(number, str) or not _may_be_number(number):
+        return arguments
+    names = _spellings(number.strip())
+    orders = _numbered(principal, names)
+    if email := email.strip().lower():
+        orders = [order for order in orders if order.buyer.get("email", "").lower() == email]
+    if read_only:
+        orders = [order for order in orders if order.number in names] or orders
+    if not orders:
+        raise NotFound("No such order.", next_step=CHECK_NUMBER)
+    if len(orders) > 1:
+        message = "Several orders have had this number."
+        raise Invalid(message, errors={"order_id": [message]}, next_step=USE_ID)
+    if not email and _has_other_buyers(principal, orders[0]):
+        raise EmailNeeded(orders[0])
+    return arguments | {"order_id": orders[0].id}
+
+
+def _may_be_number(text: str) -> bool:
+    is_id = ORDER_ID.fullmatch(text) or text.startswith(ID_PREFIX) or SEPARATOR in text
+    return not is_id and len(text) <= 500 and bool(re.search("[0-9]", text))
+
+
+def _spellings(text: str) -> set[str]:
+    numbers = {text, text.upper(), without_id_label(text) or text}
+    return numbers | set(map(respelt, numbers))
+
+
+def _numbered(principal: Principal, names: set[str]) -> list[Order]:
+    serials = set(filter(None, map(serial_in, names)))
+    is_named = Q(merchant_order_id__in=names) | Q(SERIAL_WAS_SHOWN, serial__in=serials)
+    return list(access.orders(principal).filter(is_named).order_by()[:MAX_MATCHES])
+
+
+def _has_other_buyers(principal: Principal, order: Order) -> bool:
+    if connection_id_of(principal.actor) or not principal.is_agent:
+        return False
+    if email := order.buyer.get("email"):
+        is_same = Q(buyer__has_key="email", buyer__email__iexact=email)
+    elif address := order.shipping_address:
+        is_same = Q(buyer=order.buyer, shipping_address=address)
+    else:
+        is_same = Q(buyer=order.buyer)
+    return access.orders(principal).exclude(is_same).exists()

@@ -1,0 +1,52 @@
+"""The tool that finds products, and tells a model how to improve its search."""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+from orders.api.mcp.arguments import Arguments, Caller, ProductQuery
+from orders.api.protocols.products import product_page
+from orders.api.validation.inputs import validated
+from orders.currencies import format_amount, read_amount
+from orders.models import Merchant
+
+PRICES = ("min_price", "max_price")
+PRICE_PHRASE = re.compile(r"[$€£¥]|\b(under|below|over|above|than|up to) \d", re.IGNORECASE)
+BUY = "To buy, call create_checkout with each product's `sku` and a quantity."
+NEAR = "These products only resemble `q`. Check with the buyer that one is what they meant."
+NOTHING = "Nothing matches. Call find_products with fewer words, or without arguments."
+NOTHING_FILTERED = "Nothing matches. Keep the buyer's limits, and use fewer words or no `q`."
+MORE = "For more products, repeat this call with `next_cursor` as `cursor`."
+
+
+def find_products(caller: Caller, arguments: Arguments) -> dict[str, Any]:
+    fields = validated(ProductQuery, arguments)
+    result = product_page(caller.principal, {name: str(value) for name, value in fields.items()})
+    if result["data"]:
+        outcome = f"{NEAR} {BUY}" if result["near"] else BUY
+    elif result["next_cursor"]:  # a connected store is searched in batches
+        outcome = "Nothing on this page matches."
+    else:
+        outcome = NOTHING_FILTERED if "q" in fields and fields.keys() & PRICES else NOTHING
+    steps = [outcome, *_price_steps(caller, fields, result)]
+    return result | {"next_step": " ".join([*steps, MORE] if result["next_cursor"] else steps)}
+
+
+def _price_steps(caller: Caller, fields: Arguments, result: dict[str, Any]) -> list[str]:
+    """Spell out the limits, so that a model sees a wrong unit, and explain a price in `q`."""
+    products, query = result["data"], fields.get("q", "")
+    is_miss = result["near"] or not products
+    has_price = PRICE_PHRASE.search(query) or (is_miss and re.search(r"\d", query))
+    limits = [name for name in PRICES if name in fields]
+    if not (limits or has_price):
+        return []
+    currencies = Merchant.objects.values_list("currency", flat=True)
+    currency = (
+        products[0]["currency"] if products else currencies.get(id=caller.principal.merchant_id)
+    )
+    steps = [f"Your `{name}` means {format_amount(fields[name], currency)}." for name in limits]
+    if has_price:
+        steps.append("`q` does not limit prices: move any limit to `min_price` or `max_price`.")
+    example = read_amount("20", currency)
+    return [*steps, f"Limits are in minor units: {example} is {format_amount(example, currency)}."]
