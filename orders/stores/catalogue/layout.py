@@ -2,26 +2,31 @@
 
 from __future__ import annotations
 
-import hashlib
 import html
 import re
 from collections.abc import Iterable, Iterator
 
 from orders.stores.catalogue.fields import MAX_DESCRIPTION_LENGTH, clean
+from orders.stores.catalogue.missing_counts import MissingCounts
 from orders.stores.catalogue.questions import Questions
 from orders.stores.catalogue.row_notes import RowNotes
+from orders.stores.catalogue.shared_skus import SharedSkus
+from orders.stores.catalogue.variants import MAX_IDENTIFIER_LENGTH as MAX_IDENTIFIER_LENGTH
+from orders.stores.catalogue.variants import Variant, variant_key
+from orders.stores.catalogue.variants import identifier as identifier
 
 # A row's cells by column. After `Layout.product`, they are those of a plain file.
 Texts = dict[str, str]
 
 MAX_PRODUCTS = 150_000
-MAX_IDENTIFIER_LENGTH, MAX_NAME_LENGTH = 100, 200
+MAX_NAME_LENGTH = 200
 FOR_SALE = frozenset({"active", "publish", "published"})
 NOT_FOR_SALE = frozenset(
     {"draft", "archived", "unlisted", "private", "pending", "trash", "inactive", "disabled"}
 )
 BACKORDERS = "Products that the shop sells on backorder, whose stock is unlimited"
-NO_COUNT = "Products with no count in the file, which keep theirs or, if new, are unlimited"
+NO_COUNT = "Products with no count in the file, which keep any that they have"
+SHARED = "Variants that share a SKU in the shop, which each sell under their own"
 
 # Each pattern takes linear time. An HTML parser would need most of a minute for 50 MB.
 _INVISIBLE = re.compile(
@@ -45,6 +50,8 @@ class Layout:
         self.shop_url = shop_url
         self.notes = RowNotes()
         self.questions = Questions()
+        self.shared = SharedSkus()
+        self.missing_counts = MissingCounts()
         self.replaced: set[str] = set()  # SKUs to deactivate, unless a row has them
 
     def texts(self, cells: list[str]) -> Texts:
@@ -90,7 +97,22 @@ class Layout:
         if not base:
             return ""
         self.notes.add("Products without a SKU, which get a derived one", number)
-        return identifier(":".join([base, *(options[name] for name in sorted(options))]))
+        return variant_key(base, options)
+
+    def plan_shared(self, variants: Iterable[Variant]) -> None:
+        self.replaced |= self.shared.plan(variants, self.questions)
+
+    def shared_texts(self, number: int, key: str) -> Texts:
+        """Return the columns that give a variant its own SKU, if it shares the shop's."""
+        if "sku" in (texts := self.shared.texts(key)):
+            self.notes.add(SHARED, number)
+        return texts
+
+    def no_count(self, number: int, *, is_tracked: bool) -> None:
+        """Record a row without a count. `is_tracked` is false if the file does not say."""
+        self.notes.add(NO_COUNT, number)
+        self.missing_counts.rows.add(number)
+        self.missing_counts.is_tracked |= is_tracked
 
     def variant_name(self, number: int, title: str, options: dict[str, str]) -> str:
         suffix = f" - {' / '.join(options.values())}" if title and options else ""
@@ -109,16 +131,6 @@ def clean_shop_url(text: str) -> str:
     if not re.fullmatch(r"https?://[^\s/?#@]+\.[^\s?#@]+", url, re.IGNORECASE):
         raise ValueError("Enter the address of the shop's home page, such as https://example.com.")
     return str(clean("url", url, ""))
-
-
-def identifier(text: str) -> str:
-    """Fit text into a SKU or a group. Long texts stay distinct."""
-    text = " ".join(text.split())
-    if len(text) <= MAX_IDENTIFIER_LENGTH and text.isprintable():
-        return text
-    digest = hashlib.sha256(text.encode()).hexdigest()[:12]
-    start = "".join(filter(str.isprintable, text[: MAX_IDENTIFIER_LENGTH - len(digest) - 1]))
-    return f"{start}-{digest}"
 
 
 def shortened(text: str, length: int) -> str:

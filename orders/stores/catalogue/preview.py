@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
+from functools import partial
 from typing import Any
 from zoneinfo import ZoneInfo
 
@@ -21,6 +22,7 @@ from orders.stores.catalogue.product_file import FIELDS, ProductFile, Progress, 
 from orders.stores.catalogue.questions import Question, Questions
 from orders.stores.catalogue.row_notes import RowNotes
 from orders.stores.catalogue.spool import SpooledList
+from orders.stores.catalogue.stored_products import stored_products
 from orders.stores.catalogue.unlisted import resolve_unlisted
 
 __all__ = ["MAX_FILE_SIZE", "ImportReport", "Sample", "preview_import"]
@@ -32,6 +34,7 @@ PRODUCT_FIELDS = (
     *("sku", "name", "unit_amount", "stock", "description", "image_url", "is_active"),
     *("requires_shipping", "taxable", "group", "options", "category", "url", "brand", "gtin"),
     "tax_class",
+    *("shop_sku", "shop_variant", "always_in_stock"),
 )
 _COLUMNS = {name: column for column, name in FIELDS.items()}
 
@@ -97,10 +100,13 @@ def preview_import(
             shop_url=clean_shop_url(shop_url),
             skip_invalid=skip_invalid,
             questions=questions,
+            catalogue=partial(stored_products, merchant),
         )
-        if not questions.unanswered():
+        if not (questions.unanswered() or file.is_inventory):
             resolve_unlisted(merchant, file, questions)
-        report = _with_problems(_compare(merchant, file, progress), file, skip_invalid=skip_invalid)
+        report = _with_problems(
+            _compare(merchant, file, progress, questions), file, skip_invalid=skip_invalid
+        )
     except UnreadableFile as error:
         report = ImportReport(errors=[error.problem], error_count=1)
     if unanswered := questions.unanswered():
@@ -127,7 +133,9 @@ def _with_problems(report: ImportReport, file: ProductFile, *, skip_invalid: boo
     return report
 
 
-def _compare(merchant: Merchant, file: ProductFile, progress: Progress) -> ImportReport:
+def _compare(
+    merchant: Merchant, file: ProductFile, progress: Progress, questions: Questions
+) -> ImportReport:
     """Also rejects the rows of new products that lack a required value."""
     writes: SpooledList[dict[str, Any]] = SpooledList()
     report, skus, notes = (
@@ -148,6 +156,7 @@ def _compare(merchant: Merchant, file: ProductFile, progress: Progress) -> Impor
                 continue
             number, values = file.rows[sku]
             values = stored.get(file.predecessors.get(sku, ""), {}) | values
+            file.missing_counts.complete(number, values, stored.get(sku, {}), questions, notes)
             if sku in stored:
                 if differing := _add_existing(report, values, stored[sku], merchant.currency):
                     writes.append({"sku": sku} | differing)

@@ -15,11 +15,16 @@ from orders.base.workbook import is_workbook
 from orders.stores.catalogue import cells
 from orders.stores.catalogue.columns import column_label, excerpt, heading_key
 from orders.stores.catalogue.layout import MAX_PRODUCTS, Layout, Texts
+from orders.stores.catalogue.missing_counts import MissingCounts
 from orders.stores.catalogue.product_workbook import Number, open_workbook
 from orders.stores.catalogue.questions import Questions
 from orders.stores.catalogue.row_values import FIELDS, RowReader
+from orders.stores.catalogue.shared_skus import SharedSkus
 from orders.stores.catalogue.shop_exports import find_layout, layout_score
+from orders.stores.catalogue.shopify_counts import CountMatcher
+from orders.stores.catalogue.shopify_inventory import ShopifyInventory, is_inventory
 from orders.stores.catalogue.spool import SpooledDict
+from orders.stores.catalogue.variants import Catalogue
 
 __all__ = ["FIELDS", "MAX_PRODUCTS", "ProductFile", "Progress", "read_products"]
 
@@ -47,6 +52,8 @@ class ProductFile:
     problem_count: int = 0
     invalid_rows: set[int] = field(default_factory=set)
     invalid_skus: set[str] = field(default_factory=set)
+    missing_counts: MissingCounts = field(default_factory=MissingCounts)
+    is_inventory: bool = False
 
     def reject(self, problem: Problem) -> None:
         self.problems.append(problem)
@@ -79,6 +86,7 @@ def read_products(
     shop_url: str = "",
     skip_invalid: bool = False,
     questions: Questions | None = None,
+    catalogue: Catalogue | None = None,
 ) -> ProductFile:
     """Read every row, collecting the errors in `problems`. Raises `UnreadableFile`.
 
@@ -91,13 +99,16 @@ def read_products(
         else open_table(content, score=layout_score)
     )
     headings = table.header[1]
+    if is_inventory(headings):
+        return _read_inventory(table, catalogue)
     layout = find_layout(table.header, currency=currency, shop_url=shop_url, questions=questions)
     table = table.with_columns(layout.columns, currency)
+    layout.shared = SharedSkus(catalogue)
     survey = _survey(table, layout)
     rows = ((number, layout.texts(row)) for number, row in _body(table))
     layout.plan(rows, capacity=MAX_PRODUCTS - survey.products, mark=survey.mark)
     labels = {column: column_label(headings, index) for column, index in layout.columns.items()}
-    file = ProductFile(labels=labels, notes=[])
+    file = ProductFile(labels=labels, notes=[], missing_counts=layout.missing_counts)
     reader = RowReader(layout, currency=currency, mark=survey.mark, now=now or timezone.now())
     collector = _Collector(file, layout, skip_invalid=skip_invalid)
     shifted = _shift_check(table, layout, width=max(len(headings), survey.min_width or 0))
@@ -124,6 +135,18 @@ def read_products(
     progress("Reading", done, done)
     file.notes += [*table.notes, *layout.notes.sentences(), *reader.sale_notes()]
     file.notes += _file_notes(headings, layout, survey)
+    return file
+
+
+def _read_inventory(table: Table, catalogue: Catalogue | None) -> ProductFile:
+    file = ProductFile(labels={}, notes=[], is_inventory=True)
+    inventory = ShopifyInventory(table.header[1])
+    inventory.survey(_body(table))
+    for problem in inventory.read(_body(table)):
+        file.reject(problem)
+    matcher = CountMatcher(inventory.variants)
+    file.rows.update(matcher.rows(catalogue() if catalogue else ()))
+    file.notes += [*table.notes, *inventory.notes(), *matcher.notes()]
     return file
 
 

@@ -111,7 +111,8 @@ def _readers(currency: str, mark: str, now: datetime) -> dict[str, Callable[[str
     cached = lru_cache(maxsize=20_000)
     price = cached(reader("unit_amount", partial(cells.read_price, currency=currency, mark=mark)))
     return {
-        "sku": reader("sku", cells.read_sku),
+        **dict.fromkeys(("sku", "shop_sku"), reader("sku", cells.read_sku)),
+        "shop_variant": str,
         "price": price,
         "sale_price": price,
         "sale_starts": partial(cells.read_time, zone=now.tzinfo, is_end=False),

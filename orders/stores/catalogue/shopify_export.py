@@ -3,20 +3,22 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
+from itertools import permutations
 from urllib.parse import quote
 
 import orjson
 
+from orders.stores.catalogue.cells import FALSE, flag_word
 from orders.stores.catalogue.columns import find_headings, heading_key
 from orders.stores.catalogue.layout import (
     BACKORDERS,
-    NO_COUNT,
     Layout,
     Texts,
-    identifier,
     plain_text,
 )
 from orders.stores.catalogue.spool import SpooledDict
+from orders.stores.catalogue.variants import Variant, identifier, variant_key
 
 OPTIONS = [(f"option{position}_name", f"option{position}_value") for position in (1, 2, 3)]
 HEADINGS = {
@@ -40,6 +42,7 @@ HEADINGS = {
     "image_url": "Product image URL|Image Src",
     "variant_image": "Variant image URL|Variant Image",
     "gift_card": "Gift card",
+    "variant_id": "Variant ID",  # only apps export it
 } | {column: column for pair in OPTIONS for column in pair}
 # A plain file can have a "Handle" column too, but has none of these.
 _TYPICAL = frozenset({"urlhandle", "option1value", "variantprice", "variantsku", "bodyhtml"})
@@ -62,13 +65,18 @@ class ShopifyExport(Layout):
         super().__init__(columns, shop_url=shop_url)
         self._products: SpooledDict[Texts] = SpooledDict()
         self._tax_classes: SpooledDict[str] = SpooledDict()
+        self.missing_counts.has_inventory_export = True
 
     def texts(self, cells: list[str]) -> Texts:
         texts = super().texts(cells)
-        texts["handle"] = texts["handle"].lower()
+        texts["handle"] = texts.get("handle", "").lower()
         return texts
 
     def survey(self, texts: Texts) -> None:
+        self.shared.count(_own_sku(texts))
+        self.add_parent(texts)
+
+    def add_parent(self, texts: Texts) -> None:
         handle = texts["handle"]
         if handle and "tax_class" in texts and handle not in self._tax_classes:
             self._tax_classes[handle] = texts["tax_class"]  # the first row's is the product's
@@ -86,21 +94,42 @@ class ShopifyExport(Layout):
     def parent_count(self) -> int:
         return len(self._products)
 
+    def plan(self, rows: Iterable[tuple[int, Texts]], *, capacity: int, mark: str) -> None:
+        self.plan_shared(self.variant(texts) for _, texts in rows if self.is_product(texts))
+
+    def variant(self, texts: Texts) -> Variant:
+        handle = texts["handle"]
+        parent = self._products.get(handle) or _product_texts(texts)
+        options, title = _options(texts, parent), texts.get("name") or parent["name"]
+        return Variant(
+            key=self._key(handle or title, options),
+            sku=_own_sku(texts),
+            name=f"{title} - {' / '.join(options.values())}" if title and options else title,
+            group=identifier(handle) if options else "",
+            options=options,
+            is_for_sale=flag_word(self._active(texts, parent)) not in FALSE,
+            path=_path(handle),
+            image_url=texts.get("variant_image") or parent["image_url"],
+        )
+
     def product(self, number: int, texts: Texts) -> Texts:
         handle = texts["handle"]
         parent = self._products.get(handle) or _product_texts(texts)
-        options = {
-            parent[name] or f"Option {position}": texts[value]
-            for position, (name, value) in enumerate(OPTIONS, start=1)
-            if texts.get(value, "") not in {"", "Default Title"}
-        }
+        options = _options(texts, parent)
         if parent["gift_card"].lower() == "true":
             self.notes.add("Gift cards, whose codes you have to send yourself", number)
-        sku = texts.get("sku", "").removeprefix("'")
+        sku = _own_sku(texts)
         category = "" if parent["category"] == "Uncategorized" else parent["category"]
         title = texts.get("name") or parent["name"]
         if handle and self.shop_url:
-            texts["url"] = f"{self.shop_url}/products/{quote(handle, safe='')}"
+            texts["url"] = self.shop_url + _path(handle)
+            if (variant_id := texts.get("variant_id", "")).isdecimal() and variant_id.isascii():
+                texts["url"] += f"?variant={variant_id}"
+        if self.shared:
+            shared = self.shared_texts(number, self._key(handle or title, options))
+            sku = shared.get("sku", sku)
+            if "sku" in self.columns:
+                texts |= shared
         if not any(parent.values()):
             self.notes.add("Variants whose product is not in the file to give its status", number)
         elif options:
@@ -122,6 +151,14 @@ class ShopifyExport(Layout):
             "gtin": re.sub(r"^'?(?:[A-Za-z]+:)?", "", texts.get("gtin", "").partition(";")[0]),
         }
 
+    def _key(self, base: str, options: dict[str, str]) -> str:
+        """Keys order the values by their options' names, which only a product's first row has."""
+        if "Option 2" in options:
+            keys = {identifier(":".join([base, *each])) for each in permutations(options.values())}
+            if len(known := keys & self.shared.stored_keys) == 1:
+                return known.pop()
+        return variant_key(base, options)
+
     def _active(self, texts: Texts, parent: Texts) -> str:
         statuses = {parent["status"].lower(), (texts.get("status") or parent["status"]).lower()}
         is_known = "status" in self.columns and bool(parent["name"] or parent["status"])
@@ -137,8 +174,25 @@ class ShopifyExport(Layout):
             return "unlimited"
         # A shop with several locations exports no counts.
         if texts.get("tracker") and not texts.get("stock"):
-            self.notes.add(NO_COUNT, number)
+            self.no_count(number, is_tracked=True)
         return texts.get("stock", "")
+
+
+def _own_sku(texts: Texts) -> str:
+    sku = texts.get("sku", "").removeprefix("'")
+    return sku[2:-1] if sku.startswith('="') and sku.endswith('"') else sku
+
+
+def _options(texts: Texts, parent: Texts) -> dict[str, str]:
+    return {
+        parent[name] or f"Option {position}": texts[value]
+        for position, (name, value) in enumerate(OPTIONS, start=1)
+        if texts.get(value, "") not in {"", "Default Title"}
+    }
+
+
+def _path(handle: str) -> str:
+    return f"/products/{quote(handle, safe='')}"
 
 
 def _product_texts(texts: Texts) -> Texts:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from typing import Any
 
 from orders.models import Merchant
@@ -11,8 +11,8 @@ from orders.stores.catalogue.product_file import ProductFile
 from orders.stores.catalogue.questions import MAX_DETAILS, Questions
 from orders.stores.catalogue.row_notes import RowNotes
 from orders.stores.catalogue.spool import SpooledDict
+from orders.stores.catalogue.stored_products import stored_products
 
-PAGE_SIZE = 5000
 SAME_PRODUCT = {
     "merge": "Merge: update the stored products, and keep their SKUs",
     "withdraw": "Withdraw the stored products, and sell under the file's SKUs",
@@ -28,7 +28,7 @@ def resolve_unlisted(merchant: Merchant, file: ProductFile, questions: Questions
     """Apply the answers to `file`: merged rows get the stored SKU, and withdrawn SKUs are added."""
     products: SpooledDict[Values] = SpooledDict()
     new, groups, notes = set(file.rows), set(), RowNotes()
-    for product in _stored_products(merchant):
+    for product in stored_products(merchant, ("name", "group", "is_active")):
         if (sku := product["sku"]) in new:
             new.remove(sku)
             groups.add(product["group"])
@@ -121,14 +121,6 @@ class _Unlisted:
 
     def _label(self, sku: str) -> str:
         return f"{sku} ({self._products[sku]['name']})"
-
-
-def _stored_products(merchant: Merchant) -> Iterator[Any]:
-    products = merchant.products.order_by("sku").values("sku", "name", "group", "is_active")
-    last = ""
-    while page := list(products.filter(sku__gt=last)[:PAGE_SIZE]):
-        yield from page
-        last = page[-1]["sku"]
 
 
 def _number(sku: str) -> str:
