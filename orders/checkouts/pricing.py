@@ -125,5 +125,7 @@ def _line_item(line: QuotedLine) -> dict[str, Any]:
     }
     if line.options:
         item["options"] = line.options
+    if line.shop_sku not in {"", line.sku}:
+        item["shop_sku"] = line.shop_sku
     is_rounded = line.subtotal != line.quantity * line.unit_amount
     return item | {"amount_subtotal": line.subtotal} if is_rounded else item

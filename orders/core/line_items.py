@@ -23,6 +23,11 @@ def line_name(item: Mapping[str, Any]) -> str:
     return with_options(str(item.get("name") or item.get("sku") or "item"), item.get("options"))
 
 
+def shop_sku(item: Mapping[str, Any]) -> str:
+    """Return the SKU that the merchant picks by. Several variants can share it."""
+    return str(item.get("shop_sku") or item.get("sku") or "")
+
+
 def with_options(name: str, options: Mapping[str, str] | None) -> str:
     """Return "Tee (Size: Large)", leaving out the options whose values are in the name."""
     if not options:

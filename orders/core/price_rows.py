@@ -24,6 +24,7 @@ class PriceLine:
     unit_price: str
     total: str
     amount: int
+    shop_sku: str = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -125,6 +126,7 @@ def price_line(item: dict[str, Any], amount: int, currency: str) -> PriceLine:
     return PriceLine(
         name=line_name(item),
         sku=item.get("sku") or "",
+        shop_sku=item.get("shop_sku", ""),
         quantity=quantity,
         unit_price=("" if is_exact else "about ") + format_amount(unit, currency),
         total=format_amount(amount, currency),

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from orders.checkouts.delivery import destinations
-from orders.core.line_items import line_name
+from orders.core.line_items import line_name, shop_sku
 from orders.core.order_units import digital_lines, parcels_of
 from orders.core.shipments import paid_option
 from orders.errors import NotFound
@@ -47,7 +47,7 @@ def packing_slip_context(order: Order, *, parcel: str = "") -> dict[str, Any]:
         "lines": [
             {
                 "name": line_name(item),
-                "sku": item.get("sku") or "",
+                "sku": shop_sku(item),
                 "quantity": quantities[index],
                 "ordered": item["quantity"],
             }

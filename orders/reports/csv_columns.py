@@ -55,6 +55,7 @@ ORDER_COLUMNS = {
     "delivered_at": "delivered_at",
     "shipments": "shipments",
     "shipping_holds": "shipping_holds",
+    "item_shop_skus": "item_shop_skus",
 }
 OPERATION_COLUMNS = {
     "operation_id": "id",

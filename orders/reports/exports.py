@@ -26,7 +26,7 @@ from django.db import connection, transaction
 from django.db.models import QuerySet
 
 from audit.models import MutationAttempt
-from orders.core.line_items import line_name
+from orders.core.line_items import line_name, shop_sku
 from orders.core.paging import place_of, rows_after
 from orders.core.purchase_status.states import UTC
 from orders.currencies import decimal_text
@@ -183,6 +183,7 @@ def _items(line_items: list[dict[str, Any]]) -> dict[str, str]:
     return {
         "items": "; ".join(names),
         "item_skus": "; ".join(item.get("sku") or "" for item in line_items),
+        "item_shop_skus": "; ".join(map(shop_sku, line_items)),
         "item_quantity": Figure(sum(item["quantity"] for item in line_items)),
     }
 

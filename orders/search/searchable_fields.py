@@ -133,7 +133,7 @@ def _contact_terms(buyer: dict[str, Any], address: dict[str, Any] | None) -> lis
 
 
 def _item_terms(line_items: list[dict[str, Any]]) -> list[str | None]:
-    return [item.get(name) for item in line_items for name in ("name", "sku")]
+    return [item.get(name) for item in line_items for name in ("name", "sku", "shop_sku")]
 
 
 def _phones(buyer: dict[str, Any], address: dict[str, Any] | None) -> list[str | None]:

@@ -64,6 +64,7 @@ class QuotedLine:
     requires_shipping: bool = True
     subtotal_with_tax: int | None = None
     options: dict[str, str] = field(default_factory=dict, hash=False)
+    shop_sku: str = ""  # the SKU that the merchant picks by, if it is another
 
     @property
     def title(self) -> str:
@@ -220,6 +221,8 @@ class Quote:
         # Earlier releases reject an unknown field of a line, but ignore one beside the lines.
         if any(options := [line.pop("options") for line in stored["lines"]]):
             stored["reference"][_ADDED]["line_options"] = options
+        if any(shop_skus := [line.pop("shop_sku") for line in stored["lines"]]):
+            stored["reference"][_ADDED]["shop_skus"] = shop_skus
         return stored
 
     @classmethod
@@ -243,6 +246,9 @@ class Quote:
         if options := added.get("line_options"):
             pairs = zip(nested["lines"], options, strict=True)
             nested["lines"] = tuple(replace(line, options=chosen) for line, chosen in pairs)
+        if shop_skus := added.get("shop_skus"):
+            pairs = zip(nested["lines"], shop_skus, strict=True)
+            nested["lines"] = tuple(replace(line, shop_sku=sku) for line, sku in pairs)
         taxes = stored | added
         nested["prices_include_tax"] = taxes.get("prices_include_tax")
         nested["tax_lines"] = tuple(TaxLine(**values) for values in taxes.get("tax_lines", ()))

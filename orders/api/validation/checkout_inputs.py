@@ -90,6 +90,11 @@ class LineItem(Members):
     sku = Text(required=False, max_length=100)
     name = Text(required=False, max_length=200)
     options = ItemOptions(required=False, help_text="The product's options, such as its size.")
+    shop_sku = Text(
+        required=False,
+        max_length=100,
+        help_text="The SKU that the merchant picks by, if it differs from sku.",
+    )
     quantity = Integer(min_value=1, max_value=1_000_000)
     unit_amount = Amount()
     amount_subtotal = Amount(

@@ -134,6 +134,7 @@ def _line(item: CartItem, product: Product, tax: Tax, payable: int) -> QuotedLin
         sku=item.sku,
         name=product.name,
         options=product.options,
+        shop_sku=product.shop_sku,
         quantity=item.quantity,
         unit_amount=tax.net(product.unit_amount),
         subtotal=subtotal,

@@ -27,6 +27,7 @@ SNAPSHOT = """json_build_array(
     ARRAY(
         SELECT to_json(product) FROM json_array_elements_text($1::json) AS wanted(sku), LATERAL (
             SELECT sku, name, options, unit_amount, stock, requires_shipping, taxable, tax_class,
+                shop_sku,
                 CASE WHEN stock IS NOT NULL THEN (
                     SELECT sum(quantity) FROM orders_stockhold AS hold
                     WHERE hold.merchant_id = m.id AND hold.sku = wanted.sku

@@ -118,12 +118,16 @@ def _take(order: Order, rows: Rows, left: Counter[int]) -> list[ItemQuantity]:
 def _lines_of(order: Order, row: WrittenLine) -> list[int]:
     if not row.sku:
         raise CannotShip(f"Row {row.number}: The SKU is missing.")
-    skus = [str(item.get("sku") or item.get("name") or "") for item in order.line_items]
-    exact = [index for index, sku in enumerate(skus) if sku == row.sku]
-    similar = [index for index, sku in enumerate(skus) if sku.casefold() == row.sku.casefold()]
+    skus = [
+        (str(item.get("sku") or item.get("name") or ""), item.get("shop_sku", ""))
+        for item in order.line_items
+    ]
+    folded = row.sku.casefold()
+    exact = [index for index, pair in enumerate(skus) if row.sku in pair]
+    similar = [index for index, pair in enumerate(skus) if folded in map(str.casefold, pair)]
     if not similar:
         raise CannotShip(f"Row {row.number}: The order has no item with the SKU {row.sku}.")
-    return exact or similar
+    return sorted(exact or similar, key=lambda index: skus[index][0].casefold() != folded)
 
 
 def _require_recorded(order: Order, rows: Rows, parcel: Parcel) -> None:
