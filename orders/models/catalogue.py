@@ -42,7 +42,11 @@ class Product(models.Model):
     name = models.CharField(max_length=200)
     description = models.TextField(blank=True, default="")
     image_url = models.CharField(max_length=2000, blank=True, default="")
+    # The regular price. Buyers pay `orders.stores.catalogue.sales.current_price`.
     unit_amount = models.BigIntegerField()
+    sale_amount = models.BigIntegerField(null=True)
+    sale_starts_at = models.DateTimeField(null=True)
+    sale_ends_at = models.DateTimeField(null=True)  # the first moment at the regular price
     # Unsold items, including those under a `StockHold`; null if stock is not tracked. It is
     # negative if a payment succeeded for items that were gone by then.
     stock = models.BigIntegerField(null=True)
