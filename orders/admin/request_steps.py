@@ -14,6 +14,7 @@ from orders.currencies import format_amount
 from orders.models import Order, RefundRequest
 from orders.refunds.approve_refund import approve_refund
 from orders.refunds.refuse_refund import refuse_refund
+from orders.ui.forms.earlier_refunds import ApprovalForm
 from orders.ui.forms.fields import reason_field
 from orders.ui.forms.step_forms import StepForm
 
@@ -57,6 +58,12 @@ class Approve(RequestStep):
 
     route, permission = "approve_refund", "orders.decide_refundrequest"
     title, is_grave = "Approve", True
+    form_class = ApprovalForm
+
+    @property
+    def request(self) -> RefundRequest | None:
+        """The request, while its refund can be sent."""
+        return None if self.obstacles() else self.row
 
     @property
     def money(self) -> str:

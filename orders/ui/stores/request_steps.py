@@ -10,7 +10,6 @@ from django.utils import timezone
 from idempotency.responses import Answer, Claim
 from orders.base import storable
 from orders.core.order_units import parcels_of
-from orders.core.store_changes import amount_charged
 from orders.currencies import format_amount
 from orders.errors import first_or_404
 from orders.mails.store_notices import requested_items
@@ -19,6 +18,7 @@ from orders.models.refund_requests import STORE
 from orders.refunds.approve_refund import approve_refund
 from orders.refunds.record_offline_refund import record_request_as_paid
 from orders.refunds.refuse_refund import refuse_refund
+from orders.ui.forms.earlier_refunds import ApprovalForm
 from orders.ui.forms.fields import reason_field
 from orders.ui.forms.offline_refund_step import PaidAnotherWay
 from orders.ui.forms.order_steps import OrderStep
@@ -37,20 +37,8 @@ class PaidForm(DecisionForm):
     note = reason_field("Note", "How and when the buyer was paid, such as a transfer's reference.")
 
 
-class SendForm(DecisionForm):
-    is_additional = forms.BooleanField(
-        help_text="If staff entered one of those refunds again, choose “It was a mistake” instead.",
-        error_messages={"required": "Confirm that this is not one of the earlier refunds."},
-    )
-
-    def __init__(self, *args: Any, **kwargs: Any) -> None:
-        super().__init__(*args, **kwargs)
-        order = self.step.row
-        repaid = order.amount_total - amount_charged(order)
-        money = format_amount(repaid, order.currency)
-        self.fields["is_additional"].label = f"This is in addition to the {money} already returned"
-        # Without a request, this is a resubmission, and its own refund is among the earlier ones.
-        self.ask_only_if("is_additional", is_asked=bool(repaid and self.step.request))
+class SendForm(ApprovalForm, DecisionForm):
+    alternative = "It was a mistake"
 
 
 class StoreRequestStep(OrderStep):

@@ -4,7 +4,7 @@ import pytest
 from django.core.management import call_command
 
 from orders.core.refund_records import read_account
-from orders.models import Merchant, Order, StoreOrder
+from orders.models import Merchant, Order, RefundRequest, StoreOrder
 from orders.refunds.refund_from_store import StoreRefund, _difference
 from tests import order_requests
 from tests.orders.api.woocommerce.conftest import merchant, sale, staff  # noqa: F401
@@ -21,6 +21,7 @@ from tests.real_shop.test_staff_changes import (
     requested,
 )
 from tests.restores import lose_refunds
+from tests.users import staff_of
 
 # ruff: noqa: F811
 pytestmark = pytest.mark.slow
@@ -63,6 +64,20 @@ def test_a_payment_made_another_way_explains_only_its_own_amount(woo, sale, mana
         sale.sync()
 
     assert_nets(sale, 77 - float(amount))
+
+
+def test_finance_also_confirms_that_a_refund_is_additional(woo, sale):
+    Order.objects.filter(id=sale.id).update(amount_refunded_offline=2000)
+    refund_amount(woo, sale, "15.00")
+    request, finance = RefundRequest.objects.get(order=sale.id), staff_of("finance")
+    path = f"/admin/orders/refundrequest/{request.id}/approve/"
+
+    assert "not one of the earlier refunds" in finance.do(path)
+    assert sale.in_sarvex()["amount_refunded"] == 0
+
+    form = finance.opens(path, is_additional="on")
+    assert [form.send().status_code for _ in range(2)] == [200, 200]
+    assert sale.in_sarvex()["amount_refunded"] == 1500
 
 
 def test_a_payment_made_another_way_stops_only_its_repeat_in_the_plugin():

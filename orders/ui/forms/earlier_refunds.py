@@ -1,0 +1,33 @@
+"""Confirm that a store's refund request does not repeat a refund that was already paid."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django import forms
+
+from orders.core.store_changes import amount_charged
+from orders.currencies import format_amount
+from orders.ui.forms.step_forms import StepForm
+
+
+class ApprovalForm(StepForm):
+    """For every step that sends a requested refund. Its `request` is the one still to be sent."""
+
+    is_additional = forms.BooleanField(
+        error_messages={"required": "Confirm that this is not one of the earlier refunds."}
+    )
+    alternative = "Reject"
+
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
+        field, repaid = self.fields["is_additional"], 0
+        # Without a request, this is a resubmission, and its own refund is among the earlier ones.
+        if (request := self.step.request) and request.is_from_store:
+            repaid = request.order.amount_total - amount_charged(request.order)
+            money = format_amount(repaid, request.currency)
+            field.label = f"This is in addition to the {money} already returned"
+            field.help_text = (
+                f"If staff entered one of those refunds again, choose “{self.alternative}” instead."
+            )
+        self.ask_only_if("is_additional", is_asked=bool(repaid))
