@@ -42,6 +42,7 @@ from orders.payments.retries import keys
 from orders.payments.retries.keys import Change
 from orders.stores.base import UnknownProducts
 from orders.stores.catalogue.snapshots import SNAPSHOT, Snapshot, load_snapshot, parameters_for
+from orders.stores.feeds.short_ids import with_full_skus
 from orders.stores.quotes import Cart
 
 # The protocols' own copies of the buyer and address, in `client_data`.
@@ -84,6 +85,7 @@ def create_store_checkout(
         Invalid: an unknown SKU, another currency than the store's, or an unchargeable total.
         StoreNotReached, KeyReused
     """
+    fields = with_full_skus(claim.merchant, fields)
     cart = pricing.changed_cart(Cart(items=()), fields)
 
     def create(merchant: Merchant, quoter: Quoter) -> Change:
@@ -140,6 +142,7 @@ def update_checkout(
         CheckoutAlreadyCompleted, CheckoutInProgress, CheckoutCanceled, CheckoutExpired,
         ClosedAfterRestore, NotYourCart, StoreNotReached, KeyReused
     """
+    changes = with_full_skus(claim.merchant, changes)
     quoter = _quoter()
 
     def update(key: ClaimedKey | None) -> Change:

@@ -15,6 +15,7 @@ from orders.models.comparison_runs import ComparisonRun
 from orders.models.confirmations import ConfirmationIntent
 from orders.models.daily_rollups import DailyRollup
 from orders.models.external_movements import ExternalMovement
+from orders.models.feed_ids import FeedId
 from orders.models.findings import AnomalyRun, Finding
 from orders.models.intended_repeats import IntendedRepeat
 from orders.models.invitations import Invitation
@@ -76,6 +77,7 @@ __all__ = [
     "DailyRollup",
     "DiscountCode",
     "ExternalMovement",
+    "FeedId",
     "Finding",
     "IntendedRepeat",
     "Invitation",

@@ -20,6 +20,7 @@ from orders.errors import Invalid
 from orders.models import Merchant
 from orders.stores.allowance import count_store_call
 from orders.stores.base import ProductFilter, StoreUnavailable
+from orders.stores.feeds.short_ids import full_sku
 from orders.stores.filtered_pages import batch_reader, filtered_page
 from orders.stores.listed_stock import less_held
 from orders.stores.registry import storefront_for
@@ -49,7 +50,7 @@ def product_page(principal: Principal, parameters: dict[str, str]) -> dict[str, 
                 storefront_for(merchant),
                 filters,
                 query=parameters.get("q", ""),
-                sku=parameters.get("sku", ""),
+                sku=full_sku(principal.merchant_id, parameters.get("sku", "")),
                 less_held=partial(less_held, merchant, counted_at=counted_at),
             )
             page = filtered_page(read, filters, cursor=parameters.get("cursor", ""), limit=limit)

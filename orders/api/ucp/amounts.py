@@ -8,6 +8,7 @@ from typing import Any
 
 from orders.core.fees import credited
 from orders.models import CheckoutSession
+from orders.stores.feeds.short_ids import feed_id
 from orders.stores.quotes import Quote
 
 
@@ -24,8 +25,14 @@ def line_ids(skus: Iterable[str], known: Mapping[str, str]) -> list[str]:
     return [known.get(sku) or next(unused) for sku in skus]
 
 
+def item_id(sku: str, known: Mapping[str, str]) -> str:
+    """Return a feed's short id for the SKU if the platform sent that, or else the SKU."""
+    return published if (published := feed_id(sku)) in known else sku
+
+
 def line_items(checkout: CheckoutSession, quote: Quote) -> list[dict[str, Any]]:
-    ids = line_ids((line.sku for line in quote.lines), remembered(checkout).get("line_ids", {}))
+    known = remembered(checkout).get("line_ids", {})
+    ids = line_ids((item_id(line.sku, known) for line in quote.lines), known)
     is_itemised = bool(_items_discount(quote))
     items = []
     for line_id, line in zip(ids, quote.lines, strict=True):
@@ -34,7 +41,7 @@ def line_items(checkout: CheckoutSession, quote: Quote) -> list[dict[str, Any]]:
             {
                 "id": line_id,
                 "item": {
-                    "id": line.sku or line_id,
+                    "id": item_id(line.sku, known) or line_id,
                     "title": line.title or "Item",
                     "price": line.unit_amount,
                 },

@@ -8,7 +8,7 @@ from typing import Any
 from django.db.models import Exists
 
 from orders.api.ucp import addresses
-from orders.api.ucp.amounts import line_ids, remembered
+from orders.api.ucp.amounts import item_id, line_ids, remembered
 from orders.api.ucp.fields import Field
 from orders.api.ucp.fulfillment import Shipping, read_shipping, shipping_of
 from orders.api.validation.cart_inputs import MAX_ITEMS
@@ -72,8 +72,9 @@ def _read_items(
     if not items:
         raise field.error("Must have at least one item.")
     if current is not None:
-        old_skus = [item.get("sku", "") for item in current.line_items]
-        old_ids = line_ids(old_skus, remembered(current).get("line_ids", {}))
+        known = remembered(current).get("line_ids", {})
+        old_skus = [item_id(item.get("sku", ""), known) for item in current.line_items]
+        old_ids = line_ids(old_skus, known)
         for sku, line_id in zip(old_skus, old_ids, strict=True):
             if line_id not in ids.values():
                 ids.setdefault(sku, line_id)

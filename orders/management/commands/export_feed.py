@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gzip
+import shlex
 import shutil
 import signal
 import sys
@@ -22,7 +23,7 @@ from orders.stores.feeds.export import FEEDS, FeedReport, export_feed, feed_for
 from orders.stores.feeds.rows import Feed
 from orders.stores.feeds.seller import seller_of
 
-SELLER_OPTIONS = ("seller_url", "store_country", "target_countries", "checkout")
+SELLER_OPTIONS = ("seller_url", "store_country", "target_countries", "checkout", "default_brand")
 
 
 class Command(BaseCommand):
@@ -55,6 +56,12 @@ class Command(BaseCommand):
             default="",
             metavar="CODES",
             help="for OpenAI: where you sell, such as US,CA (default: where the catalogue ships)",
+        )
+        parser.add_argument(
+            "--default-brand",
+            default="",
+            metavar="NAME",
+            help="the brand of products that have none, such as the shop's name",
         )
 
     def handle(self, *args: Any, **options: Any) -> None:
@@ -90,6 +97,9 @@ class Command(BaseCommand):
             self._log(f"warning: {warning}", level=0)
         for line in report.problem_lines():
             self._log(f"left out: {line}", level=0)
+        if report.lacks_brands:
+            option = f"--default-brand {shlex.quote(merchant.name)}"
+            self._log(f"note: if the products without a brand are your own, add {option}", level=0)
         if not report.exported:
             # An empty feed would withdraw all of the merchant's listings.
             raise CommandError("nothing was written, because no product can be exported")

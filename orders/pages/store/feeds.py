@@ -45,6 +45,11 @@ class FeedForm(forms.Form):
         help_text="For OpenAI. Where you sell, such as US, CA. Leave it empty to use the countries"
         " of the catalogue's shipping options.",
     )
+    default_brand = forms.CharField(
+        label="Default brand (optional)",
+        required=False,
+        help_text="For products without a brand. If they are your own, use your shop's name.",
+    )
     checkout = forms.BooleanField(
         label="Offer the platform's own checkout",
         required=False,

@@ -11,9 +11,11 @@ from orders.errors import Invalid
 from orders.models import Merchant
 from orders.stores.base import StoreUnavailable
 from orders.stores.feeds.google import GoogleFeed
-from orders.stores.feeds.openai import OpenAIFeed
+from orders.stores.feeds.openai import NO_BRAND, OpenAIFeed
 from orders.stores.feeds.rows import Feed, valid
 from orders.stores.feeds.seller import Seller
+from orders.stores.feeds.shared_links import SharedLinks
+from orders.stores.feeds.short_ids import record_short_ids
 from orders.stores.listed_stock import less_held
 from orders.stores.quotes import ListedProduct
 from orders.stores.registry import storefront_for
@@ -33,12 +35,15 @@ class FeedReport:
     problems: Counter[str] = field(default_factory=Counter)
     examples: defaultdict[str, list[str]] = field(default_factory=lambda: defaultdict(list))
 
+    @property
+    def lacks_brands(self) -> bool:
+        return NO_BRAND in self.problems
+
     def problem_lines(self) -> list[str]:
-        lines = []
-        for problem, count in self.problems.most_common():
-            skus = [*self.examples[problem], *(["…"] if count > MAX_EXAMPLES else [])]
-            lines.append(f"{problem}: {count:,} ({', '.join(skus)})")
-        return lines
+        return [
+            f"{problem}: {_counted(count, self.examples[problem])}"
+            for problem, count in self.problems.most_common()
+        ]
 
 
 def feed_for(platform: str, seller: Seller) -> Feed:
@@ -64,9 +69,10 @@ def export_feed(
         StoreUnavailable: the listing is incomplete, so discard what was written.
     """
     report, wrong_gtins = FeedReport(warnings=feed.warnings()), 0
+    links = SharedLinks()
     write(feed.header())
     for products in _pages(merchant):
-        rows = []
+        rows = {}
         for product in products:
             problems = list(feed.problems(product))
             report.problems.update(problems)
@@ -76,16 +82,28 @@ def export_feed(
             if problems:
                 on_left_out(product.sku, problems)
             else:
-                rows.append(feed.row(product))
+                rows[product.sku] = feed.row(product)
+                links.add(product)
                 wrong_gtins += bool(product.gtin and not valid("gtin", product.gtin))
-        write(b"".join(rows))
+        record_short_ids(merchant.id, rows, max_length=feed.max_id_length)
+        write(b"".join(rows.values()))
         report.listed += len(products)
         report.exported += len(rows)
         on_progress(report)
     write(feed.footer)
     if wrong_gtins:
         report.warnings.append(f"Products exported without their invalid GTIN: {wrong_gtins:,}.")
+    if skus := list(links.skus.values()):
+        report.warnings.append(
+            f"Page URLs that variants with different prices share: {_counted(len(skus), skus)}."
+            " A platform may reject a product whose page shows another price, so give each its own."
+        )
     return report
+
+
+def _counted(count: int, skus: list[str]) -> str:
+    examples = [*skus[:MAX_EXAMPLES], *(["…"] if count > MAX_EXAMPLES else [])]
+    return f"{count:,} ({', '.join(examples)})"
 
 
 def _pages(merchant: Merchant) -> Iterator[list[ListedProduct]]:

@@ -10,6 +10,7 @@ from typing import Any
 
 from orders.stores.feeds.rows import common_fields, common_problems, is_sold_in_checkout, uri
 from orders.stores.feeds.seller import Seller
+from orders.stores.feeds.short_ids import feed_id
 from orders.stores.quotes import ListedProduct
 
 MAX_ID_LENGTH = 50
@@ -19,6 +20,7 @@ _NOT_XML = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 
 class GoogleFeed:
     extension, footer = "xml", b"</channel>\n</rss>\n"
+    max_id_length = MAX_ID_LENGTH
 
     def __init__(self, seller: Seller) -> None:
         self._seller = seller
@@ -35,7 +37,7 @@ class GoogleFeed:
         return []
 
     def problems(self, product: ListedProduct) -> Iterator[str]:
-        return common_problems(product, max_sku_length=MAX_ID_LENGTH)
+        return common_problems(product)
 
     def header(self) -> bytes:
         name, url = self._seller.name, uri(self._seller.url)
@@ -50,8 +52,8 @@ class GoogleFeed:
         options = [{"name": name, "value": value} for name, value in product.options.items()]
         is_eligible = is_sold_in_checkout(product, self._seller)
         fields = {
-            "id": product.sku,
-            **common_fields(product, max_size_length=100),
+            "id": feed_id(product.sku, self.max_id_length),
+            **common_fields(product, self._seller, max_size_length=100),
             "link": uri(product.url),
             "image_link": uri(product.image_url),
             "product_type": product.category[:750],

@@ -8,14 +8,17 @@ import orjson
 
 from orders.stores.feeds.rows import common_fields, common_problems, is_sold_in_checkout, uri
 from orders.stores.feeds.seller import Seller
+from orders.stores.feeds.short_ids import feed_id
 from orders.stores.quotes import ListedProduct
 
+NO_BRAND = "No brand"
 # Valid in JSON, but some readers end a line at them.
 _LINE_BREAKS = "\x85\u2028\u2029"
 
 
 class OpenAIFeed:
     extension, footer = "jsonl", b""
+    max_id_length = 100
 
     def __init__(self, seller: Seller) -> None:
         self._seller = seller
@@ -44,17 +47,17 @@ class OpenAIFeed:
         ]
 
     def problems(self, product: ListedProduct) -> Iterator[str]:
-        yield from common_problems(product, max_sku_length=100)
-        if not product.brand.strip():
-            yield "No brand"
+        yield from common_problems(product)
+        if not (product.brand.strip() or self._seller.default_brand):
+            yield NO_BRAND
 
     def header(self) -> bytes:
         return b""
 
     def row(self, product: ListedProduct) -> bytes:
         fields = {
-            "item_id": product.sku,
-            **common_fields(product, max_size_length=20),
+            "item_id": feed_id(product.sku, self.max_id_length),
+            **common_fields(product, self._seller, max_size_length=20),
             "url": uri(product.url),
             "image_url": uri(product.image_url),
             "product_category": product.category,

@@ -21,6 +21,7 @@ class Feed(Protocol):
 
     extension: str
     footer: bytes
+    max_id_length: int
 
     def __init__(self, seller: Seller) -> None: ...
 
@@ -39,12 +40,7 @@ class Feed(Protocol):
     def row(self, product: ListedProduct) -> bytes: ...
 
 
-def common_problems(product: ListedProduct, *, max_sku_length: int) -> Iterator[str]:
-    # Agents order by the feed's id, so it cannot be shortened.
-    if len(product.sku) > max_sku_length:
-        yield f"SKU longer than {max_sku_length} characters"
-    if not product.sku.isprintable():
-        yield "SKU with invisible characters"
+def common_problems(product: ListedProduct) -> Iterator[str]:
     required = {
         "name": product.name.strip(),
         "description": product.description.strip(),
@@ -53,11 +49,11 @@ def common_problems(product: ListedProduct, *, max_sku_length: int) -> Iterator[
         "price": product.unit_amount > 0,
     }
     yield from (f"No {name}" for name, value in required.items() if not value)
-    if len(product.brand) > MAX_BRAND_LENGTH:
-        yield f"Brand longer than {MAX_BRAND_LENGTH} characters"
 
 
-def common_fields(product: ListedProduct, *, max_size_length: int) -> dict[str, Any]:
+def common_fields(
+    product: ListedProduct, seller: Seller, *, max_size_length: int
+) -> dict[str, Any]:
     """Return the fields that have the same name and meaning on both platforms."""
     options = {name.casefold(): value for name, value in product.options.items()}
     size, colour = options.get("size", ""), options.get("color") or options.get("colour", "")
@@ -68,7 +64,7 @@ def common_fields(product: ListedProduct, *, max_size_length: int) -> dict[str, 
         "description": product.description[:MAX_DESCRIPTION_LENGTH],
         "price": f"{decimal_text(product.unit_amount, currency)} {currency.upper()}",
         "availability": "in_stock" if is_in_stock else "out_of_stock",
-        "brand": product.brand,
+        "brand": (product.brand.strip() or seller.default_brand)[:MAX_BRAND_LENGTH],
         "gtin": valid("gtin", product.gtin),
         "size": size if len(size) <= max_size_length else "",
         "color": colour if len(colour) <= 40 else "",

@@ -22,6 +22,7 @@ class Seller:
     store_country: str
     target_countries: list[str]
     offers_checkout: bool
+    default_brand: str = ""
 
 
 def seller_of(
@@ -31,6 +32,7 @@ def seller_of(
     store_country: str = "",
     target_countries: str = "",
     checkout: bool = False,
+    default_brand: str = "",
 ) -> Seller:
     """Combine the merchant's settings with the options of an export, as they were typed.
 
@@ -48,6 +50,7 @@ def seller_of(
 
     url = checked("seller_url", "url", seller_url)
     country = checked("store_country", "country", store_country)
+    brand = checked("default_brand", "brand", default_brand)
     # OpenAI may read only the first, so their order is kept.
     codes = re.findall(r"[^\s,;]+", target_countries)
     targets = [checked("target_countries", "country", code) for code in codes]
@@ -62,6 +65,7 @@ def seller_of(
         store_country=country,
         target_countries=list(dict.fromkeys(targets)) or _shipped_to(merchant, first=country),
         offers_checkout=checkout,
+        default_brand=brand,
     )
 
 

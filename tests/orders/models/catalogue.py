@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from functools import partial
 
-from orders.models import DiscountCode, Product, ShippingOption, TaxRate
+from orders.models import DiscountCode, FeedId, Product, ShippingOption, TaxRate
 from tests.audit.rules import Violation
 from tests.orders.models.rows import a_merchant
 
 VALID = {
+    FeedId: {"published": "short", "sku": "long"},
     Product: {"sku": "TEE-M", "name": "T-shirt", "unit_amount": 1500},
     ShippingOption: {"name": "Standard", "amount": 500},
     TaxRate: {"country": "US", "percentage": 5},
@@ -25,6 +26,7 @@ def write(kind, times=1, **values):
 VIOLATIONS = [
     Violation(rule, f"{kind.__name__} with {values}", partial(write, kind, **values))
     for rule, kind, values in [
+        ("one_sku_per_feed_id", FeedId, {"times": 2}),
         ("one_product_per_sku", Product, {"times": 2}),
         ("product_prices_are_not_negative", Product, {"unit_amount": -1}),
         ("shipping_amounts_are_not_negative", ShippingOption, {"amount": -1}),

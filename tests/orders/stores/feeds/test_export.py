@@ -16,14 +16,18 @@ from orders.stores.connect import set_store
 from orders.stores.feeds import export
 from tests.http_store import http_store  # noqa: F401
 from tests.orders.ui.spending.pages import ASYNC, text
+from tests.protocols.acp import Acp
+from tests.protocols.mcp import Mcp
+from tests.protocols.ucp import Ucp, cart
 from tests.shop import new_key
-from tests.stores import open_cart, stop_calling
+from tests.stores import create_cart, items, open_cart, stock_of, stop_calling
 from tests.users import member_of
 
 pytestmark = pytest.mark.slow
 
 G = "{http://base.google.com/ns/1.0}"
 LINKS = {name: f"https://acme.example/{name}" for name in ("terms", "privacy", "returns")}
+LONG = "hand-thrown-stoneware-mug-with-a-speckled-glaze:Blue:Large"
 PAGE = "/orders/store/feed"
 MUG = {
     "name": "Blue mug",
@@ -210,11 +214,55 @@ def test_reports_the_products_that_it_leaves_out(acme, monkeypatch):
         assert line in report
 
     feed, report = run(acme, "google")
-    (row,) = google_rows(feed).values()
+    row = google_rows(feed)["UNBRANDED"]
     assert ("brand" in row, len(row["item_group_id"]) <= 50) == (False, True)
-    assert "SKU longer than 50 characters: 1" in report
+    assert "Exported 2 of 10 products." in report
     assert ("gtin" in row, "without their invalid GTIN: 1" in report) == (False, True)
     assert "BARE-6: No page URL, No picture" in run(acme, "google", "--verbosity=2")[1]
+
+
+def test_a_long_sku_is_bought_by_its_short_id(acme, rival):
+    add(acme, LONG, stock=5)
+    add(acme, f"{LONG}r", brand="b" * 71)
+    add(acme, "x" * 50)
+    add(rival, LONG)
+    short, _, unchanged = rows(acme, "google")
+    assert (short, unchanged) == ("hand-thrown-stoneware-mug-with_f7a1bae8980e78d523a", "x" * 50)
+    lines, ucp = items(**{short: 1}), Ucp.of(acme)
+
+    assert acme.complete(open_cart(acme, lines), new_key()).json()["line_items"][0]["sku"] == LONG
+    assert stock_of(acme, LONG) == (4, 0)
+    assert create_cart(rival, lines).status == 400
+    assert Acp(acme).open(line_items=[{"id": short, "quantity": 1}])
+    assert Mcp(acme).create(lines)
+    assert LONG in str(Mcp(acme).call("find_products", sku=short))
+    checkout_id = ucp.open({"line_items": [{"id": "mine", "item": {"id": short}, "quantity": 1}]})
+    (line,) = ucp.update(checkout_id, cart(**{short: 2})).json()["line_items"]
+    assert (line["id"], line["item"]["id"], line["quantity"]) == ("mine", short, 2)
+
+    add(acme, short)
+    assert create_cart(acme, lines).json()["line_items"][0]["sku"] == short
+
+
+def test_offers_the_shops_name_as_the_default_brand(acme):
+    add(acme)
+    add(acme, "OWN", brand="")
+    manager, name = member_of(acme, "manager"), Merchant.objects.get(id=acme.id).name
+    assert "--default-brand" in run(acme, "openai")[1]
+    assert f'name="default_brand" value="{name}"' in manager.send(PAGE, {"platform": "openai"}).text
+
+    feed = download(manager, platform="openai", default_brand=name)
+
+    assert [row["brand"] for row in openai_rows(feed).values()] == ["Nordljus", name]
+    assert feed == run(acme, "openai", "--default-brand", name)[0]
+
+
+def test_warns_of_one_link_with_several_prices(acme):
+    add(acme, "S")
+    add(acme, "M")
+    assert "different prices" not in run(acme, "google")[1]
+    add(acme, "XL", unit_amount=5900)
+    assert "different prices share: 1 (XL)" in run(acme, "google")[1]
 
 
 def test_target_countries_are_those_of_the_shipping_options(acme):
@@ -333,6 +381,10 @@ class TestConnectedStore:
         )
         assert row["item_group_id"]
         assert download(member_of(acme, "manager"), platform="google") == run(acme, "google")[0]
+
+        woo.add_product(LONG, "9.00", name="Mug", **details)
+        (short,) = rows(acme, "google").keys() - {"HOODIE-S"}
+        assert create_cart(acme, items(**{short: 1})).json()["line_items"][0]["sku"] == LONG
 
 
 class TestPage:
