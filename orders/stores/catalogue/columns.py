@@ -81,7 +81,29 @@ def find_columns(
     `export` has the columns that a shop's own headings identify. An export needs no SKUs.
     """
     number, headings = header
-    export = export or {}
+    found = candidate_columns(header, currency, export or {})
+    if not export and ("sku" not in found or len(found) < 2):
+        listed = ", ".join(excerpt(heading) for heading in headings[:8] if heading)
+        missing = "a name, price or stock column" if "sku" in found else "a sku column"
+        advice = "Start the file with a row of headings: sku, name, price, stock."
+        raise UnreadableFile(
+            f"The header needs {missing}, but has only {listed}. {advice}", row=number
+        )
+    columns = {}
+    for column, indexes in found.items():
+        columns[column], *others = indexes
+        if others and column not in DETAILS:
+            first = column_label(headings, columns[column])
+            message = f"Column {first} is also the {column} column. Rename or delete one of them."
+            raise UnreadableFile(message, row=number, column=column_label(headings, others[0]))
+    return columns
+
+
+def candidate_columns(
+    header: Row, currency: str, export: Mapping[str, int]
+) -> dict[str, list[int]]:
+    """Return the positions with an equal claim to each column. Raises `UnreadableFile`."""
+    headings = header[1]
     found = {column: [index] for column, index in export.items()}
     for index, heading in enumerate(headings):
         column, unit = _recognise(heading)
@@ -90,26 +112,25 @@ def find_columns(
         if column and (not unit or is_currency_name(unit, currency)):
             found.setdefault(column, []).append(index)
         elif column and not any(heading_key(other) == "price" for other in headings):
-            message = f"Prices must be in {currency.upper()}, the merchant's currency."
-            raise UnreadableFile(message, row=number, column=column_label(headings, index))
-    if not export and ("sku" not in found or len(found) < 2):
-        listed = ", ".join(excerpt(heading) for heading in headings[:8] if heading)
-        missing = "a name, price or stock column" if "sku" in found else "a sku column"
-        advice = "Start the file with a row of headings: sku, name, price, stock."
-        if headings[0] == "ID":
-            advice += " From WooCommerce, export all columns."
-        raise UnreadableFile(
-            f"The header needs {missing}, but has only {listed}. {advice}", row=number
-        )
-    columns = {}
+            check_price_heading(header, index, currency)
     for column, indexes in found.items():
         exact = [index for index in indexes if heading_key(headings[index]) == heading_key(column)]
-        columns[column], *others = exact or indexes
-        if others and column not in DETAILS:
-            first = column_label(headings, columns[column])
-            message = f"Column {first} is also the {column} column. Rename or delete one of them."
-            raise UnreadableFile(message, row=number, column=column_label(headings, others[0]))
-    return columns
+        found[column] = exact or indexes
+    return found
+
+
+def check_price_heading(header: Row, index: int, currency: str) -> None:
+    """Raise `UnreadableFile` if the heading names another currency."""
+    number, headings = header
+    match = _QUALIFIED.fullmatch(headings[index][:100])
+    if match and _is_any_currency(match["unit"]) and not is_currency_name(match["unit"], currency):
+        message = f"Prices must be in {currency.upper()}, the merchant's currency."
+        raise UnreadableFile(message, row=number, column=column_label(headings, index))
+
+
+def plain_column(heading: str) -> str:
+    """Return the column that a spreadsheet's heading names, or ""."""
+    return _recognise(heading)[0]
 
 
 def column_label(headings: list[str], index: int) -> str:
@@ -133,6 +154,10 @@ def is_currency_name(name: str, currency: str) -> bool:
     return not name[0].isdigit()
 
 
+def _is_any_currency(unit: str) -> bool:
+    return len(unit) <= 3 and not unit[0].isdigit() and bool(currencies.amounts_in(f"1 {unit}"))
+
+
 def _recognise(heading: str) -> tuple[str, str]:
     """Return a heading's column or "", and the currency that it names, as in `Price (EUR)`."""
     if column := _COLUMNS.get(heading_key(heading)):
@@ -140,6 +165,6 @@ def _recognise(heading: str) -> tuple[str, str]:
     if not (match := _QUALIFIED.fullmatch(heading[:100])):
         return "", ""
     column, unit = _COLUMNS.get(heading_key(match["heading"])), match["unit"]
-    if column == "price" and len(unit) <= 3 and currencies.amounts_in(f"1 {unit}"):
-        return ("", "") if unit[0].isdigit() else (column, unit)
+    if column == "price" and _is_any_currency(unit):
+        return column, unit
     return ("stock", "") if column == "stock" and unit.lower() in {"units", "pcs"} else ("", "")

@@ -101,7 +101,13 @@ def read_products(
     headings = table.header[1]
     if is_inventory(headings):
         return _read_inventory(table, catalogue)
-    layout = find_layout(table.header, currency=currency, shop_url=shop_url, questions=questions)
+    layout = find_layout(
+        table.header,
+        currency=currency,
+        shop_url=shop_url,
+        questions=questions,
+        rows=lambda: _body(table),
+    )
     table = table.with_columns(layout.columns, currency)
     layout.shared = SharedSkus(catalogue)
     survey = _survey(table, layout)

@@ -49,5 +49,9 @@ class Questions:
             )
         return self.asked[key].answer
 
+    def given(self, key: str) -> str:
+        """Return the unchecked answer, whether or not its question is asked."""
+        return self._answers.get(key, "")
+
     def unanswered(self) -> list[Question]:
         return [question for question in self.asked.values() if not question.answer]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator
+from itertools import islice
 
 import orjson
 
@@ -11,6 +12,7 @@ from orders.stores.catalogue.cells import FALSE, TRUE, flag_word
 from orders.stores.catalogue.layout import (
     BACKORDERS,
     FOR_SALE,
+    MAX_PRODUCTS,
     NO_COUNT,
     NOT_FOR_SALE,
     Layout,
@@ -21,7 +23,13 @@ from orders.stores.catalogue.layout import (
 )
 from orders.stores.catalogue.row_notes import RowNotes
 from orders.stores.catalogue.spool import SpooledDict
-from orders.stores.catalogue.woocommerce_variations import Variations, fixed_options, has_any_option
+from orders.stores.catalogue.woocommerce_variations import (
+    Variations,
+    fixed_options,
+    has_any_option,
+    with_selected,
+)
+from orders.stores.woocommerce.variation_links import survives_redirect
 
 PARENT_TYPES = frozenset({"variable", "variable-subscription"})
 VARIATION_TYPES = frozenset({"variation", "subscription_variation"})
@@ -31,6 +39,10 @@ UNSUPPORTED_TYPES = frozenset(
 )
 # "Published" is 1, or -1 for a draft, 0 if private and 2 if pending review.
 _UNPUBLISHED = FALSE | NOT_FOR_SALE | {"2"}
+LINKS = "Variations whose link selects their options, unless the shop has changed their slugs"
+NON_LATIN = (
+    "Variations whose link may not select them, as an attribute's name is not in Latin script"
+)
 _INHERITED = (
     *("id", "sku", "name", "active", "visibility", "tax_status", "tax_class"),
     *("stock", "backorders", "category", "image_url", "brand"),
@@ -48,10 +60,22 @@ class WooCommerceExport(Layout):
         self._parent_count = 0
         self._variations = Variations(self)
         self._needs_plan = False
+        self._parent_keys: set[str] = set()
+
+    def find_parents(self, rows: Iterable[list[str]]) -> None:
+        """Without types, only the rows that name a parent show which products are variable."""
+        if "type" not in self.columns and (index := self.columns.get("parent")) is not None:
+            named = (cells[index] for cells in rows if any(cells[index : index + 1]))
+            self._parent_keys = set(islice(named, MAX_PRODUCTS))
 
     def texts(self, cells: list[str]) -> Texts:
         texts = super().texts(cells)
         texts["id"] = texts.get("id", "").removesuffix(".0")  # as some tools rewrite numbers
+        if "type" not in texts:
+            if texts.get("parent") or "parent" in (texts.get("tax_class"), texts.get("stock")):
+                texts["type"] = "variation"
+            elif not texts.get("price") and self._parent_keys.intersection(_keys(texts)):
+                texts["type"] = "variable"
         return texts
 
     def survey(self, texts: Texts) -> None:
@@ -60,8 +84,11 @@ class WooCommerceExport(Layout):
             parent = {column: texts.get(column, "") for column in _INHERITED}
             parent["description"] = _description(texts)
             parent["family"] = str(self._parent_count)
-            for key in filter(None, (parent["sku"], parent["id"] and f"id:{parent['id']}")):
+            for key in _keys(texts):
                 self._parents[key] = parent
+            if "parent" not in self.columns and parent["name"]:
+                key = f"name:{_name(parent)}"
+                self._parents[key] = {} if key in self._parents else parent
             self._variations.add_parent(parent["family"], texts)
             self._needs_plan |= bool(parent["stock"])
         elif _types(texts)[0] in VARIATION_TYPES:
@@ -88,7 +115,7 @@ class WooCommerceExport(Layout):
         return _types(texts)[0] not in {*PARENT_TYPES, "grouped"}
 
     def can_be_free_on_sale(self, texts: Texts) -> bool:
-        return _is_shop_type(_types(texts))
+        return "type" in self.columns and _is_shop_type(_types(texts))
 
     def parent_count(self) -> int:
         return self._parent_count
@@ -106,12 +133,15 @@ class WooCommerceExport(Layout):
             texts["options"] = orjson.dumps(options).decode() if options else ""
         if self.shop_url and page_id.isdecimal():
             texts["url"] = f"{self.shop_url}/?p={page_id}"
+            if options:
+                texts["url"] = with_selected(texts["url"], texts, options)
+                self.notes.add(LINKS if all(map(survives_redirect, options)) else NON_LATIN, number)
         if not texts.get("sku"):
             identity = (f"wc-{texts['id']}", {}) if texts.get("id") else (name, options)
             texts["sku"] = self.derived_sku(number, *identity)
         # WooCommerce leaves the options out of the name if there are more than two.
         is_named = name not in {"", _name(parent)}
-        if _is_shop_type(types) and not texts.get("requires_shipping"):
+        if "type" in self.columns and _is_shop_type(types) and not texts.get("requires_shipping"):
             texts["requires_shipping"] = "no" if "virtual" in types else "yes"
         stock, counted_by = self._stock(number, texts, parent)
         return texts | {
@@ -132,6 +162,11 @@ class WooCommerceExport(Layout):
         key = texts.get("parent", "")
         if parent := self._parents.get(key):
             return parent
+        if "parent" not in self.columns:
+            # The shop names a variation after its parent, with or without the options.
+            for name in (_name(texts), _name(texts).rpartition(" - ")[0]):
+                if parent := self._parents.get(f"name:{name}"):
+                    return parent
         self.notes.add("Variations whose parent is not in the file to give its status", number)
         return {"id": key.removeprefix("id:")} if key.startswith("id:") else {"sku": key}
 
@@ -170,6 +205,11 @@ class WooCommerceExport(Layout):
         return "", ""
 
 
+def _keys(texts: Texts) -> Iterator[str]:
+    """Yield the texts by which a variation can name this row as its parent."""
+    return filter(None, (texts.get("sku"), texts["id"] and f"id:{texts['id']}"))
+
+
 def _taxable(texts: Texts, parent: Texts) -> str:
     status = (parent.get("tax_status") or texts.get("tax_status", "")).lower()
     if status in {"none", "shipping"} or _tax_class(texts, parent) == "zero-rate":
@@ -180,7 +220,9 @@ def _taxable(texts: Texts, parent: Texts) -> str:
 def _tax_class(texts: Texts, parent: Texts) -> str:
     """The shop exports the standard class as an empty cell. Return "" if the file does not say."""
     owner = parent if texts.get("tax_class", "").lower() == "parent" else texts
-    is_standard = owner.get("tax_class") == "" and _is_shop_type(_types(texts))
+    is_standard = owner.get("tax_class") == "" and (
+        "type" not in texts or _is_shop_type(_types(texts))
+    )
     return "standard" if is_standard else owner.get("tax_class", "").lower()
 
 

@@ -12,6 +12,7 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from hashlib import sha256
 from math import prod
+from urllib.parse import unquote
 
 import orjson
 
@@ -20,25 +21,32 @@ from orders.stores.catalogue import cells
 from orders.stores.catalogue.fields import clean
 from orders.stores.catalogue.layout import MAX_NAME_LENGTH, MAX_PRODUCTS, Layout, Texts, unescaped
 from orders.stores.catalogue.spool import MAX_SIZE, SpooledDict
-from orders.stores.catalogue.woocommerce_columns import POSITIONS
+from orders.stores.catalogue.woocommerce_headings import POSITIONS
 from orders.stores.woocommerce import skus
+from orders.stores.woocommerce.variation_links import GLOBAL_PREFIX, variation_link
 
 EXPANDED = 'Variations with an "Any" option, which become one product for each value'
 NO_VALUES = 'Variations with "Any" values that are missing or do not fit a SKU, which are not sold'
 DIVIDED = "Variations that share a count, which is divided among the products for sale"
 _ADVICE = 'once each "Any" option has all its values. Split the file, or set those options.'
 _NO_ID = 0
+_ATTRIBUTE_COLUMNS = [(n, f"attribute{n}_name", f"attribute{n}_value") for n in POSITIONS]
 
 
 def attributes(texts: Texts) -> dict[str, str]:
     """Return a row's attributes. A parent lists its values, and "Any" is empty."""
-    return {
-        # The export escapes what looks like a formula.
-        unescaped(name): unescaped(re.sub(r"\A'(?=[-+=@])", "", value))
-        for position in POSITIONS
-        if (name := texts.get(f"attribute{position}_name"))
-        for value in [texts.get(f"attribute{position}_value", "")]
-    }
+    return {name: value for _, name, value in _numbered_attributes(texts)}
+
+
+def _numbered_attributes(texts: Texts) -> Iterator[tuple[int, str, str]]:
+    for position, name_column, value_column in _ATTRIBUTE_COLUMNS:
+        if name := texts.get(name_column):
+            # The export escapes what looks like a formula.
+            value = re.sub(r"\A'(?=[-+=@])", "", texts.get(value_column, ""))
+            if name.startswith(GLOBAL_PREFIX) and not name.isascii():
+                # The shop fails to look up such an attribute's names, and exports its slugs.
+                name, value = name.removeprefix(GLOBAL_PREFIX), unquote(value)
+            yield position, unescaped(name), unescaped(value)
 
 
 def fixed_options(texts: Texts) -> dict[str, str]:
@@ -47,6 +55,19 @@ def fixed_options(texts: Texts) -> dict[str, str]:
 
 def has_any_option(texts: Texts) -> bool:
     return not all(attributes(texts).values())
+
+
+def with_selected(page: str, texts: Texts, options: dict[str, str]) -> str:
+    """Return a link that selects these options of a row. An export has names, but no slugs."""
+    selections = []
+    for position, name, _ in _numbered_attributes(texts):
+        if name in options:
+            is_global = cells.flag_word(texts.get(f"attribute{position}_global", ""))
+            prefixes = {"1": [GLOBAL_PREFIX], "0": [""]}.get(is_global, [GLOBAL_PREFIX, ""])
+            selections += [
+                (prefix + name.removeprefix(prefix), options[name]) for prefix in prefixes
+            ]
+    return variation_link(page, selections)
 
 
 class Variations:
@@ -129,6 +150,7 @@ class Variations:
                 "name": layout.variant_name(number, variation["name"], chosen),
                 "options": orjson.dumps(fixed_options(variation) | chosen).decode(),
                 "stock": self._share(variation, sku),
+                "url": with_selected(variation.get("url", ""), variation, chosen),
             }
 
     def _open_values(self, variation: Texts) -> dict[str, list[str]] | None:

@@ -6,12 +6,18 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from itertools import islice
 from typing import Any
+from urllib.parse import unquote
 
 from orders.stores.quotes import ListedProduct
 from orders.stores.woocommerce import skus
 from orders.stores.woocommerce.client import Client
 from orders.stores.woocommerce.products import FIELDS, Product, stock_sku, variation_options
 from orders.stores.woocommerce.values import minor, plain_name, plain_text
+from orders.stores.woocommerce.variation_links import (
+    GLOBAL_PREFIX,
+    repaired_permalink,
+    variation_link,
+)
 
 Record = dict[str, Any]
 LIST_FIELDS = (
@@ -52,11 +58,20 @@ def listed_variants(record: Record, parent: Record, currency: str) -> Iterator[L
             stock_sku=stock_sku(record, parent),
             group=skus.base_sku(parent),
             options=options,
+            url=variation_link(repaired_permalink(shared.url), map(_selection, choices)),
         )
 
 
 def term_names(record: Record, taxonomy: str) -> list[str]:
     return [plain_name(term["name"]) for term in record.get(taxonomy) or ()]
+
+
+def _selection(choice: skus.Choice) -> tuple[str, str]:
+    """A variation's permalink selects all but its "Any" attributes. Older stores give no slug."""
+    attribute, name = choice.attribute, plain_name(choice.attribute["name"])
+    if attribute.get("id"):
+        name = unquote(attribute.get("slug") or "") or GLOBAL_PREFIX + name
+    return name, plain_name(choice.value)
 
 
 def _listed(record: Record, parent: Record, currency: str) -> ListedProduct:

@@ -7,7 +7,7 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from orders.base.spreadsheet import UnreadableFile, read_sheet
+from orders.base.spreadsheet import read_sheet
 from orders.stores.catalogue.columns import find_columns, header_score
 from orders.stores.catalogue.product_file import read_products
 from orders.stores.catalogue.shop_exports import without_shop_layout
@@ -240,7 +240,7 @@ class TestWooCommerce:
             "options": {"Size": "S"},
             "brand": "Loom",
             "category": "Home > Cook, bake",
-            "url": "https://loom.test/shop/?p=20",
+            "url": "https://loom.test/shop/?p=20&attribute_pa_size=S&attribute_size=S",
         }
         assert list(products) == ["wc-21", "wc-22"]
         assert products["wc-22"]["name"] == "Apron - L"
@@ -350,9 +350,10 @@ class TestWooCommerce:
 
         assert read("\n\n" + export(headings, rows))[0] == woocommerce(*rows)[0]
 
-    def test_asks_for_all_columns_of_a_translated_export(self):
-        with pytest.raises(UnreadableFile, match="export all columns"):
-            read("ID,Tyyppi,Tuotetunnus,Nimi,Normaali hinta\n7,simple,POT,Pot,40")
+    def test_reads_chosen_columns_of_a_translated_export(self):
+        products, _ = read("ID,Laji,Tuotetunnus (SKU),Nimi,Normaali hinta\n7,simple,POT,Pot,40")
+
+        assert products["POT"]["unit_amount"] == 4000
 
     def test_reads_an_export_without_types(self):
         text = "ID,Name,Published,In stock?,Regular price\n7,Pot,1,0,40"
