@@ -47,7 +47,7 @@ from orders.models.refund_requests import RefundRequest
 from orders.models.reservations import MandateDay, Reservation
 from orders.models.restores import LostSpend, Revocation, UnreadPeriod
 from orders.models.saved_views import SavedView
-from orders.models.search import NameWord
+from orders.models.search import NameWord, ProductWord
 from orders.models.shipments import ShipmentBatch, ShipmentLine, ShippingCorrection
 from orders.models.stock import StockHold
 from orders.models.stores import Store, StoreOrder
@@ -109,6 +109,7 @@ __all__ = [
     "ProbeRun",
     "Product",
     "ProductImport",
+    "ProductWord",
     "ProviderAccount",
     "ProviderComparison",
     "ProviderCredential",

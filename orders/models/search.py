@@ -1,9 +1,10 @@
-"""The dictionary of buyers' names for spelling suggestions."""
+"""The dictionaries of buyers' names and products' words, for spelling suggestions."""
 
 from __future__ import annotations
 
 from django.contrib.postgres.fields import ArrayField
 from django.contrib.postgres.indexes import GinIndex
+from django.contrib.postgres.search import SearchVectorField
 from django.db import models
 
 from orders.search_words import LONGEST
@@ -20,6 +21,31 @@ class NameWord(models.Model):
 
     class Meta:
         indexes = [GinIndex(fields=["neighbours"], name="names_by_neighbours")]
+
+    def __str__(self) -> str:
+        return self.word
+
+
+class ProductWord(models.Model):
+    """A word that a merchant's products have or had, outside their descriptions.
+
+    Triggers add the words. They are not unique, so that two imports never wait for each other.
+    """
+
+    id = models.BigAutoField(primary_key=True)
+    merchant_id = models.TextField(db_collation="C")
+    word = models.TextField(db_collation="C")
+    # Those of `__word__` without accents, and `=merchant`. Indexing them needs no extension.
+    trigrams = SearchVectorField()
+
+    class Meta:
+        default_permissions = ()
+        indexes = [
+            models.Index(fields=["word", "merchant_id"], name="product_words_by_word"),
+            GinIndex(
+                fields=["trigrams"], name="product_words_by_trigrams", gin_pending_list_limit=128
+            ),
+        ]
 
     def __str__(self) -> str:
         return self.word

@@ -1,80 +1,58 @@
-"""Read a product query, and rank a connected store's products against it. Pure functions."""
+"""Read a product query, and rank a connected store's products by the catalogue's rules."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass
-from enum import IntEnum
-from functools import lru_cache
+from typing import Any
 
-from orders.search_words import plain_words
+import orjson
+from django.db import connection
+
+from orders.stores.matching.dictionaries import borrowed_connection, languages_of
+from orders.stores.matching.ranks import Rank as Rank
+from orders.stores.matching.ranks import RankQueries
+from orders.stores.matching.terms import Term as Term
+from orders.stores.matching.terms import read_terms
 from orders.stores.quotes import ListedProduct
 
 MAX_QUERY_LENGTH = 200
-# A product need not have these words, unless the query has no others.
-FILLERS = frozenset(
-    """a an the some any and or of in on for with to from by that is are do you have i i'm i'd me my
-    am want need would like looking find show get buy please size sized colour color""".split()  # noqa: SIM905
+MAX_TEXT_LENGTH = 5000
+_UNSTORABLE = re.compile(r"[\0\ud800-\udfff]")
+_WORDS = "SELECT search_vocabulary(%s::text[])"
+_DESCRIPTIONS = """
+SELECT t, array_to_tsvector(search_description_terms(t))::text FROM unnest(%s::text[]) t
+"""
+_RANKS = """
+WITH documents AS MATERIALIZED (
+    SELECT place, array_to_tsvector(search_name_terms(codes, title, labels)) || description AS terms
+    FROM json_to_recordset(%s::json)
+        AS document(place int, codes text[], title text, labels text, description tsvector)
+), ranks AS MATERIALIZED (
+    SELECT rank, query::tsquery FROM unnest(%s::int[], %s::text[]) AS ranks(rank, query)
 )
-SIZES = (
-    ("xs", "extra small", "xsmall"),
-    ("s", "small"),
-    ("m", "medium"),
-    ("l", "large"),
-    ("xl", "extra large", "xlarge"),
-    ("xxl", "2xl"),
-)
-SYNONYMS = (*SIZES, ("grey", "gray"), ("tee", "t shirt", "tshirt"))
-# Words that usually name an option, which a store's own search does not cover.
-OPTION_WORDS = frozenset(
-    """beige black blue brown gold gray green grey navy olive orange pink purple red silver teal
-    white yellow""".split()  # noqa: SIM905
-).union(*SIZES)
-_PHRASE = re.compile(
-    r"\b(t|extra) +(?=(?<=t )shirts?\b|(?<=extra )(?:small|large)\b)", re.IGNORECASE
-)
-_POSSESSIVE = re.compile(r"['\u2019]s\b", re.IGNORECASE)
-
-
-class Rank(IntEnum):
-    """The fields in which a product matches all of a query's terms, best rank first."""
-
-    IDENTIFIER = 0  # The query is its SKU or GTIN.
-    WHOLE_QUERY = 1  # In the name and options, even the fillers.
-    NAME = 2  # In the name and options.
-    LABELS = 3  # Also in the SKU, brand, categories and the names of options.
-    PREFIX = 4  # Also as prefixes of those words.
-    NAME_AND_DESCRIPTION = 5  # Also in the description, with at least one in the name.
-    DESCRIPTION = 6
+SELECT place, (SELECT min(rank) FROM ranks WHERE terms @@ query) FROM documents
+"""
 
 
 @dataclass(frozen=True, slots=True)
-class Term:
-    """One word of a query. A product must have all the words of one of its `readings`."""
+class Document:
+    """The searchable texts of a product."""
 
-    text: str
-    readings: tuple[tuple[str, ...], ...]
+    identifiers: tuple[str, ...]
+    names: tuple[str, ...]
+    labels: tuple[str, ...]
+    description: str
 
-    @property
-    def is_option(self) -> bool:
-        return " ".join(self.readings[0]) in OPTION_WORDS
-
-    @property
-    def fragments(self) -> list[str]:
-        """Texts for a store that searches by substring, which cover singular and plural."""
-        if not self.text.isascii():
-            return [self.text]
-        stems = (_stem(max(words, key=len)) for words in self.readings)
-        found = {stem.removesuffix("i") if len(stem) > 3 else stem: None for stem in stems}
-        return [text for text in found if not any(other in text for other in found.keys() - {text})]
-
-    def is_in(self, text: str) -> bool:
-        words = _words([text])
-        return self.is_among(set(map(_stem, words))) or _matches_prefix(self, words)
-
-    def is_among(self, stems: set[str]) -> bool:
-        return any(all(_stem(word) in stems for word in words) for words in self.readings)
+    @classmethod
+    def of(cls, product: ListedProduct) -> Document:
+        return cls(
+            identifiers=(product.sku, product.gtin),
+            names=(product.name, *product.options.values()),
+            labels=(product.brand, product.category, *product.options),
+            description=product.description,
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,17 +63,18 @@ class Query:
 
     @classmethod
     def of(cls, text: str) -> Query:
-        text = re.sub(r"[\0\ud800-\udfff]", "", text[:MAX_QUERY_LENGTH]).strip()
-        pieces = dict.fromkeys(_PHRASE.sub(r"\1-", " ".join(text.split())).split())
-        terms = [term for piece in pieces if (term := _term(piece))]
-        required = [term for term in terms if term.text.lower().strip(",.?!") not in FILLERS]
-        fillers = [term for term in terms if required and term not in required]
-        return cls(text, tuple(required or terms), tuple(fillers))
+        text = _UNSTORABLE.sub("", text[:MAX_QUERY_LENGTH]).strip()
+        return cls(text, *read_terms(text))
 
     @property
     def nouns(self) -> list[Term]:
         """The terms to ask a store for, the likeliest first: English puts the noun last."""
-        return [term for term in reversed(self.terms) if not term.is_option][:3]
+        terms = [term for term in reversed(self.terms) if not term.is_option]
+        return sorted(terms, key=lambda term: term.is_number or len(term.text) < 3)[:3]
+
+    @property
+    def has_numbers(self) -> bool:
+        return any(map(str.isdecimal, self.text))
 
     def rank(
         self,
@@ -105,70 +84,69 @@ class Query:
         labels: Iterable[str],
         description: str,
     ) -> Rank | None:
-        """Return None unless the texts have every term."""
-        identifiers = [text for text in identifiers if text]
-        if self.text.casefold() in map(str.casefold, identifiers):
-            return Rank.IDENTIFIER
-        name_words, label_words = _words(names), _words([*identifiers, *labels])
-        in_name = set(map(_stem, name_words))
-        missing = [term for term in self.terms if not term.is_among(in_name)]
-        if not missing:
-            has_fillers = all(term.is_among(in_name) for term in self.fillers)
-            return (Rank.WHOLE_QUERY if has_fillers else Rank.NAME) if self.terms else None
-        is_named = len(missing) < len(self.terms)
-        stems = in_name | set(map(_stem, label_words))
-        if not (missing := [term for term in missing if not term.is_among(stems)]):
-            return Rank.LABELS
-        if not (
-            missing := [t for t in missing if not _matches_prefix(t, name_words | label_words)]
-        ):
-            return Rank.PREFIX
-        stems |= _stems(description)
-        if all(term.is_among(stems) for term in missing):
-            return Rank.NAME_AND_DESCRIPTION if is_named else Rank.DESCRIPTION
-        return None
-
-    def rank_product(self, product: ListedProduct) -> Rank | None:
-        return self.rank(
-            identifiers=(product.sku, product.gtin),
-            names=(product.name, *product.options.values()),
-            labels=(product.brand, product.category, *product.options),
-            description=product.description,
+        """Return None unless the texts match exactly. Use a `Matcher` for several products."""
+        return self._exact_rank(
+            Document(tuple(identifiers), tuple(names), tuple(labels), description)
         )
 
+    def rank_product(self, product: ListedProduct) -> Rank | None:
+        return self._exact_rank(Document.of(product))
 
-def _term(piece: str) -> Term | None:
-    if not (words := plain_words(piece)):
-        return None
-    joined = "".join(words)
-    readings = [tuple(words), (joined,)]
-    for group in SYNONYMS:
-        if _stem(joined) in (_stem(phrase.replace(" ", "")) for phrase in group):
-            readings += [tuple(phrase.split()) for phrase in group]
-    return Term(piece, tuple(dict.fromkeys(readings)))
+    def _exact_rank(self, document: Document) -> Rank | None:
+        rank = Matcher(self, [document]).rank(document)
+        return None if rank is None or rank.is_near else rank
 
 
-def _words(texts: Iterable[str]) -> set[str]:
-    """Return the texts' words. "T-shirt" is t, shirt and tshirt."""
-    pieces = map(plain_words, set(_POSSESSIVE.sub("", " ".join(texts)).split()))
-    return {word for words in pieces if words for word in (*words, "".join(words))}
+class Matcher:
+    """Ranks a batch of products, from which it also takes the shop's language and words."""
+
+    def __init__(self, query: Query, documents: Iterable[Document]) -> None:
+        self._queries: dict[Rank, str] = {}
+        self._ranks: dict[Document, Rank | None] = {}
+        self._descriptions: dict[str, str] = {}
+        batch = list(dict.fromkeys(documents))
+        if not (batch and query.terms):
+            return
+        sample = dict.fromkeys(text for d in batch for text in (*d.names, d.description[:400]))
+        with borrowed_connection():
+            texts = [_joined([*document.names, *document.labels]) for document in batch]
+            words = [word for (word,) in _rows(_WORDS, texts)]
+            queries = RankQueries(query, languages_of(_joined(sample)), lambda _patterns: words)
+            self._queries = queries.exact() | queries.near()
+            self._rank_all(batch)
+
+    def rank(self, document: Document) -> Rank | None:
+        """Return None for no match. A document from outside the batch costs a statement."""
+        if self._queries and document not in self._ranks:
+            with borrowed_connection():
+                self._rank_all([document])
+        return self._ranks.get(document)
+
+    def _rank_all(self, documents: list[Document]) -> None:
+        # All variants of a product share its description.
+        descriptions = [_joined([document.description]) for document in documents]
+        if new := set(descriptions) - self._descriptions.keys():
+            self._descriptions.update(_rows(_DESCRIPTIONS, list(new)))
+        records = [
+            {
+                "place": place,
+                "codes": [_joined([code]) for code in document.identifiers],
+                "title": _joined(document.names),
+                "labels": _joined(document.labels),
+                "description": self._descriptions[descriptions[place]],
+            }
+            for place, document in enumerate(documents)
+        ]
+        ranks, queries = list(map(int, self._queries)), list(self._queries.values())
+        for place, rank in _rows(_RANKS, orjson.dumps(records).decode(), ranks, queries):
+            self._ranks[documents[place]] = None if rank is None else Rank(rank)
 
 
-@lru_cache(maxsize=16)
-def _stems(description: str) -> frozenset[str]:
-    """All variants of a product share its description."""
-    return frozenset(map(_stem, _words([description])))
+def _joined(texts: Iterable[str]) -> str:
+    return _UNSTORABLE.sub("", " , ".join(texts)[:MAX_TEXT_LENGTH])
 
 
-def _matches_prefix(term: Term, words: set[str]) -> bool:
-    prefix = "".join(term.readings[0])
-    return len(prefix) > 1 and any(word.startswith(prefix) for word in words)
-
-
-@lru_cache(maxsize=16384)
-def _stem(word: str) -> str:
-    """Return the stem shared by an English noun's singular and plural."""
-    if len(word) < 3:
-        return word
-    word = re.sub(r"(?<=[^s])s$", "", word)
-    return re.sub(r"(?<=..[^aeiou])y$", "i", re.sub(r"(?<=..[hiosxz])e$", "", word))
+def _rows(statement: str, *parameters: Any) -> list[Any]:
+    with connection.cursor() as cursor:
+        cursor.execute(statement, parameters)
+        return list(cursor.fetchall())

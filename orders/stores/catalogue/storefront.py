@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from typing import ClassVar, Literal
+
 from orders.models import Merchant
+from orders.stores.base import NO_FILTER, ProductFilter
 from orders.stores.catalogue.search import find_products, search_products
 from orders.stores.catalogue.snapshots import read_snapshot
 from orders.stores.quotes import Cart, ProductPage, Quote
@@ -13,13 +16,23 @@ __all__ = ["Catalogue", "search_products"]
 class Catalogue:
     """A `Storefront` that reads only the database, so it can quote inside a transaction."""
 
+    takes_filters: ClassVar[Literal[True]] = True
+
     def __init__(self, merchant: Merchant) -> None:
         self._merchant = merchant
 
     def find_products(
-        self, *, query: str = "", sku: str = "", cursor: str = "", limit: int = 20
+        self,
+        *,
+        query: str = "",
+        sku: str = "",
+        cursor: str = "",
+        limit: int = 20,
+        filters: ProductFilter = NO_FILTER,
     ) -> ProductPage:
-        return find_products(self._merchant, query=query, sku=sku, cursor=cursor, limit=limit)
+        return find_products(
+            self._merchant, query=query, sku=sku, cursor=cursor, limit=limit, filters=filters
+        )
 
     def quote(self, cart: Cart) -> Quote:
         """Price a cart with one query."""

@@ -50,6 +50,7 @@ COPYING_TRIGGERS = {
     "reservations_say_when_spent",
     "new_products_are_searchable",
     "changed_products_are_searchable",
+    "new_products_add_their_words",
 }
 
 

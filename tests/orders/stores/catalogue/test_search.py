@@ -6,11 +6,13 @@ from types import SimpleNamespace
 import pytest
 from django.db import connection, transaction
 from django.db.models import F
+from django.utils import timezone
 
 from orders.core import paging
 from orders.errors import Invalid
 from orders.models import Product
 from orders.models.catalogue import product_words
+from orders.stores.base import ProductFilter
 from orders.stores.catalogue.storefront import Catalogue, search_products
 
 pytestmark = pytest.mark.slow
@@ -112,3 +114,83 @@ class TestRanking:
     def test_rejects_a_cursor_that_it_did_not_issue(self, merchant, position):
         with pytest.raises(Invalid):
             found(merchant, "mug", cursor=paging.spell_cursor("product", position))
+
+    def test_finds_the_variants_of_a_shops_sku(self, merchant, add):
+        for sku in "ABC":
+            add(Product, sku=sku, name="Clog", unit_amount=1)
+        merchant.products.exclude(sku="B").update(shop_sku="CL-7")
+
+        assert found(merchant, "cl-7") == ["A", "C"]
+
+
+class TestNearResults:
+    def test_have_pages_of_their_own(self, merchant, add):
+        add(Product, sku="A", name="Pan", description="Copper.", unit_amount=1)
+        for sku, name in {"B": "Copper pot", "C": "Copper jug", "D": "Hopper"}.items():
+            add(Product, sku=sku, name=name, unit_amount=1)
+
+        for query, near in (("coper", True), ("copper", False)):
+            pages = [Catalogue(merchant).find_products(query=query, limit=1)]
+            while cursor := pages[-1].next_cursor:
+                pages.append(Catalogue(merchant).find_products(query=query, limit=1, cursor=cursor))
+            assert [(p.products[0].sku, p.near) for p in pages] == [(sku, near) for sku in "BCA"]
+
+    def test_use_only_the_merchants_own_words(self, merchant, add, rival):
+        Product.objects.create(merchant_id=rival.id, sku="R", name="Copper", unit_amount=1)
+        add(Product, sku="A", name="Pan", description="Copper.", unit_amount=1)
+        assert found(merchant, "coper") == []
+
+        merchant.products.update(name="Copper pan")
+        assert found(merchant, "coper") == ["A"]
+
+    def test_include_products_from_before_the_upgrade(self, merchant, add):
+        add(Product, sku="A", name="Pan", unit_amount=1)
+        statement = "UPDATE orders_product SET name = 'Copper 25cm' WHERE merchant_id = %s"
+        without_triggers(statement, merchant.id)
+
+        migration = import_module("orders.migrations.0190_backfill_product_words")
+        migration.backfill(None, SimpleNamespace(connection=connection))
+
+        assert found(merchant, "coper 25 cm") == ["A"]
+
+    def test_need_the_extension_only_for_several_typos_in_a_word(self, merchant, add):
+        add(Product, sku="A", name="Copper necklace", unit_amount=1)
+        migration = import_module("orders.migrations.0188_product_words")
+
+        with transaction.atomic(), connection.cursor() as cursor:
+            cursor.execute("DROP EXTENSION pg_trgm; CREATE SCHEMA elsewhere")
+            # This role has no privilege on the database.
+            cursor.execute("SET LOCAL ROLE pg_database_owner")
+            cursor.execute(migration.ADD_TRIGRAMS)
+            cursor.execute("RESET ROLE")
+            assert (found(merchant, "coper"), found(merchant, "neckless")) == (["A"], [])
+
+            cursor.execute("CREATE EXTENSION pg_trgm SCHEMA elsewhere")
+            assert found(merchant, "neckless") == ["A"]
+            transaction.set_rollback(True)
+
+
+class TestFilters:
+    def test_apply_before_paging(self, merchant, add):
+        for sku, price, stock in (("A", 2001, 1), ("B", 900, 0), ("C", 2000, None), ("D", 5, 1)):
+            add(Product, sku=sku, name="Shirt", unit_amount=price, stock=stock)
+        filters = ProductFilter(min_price=900, max_price=2000, in_stock=True)
+
+        for query in ("", "shirt", "shrit"):
+            page = Catalogue(merchant).find_products(query=query, filters=filters, limit=1)
+            assert ([product.sku for product in page.products], page.next_cursor) == (["C"], None)
+
+    def test_use_the_price_of_a_running_sale(self, merchant, add):
+        sale = {"name": "Mug", "unit_amount": 3000, "sale_amount": 1000}
+        add(Product, sku="A", **sale)
+        add(Product, sku="B", sale_ends_at=timezone.now(), **sale)
+
+        page = Catalogue(merchant).find_products(filters=ProductFilter(max_price=2000))
+
+        assert [(product.sku, product.unit_amount) for product in page.products] == [("A", 1000)]
+
+    def test_do_not_turn_a_word_into_a_typo(self, merchant, add):
+        add(Product, sku="A", name="Shirt", unit_amount=3000)
+        add(Product, sku="B", name="Skirt", unit_amount=1000)
+
+        assert found(merchant, "shirt", filters=ProductFilter(max_price=2000)) == []

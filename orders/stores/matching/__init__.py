@@ -1,0 +1,1 @@
+"""Turn a product query into PostgreSQL text search queries, for every kind of store."""

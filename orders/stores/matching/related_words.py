@@ -1,0 +1,117 @@
+"""Find the words of a shop that are inflections, compounds or respellings of a query's word."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass, field
+from os.path import commonprefix
+
+from orders.search_words import is_one_letter_off
+from orders.stores.matching.dictionaries import (
+    COMMON_LANGUAGES,
+    Word,
+    look_up,
+    similar_words,
+    unaccented,
+)
+from orders.stores.matching.terms import Reading
+
+MIN_PART = 3  # letters in a part of a compound
+MAX_ENDING = 5  # letters that an inflection adds to a root
+MIN_SIMILARITY = 0.35
+MIN_SIMILAR_LENGTH = 7  # a shorter word with two mistakes resembles too many others
+ENGLISH = frozenset({"english"})
+
+# Returns at least the shop's words that contain one of the patterns. In a pattern, "__" is the
+# start or end of the word, and a space stands for any letters.
+Vocabulary = Callable[[set[str]], Iterable[str]]
+
+
+@dataclass(slots=True)
+class Relatives:
+    inflections: set[str] = field(default_factory=set)  # schwarzer: schwarz
+    compounds: set[str] = field(default_factory=set)  # Tasse: Kaffeetasse
+    splits: set[Reading] = field(default_factory=set)  # Kaffeetasse: Kaffee and Tasse
+    containing: set[str] = field(default_factory=set)  # Leder: Kunstledergürtel
+
+
+def relatives(word: Word, vocabulary: Vocabulary, languages: frozenset[str] | None) -> Relatives:
+    """Compare the stems that words have in `languages`, or in any language for None."""
+    stems = word.stems_in(languages)
+    roots = _roots(word.plain, stems)
+    root = max(commonprefix(list(stems)), word.plain[:-3], key=len)  # noqa: RUF071
+    cuts = range(MIN_PART, len(word.plain) - MIN_PART + 1)
+    tails = {cut: word.plain[cut : max(len(root), cut + MIN_PART)] for cut in cuts}
+    found = Relatives()
+    # A text that must be an inflection of the word, the shop's word, and the word's first part.
+    trials: list[tuple[str, str, str]] = []
+    for other in vocabulary(roots | {f"__{tail}" for tail in tails.values()}):
+        plain = unaccented(other)
+        spelling = other if len(other) == len(plain) else plain
+        for text in roots:
+            start = plain.rfind(text)
+            if (start == 0 or start >= MIN_PART) and len(plain) - start <= len(text) + MAX_ENDING:
+                trials.append((spelling[start:], plain, ""))
+        if len(word.plain) > 4 and word.plain in plain[MIN_PART:]:
+            found.containing.add(plain)
+        trials += [
+            (word.plain[:cut] + spelling, plain, word.plain[:cut])
+            for cut, tail in tails.items()
+            if plain.startswith(tail) and len(plain) <= len(tail) + MIN_PART
+        ]
+    entries = look_up(text for text, _, _ in trials)
+    for text, plain, head in trials:
+        if not stems & entries[text].stems_in(languages):
+            continue
+        if head:
+            # Without the letters that link the parts: Arbeit-s-hose, Sonne-n-brille.
+            heads = {head.removesuffix(link) for link in ("", "s", "n", "e", "en")}
+            found.splits |= {(first, plain) for first in heads if len(first) >= MIN_PART}
+        else:
+            (found.inflections if len(text) == len(plain) else found.compounds).add(plain)
+    return found
+
+
+def respellings(word: Word, vocabulary: Vocabulary) -> set[str]:
+    """Return the words that are one letter off or, if there are none, have similar trigrams.
+
+    Trigrams alone miss most typos in a short word: "lmap" and "lamp" share one of nine.
+    """
+    typed = word.plain
+    if len(typed) < 4:
+        return set()
+    forms = {typed} | {stem for stem in word.stems_in(COMMON_LANGUAGES | ENGLISH) if len(stem) > 5}
+    forms |= {typed.removesuffix("s")} if len(typed) > 5 else set()
+    start = typed[:3] if len(typed) >= MIN_SIMILAR_LENGTH else typed
+    patterns = {f"__{start}", *(pattern for form in forms for pattern in _around_a_typo(form))}
+    others = {unaccented(other) for other in vocabulary(patterns)}
+    others = {other for other in others if abs(len(other) - len(typed)) <= 3}
+    close = {other for other in others for form in forms if _is_typo(form, other)}
+    if close or len(typed) < MIN_SIMILAR_LENGTH:
+        return close
+    alike = [
+        other for other in others if other.startswith(start) and abs(len(other) - len(typed)) <= 1
+    ]
+    return set(similar_words(typed, alike, at_least=MIN_SIMILARITY))
+
+
+def _roots(word: str, stems: set[str]) -> set[str]:
+    """Return texts of which every inflection has one: cheva(l, ux), and boom or bom(en)."""
+    roots = {*stems, word[: max(len(word) - 1, 4)]}
+    roots |= {re.sub(r"([aeou])\1(?=.$)", r"\1", root) for root in roots if len(root) > MIN_PART}
+    return {root for root in roots if not any(other in root for other in roots - {root})}
+
+
+def _around_a_typo(word: str) -> Iterator[str]:
+    for place in range(len(word) - 1):
+        before, after = word[:place], word[place + 2 :]
+        yield f"__{before} {after}__"
+        yield f"__{before} {after}s__"
+
+
+def _is_typo(typed: str, other: str) -> bool:
+    if len(typed) == 4:
+        # One other letter makes another word of most short ones: sofa, soft, soda.
+        return is_one_letter_off(typed, other) and (len(other) > 4 or set(typed) == set(other))
+    return is_one_letter_off(typed, other) or is_one_letter_off(typed, other.removesuffix("s"))

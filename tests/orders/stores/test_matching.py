@@ -1,0 +1,99 @@
+"""The catalogue and the matcher for connected stores read a query by the same rules."""
+
+import pytest
+
+from orders.models import Merchant, Product
+from orders.stores.catalogue.storefront import Catalogue
+from orders.stores.search_terms import Document, Matcher, Query
+
+pytestmark = pytest.mark.slow
+
+# The description that a shop's products share, and each query's results. "~" marks near results.
+SHOPS = {
+    "no descriptions": ("", {
+        "coper pendant": ["~Copper pendant"],
+        "zinc 25 mg": ["Zinc tablets 25mg"],
+        "Tasse": ["Tasse in Rot", "Kaffeetasse Blau"],
+        "schwarzer Ledergürtel": ["Ledergürtel Schwarz"],
+        "un sac noir": ["Sac à main noir"],
+        "eine blaue Tasse": ["~Kaffeetasse Blau"],
+        "красные чашки": ["~Чашка красная"],
+        "xqzvw": [],
+        "purple submarine": [],
+        "{a} \\ l' 1'{ \u0301 ½": [],
+    }),
+    "English": ("It is made for the home.", {
+        "lmap": ["~Desk lamp"],
+        "desk lammps": ["~Desk lamp"],
+        "neckless": ["~Silver necklace"],
+        "rain coats": ["Raincoat"],
+        "coat": ["~Raincoat"],
+        "teapot": ["~Tea pot"],
+        "cap": ["Cap"],
+        "cape": [],
+        "down lamp": [],
+    }),
+    "quantities": ("It comes in 25 mg and 50 mg, and in the sizes M and L.", {
+        "zinc 25mg": ["Zinc 25 mg"],
+        "zinc 2,5 mg": ["Zinc 2.5mg"],
+        "zinc 250": ["Zinc 250mg"],
+        "zinc 50mg": ["Zinc 50 mg, 25 tablets"],
+        "iron 25 mg": ["~Iron 50mg"],
+        "zinc 75 mg": [],
+        "calcium 1000mg": ["Calcium 1,000 mg"],
+        "bottle 1.5 litres": ["Bottle 1,5L"],
+        "print 30x40 cm": ["Print 30 x 40cm"],
+        "poster 50 x 70": ["Poster 50x70cm"],
+        "vitamin b 12": ["Vitamin B12"],
+        "vitamin b1": ["~Vitamin B12"],
+        "cola 6 pack": ["Cola 6pack"],
+        "tee large": ["Tee L"],
+        "tee xl": ["Tee X-Large"],
+    }),
+    "German": ("Das ist wasserdicht und für den Alltag.", {
+        "eine blaue Tasse": ["Kaffeetasse Blau"],
+        "Tassen": ["Kaffeetasse Blau"],
+        "Kafeetasse": ["~Kaffeetasse Blau"],
+        "Stoffgürtel": ["~Gürtel aus Leder, braun"],
+        "brauner Ledergürtel": ["Gürtel aus Leder, braun"],
+        "Arbeitshosen": ["Hose für die Arbeit"],
+        "wasserdichte Hüte": ["Sonnenhut"],
+        "Gürtel ohne Leder": [],
+    }),
+    "French": ("Pour vous et pour les enfants, avec une housse.", {
+        "des chaussures noires": ["Chaussure noir"],
+        "l'huile d'olive": ["Huile olive"],
+        "un cheval": ["Chevaux en bois"],
+        "bague doree": ["Bague doré"],
+        "vitamine d bio": ["Vitamine D bio"],
+        "vitamine c bio": ["Vitamine C bio"],
+    }),
+    "Spanish": ("Para los días con sol, muy ligero.", {"unas camisetas rojas": ["Camiseta rojo"]}),
+    "Italian": ("Per chi ama il mare, anche della città.", {"una borsa nera": ["Borse nere"]}),
+    "Dutch": ("Voor het huis en ook een tuin.", {"een zwarte tas": ["Handtassen zwart"]}),
+    "Portuguese": ("Para você, com uma alça em couro.", {"uma bolsa preta": ["Bolsas preto"]}),
+    "Swedish": ("Den är till dig och inte för stor.", {"en kopp": ["Kaffekoppar"]}),
+}  # fmt: skip
+
+
+@pytest.mark.parametrize(("description", "expected"), SHOPS.values(), ids=SHOPS)
+def test_finds_products_as_buyers_name_them(acme, description, expected):
+    names = sorted({name.lstrip("~") for results in expected.values() for name in results})
+    Product.objects.bulk_create(
+        Product(merchant_id=acme.id, sku=f"P{n}", name=name, description=description, unit_amount=1)
+        for n, name in enumerate(names)
+    )
+    catalogue = Catalogue(Merchant.objects.get(id=acme.id))
+    documents = list(map(Document.of, catalogue.find_products().products))
+
+    def stored(query):
+        page = catalogue.find_products(query=query)
+        return ["~" * page.near + product.name for product in page.products]
+
+    def fetched(query):
+        matcher = Matcher(Query.of(query), documents)
+        ranks = sorted((rank, d.names[0]) for d in documents if (rank := matcher.rank(d)))
+        return [name for rank, name in ranks if not rank.is_near] or [f"~{n}" for _, n in ranks]
+
+    assert {query: stored(query) for query in expected} == expected
+    assert {query: fetched(query) for query in expected} == expected
