@@ -6,6 +6,8 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 
+from django.utils import timezone
+
 from orders.clock import database_now
 from orders.errors import Invalid
 from orders.models import Merchant
@@ -13,6 +15,7 @@ from orders.stores.base import StoreUnavailable
 from orders.stores.feeds.google import GoogleFeed
 from orders.stores.feeds.openai import NO_BRAND, OpenAIFeed
 from orders.stores.feeds.rows import Feed, valid
+from orders.stores.feeds.sale_prices import sales_of
 from orders.stores.feeds.seller import Seller
 from orders.stores.feeds.shared_links import SharedLinks
 from orders.stores.feeds.short_ids import record_short_ids
@@ -69,10 +72,10 @@ def export_feed(
         StoreUnavailable: the listing is incomplete, so discard what was written.
     """
     report, wrong_gtins = FeedReport(warnings=feed.warnings()), 0
-    links = SharedLinks()
+    links, now = SharedLinks(), timezone.now()
     write(feed.header())
     for products in _pages(merchant):
-        rows = {}
+        rows, sales = {}, sales_of(merchant, [product.sku for product in products], now=now)
         for product in products:
             problems = list(feed.problems(product))
             report.problems.update(problems)
@@ -82,7 +85,7 @@ def export_feed(
             if problems:
                 on_left_out(product.sku, problems)
             else:
-                rows[product.sku] = feed.row(product)
+                rows[product.sku] = feed.row(product, sales.get(product.sku))
                 links.add(product)
                 wrong_gtins += bool(product.gtin and not valid("gtin", product.gtin))
         record_short_ids(merchant.id, rows, max_length=feed.max_id_length)

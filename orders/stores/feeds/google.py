@@ -9,6 +9,7 @@ from html import escape
 from typing import Any
 
 from orders.stores.feeds.rows import common_fields, common_problems, is_sold_in_checkout, uri
+from orders.stores.feeds.sale_prices import Sale
 from orders.stores.feeds.seller import Seller
 from orders.stores.feeds.short_ids import feed_id
 from orders.stores.quotes import ListedProduct
@@ -48,12 +49,12 @@ class GoogleFeed:
             f"<channel>{_elements(channel, prefix='')}\n"
         ).encode()
 
-    def row(self, product: ListedProduct) -> bytes:
+    def row(self, product: ListedProduct, sale: Sale | None = None) -> bytes:
         options = [{"name": name, "value": value} for name, value in product.options.items()]
         is_eligible = is_sold_in_checkout(product, self._seller)
         fields = {
             "id": feed_id(product.sku, self.max_id_length),
-            **common_fields(product, self._seller, max_size_length=100),
+            **common_fields(product, self._seller, sale, max_size_length=100),
             "link": uri(product.url),
             "image_link": uri(product.image_url),
             "product_type": product.category[:750],
@@ -61,6 +62,9 @@ class GoogleFeed:
             "variant_option": options if product.group else [],
             "native_commerce": [{"checkout_eligibility": "true"}] if is_eligible else [],
         }
+        if sale and sale.period:
+            times = (time.isoformat(timespec="seconds") for time in sale.period)
+            fields["sale_price_effective_date"] = "/".join(times)
         return f"<item>{_elements(fields)}</item>\n".encode()
 
 

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 import orjson
 
 from orders.stores.feeds.rows import common_fields, common_problems, is_sold_in_checkout, uri
+from orders.stores.feeds.sale_prices import Sale
 from orders.stores.feeds.seller import Seller
 from orders.stores.feeds.short_ids import feed_id
 from orders.stores.quotes import ListedProduct
@@ -54,10 +55,12 @@ class OpenAIFeed:
     def header(self) -> bytes:
         return b""
 
-    def row(self, product: ListedProduct) -> bytes:
+    def row(self, product: ListedProduct, sale: Sale | None = None) -> bytes:
+        # Its dates have no time of day, so a future sale could be advertised before it starts.
+        sale = sale if sale and sale.is_running else None
         fields = {
             "item_id": feed_id(product.sku, self.max_id_length),
-            **common_fields(product, self._seller, max_size_length=20),
+            **common_fields(product, self._seller, sale, max_size_length=20),
             "url": uri(product.url),
             "image_url": uri(product.image_url),
             "product_category": product.category,
@@ -69,6 +72,9 @@ class OpenAIFeed:
             "is_eligible_checkout": is_sold_in_checkout(product, self._seller),
             **self._seller_fields,
         }
+        if sale and sale.period:
+            start, end = (time.date() for time in sale.period)
+            fields |= {"sale_price_start_date": start, "sale_price_end_date": end}
         known = {name: value for name, value in fields.items() if value or value is False}
         line = orjson.dumps(known, option=orjson.OPT_APPEND_NEWLINE)
         for character in _LINE_BREAKS:

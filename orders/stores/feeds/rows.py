@@ -10,6 +10,7 @@ from django.utils.encoding import iri_to_uri
 
 from orders.currencies import decimal_text
 from orders.stores.catalogue.fields import clean
+from orders.stores.feeds.sale_prices import Sale
 from orders.stores.feeds.seller import Seller
 from orders.stores.quotes import ListedProduct
 
@@ -37,7 +38,7 @@ class Feed(Protocol):
 
     def header(self) -> bytes: ...
 
-    def row(self, product: ListedProduct) -> bytes: ...
+    def row(self, product: ListedProduct, sale: Sale | None = None) -> bytes: ...
 
 
 def common_problems(product: ListedProduct) -> Iterator[str]:
@@ -52,7 +53,7 @@ def common_problems(product: ListedProduct) -> Iterator[str]:
 
 
 def common_fields(
-    product: ListedProduct, seller: Seller, *, max_size_length: int
+    product: ListedProduct, seller: Seller, sale: Sale | None, *, max_size_length: int
 ) -> dict[str, Any]:
     """Return the fields that have the same name and meaning on both platforms."""
     options = {name.casefold(): value for name, value in product.options.items()}
@@ -62,13 +63,18 @@ def common_fields(
     return {
         "title": product.name[:MAX_TITLE_LENGTH],
         "description": product.description[:MAX_DESCRIPTION_LENGTH],
-        "price": f"{decimal_text(product.unit_amount, currency)} {currency.upper()}",
+        "price": _money(sale.regular_amount if sale else product.unit_amount, currency),
+        "sale_price": _money(sale.amount, currency) if sale else "",
         "availability": "in_stock" if is_in_stock else "out_of_stock",
         "brand": (product.brand.strip() or seller.default_brand)[:MAX_BRAND_LENGTH],
         "gtin": valid("gtin", product.gtin),
         "size": size if len(size) <= max_size_length else "",
         "color": colour if len(colour) <= 40 else "",
     }
+
+
+def _money(amount: int, currency: str) -> str:
+    return f"{decimal_text(amount, currency)} {currency.upper()}"
 
 
 def valid(field: str, text: str) -> str:

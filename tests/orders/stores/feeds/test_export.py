@@ -4,6 +4,7 @@ import gzip
 import io
 import json
 import signal
+from datetime import timedelta
 from xml.etree import ElementTree
 
 import pytest
@@ -255,6 +256,27 @@ def test_offers_the_shops_name_as_the_default_brand(acme):
 
     assert [row["brand"] for row in openai_rows(feed).values()] == ["Nordljus", name]
     assert feed == run(acme, "openai", "--default-brand", name)[0]
+
+
+def test_sales_have_their_dates(acme):
+    Merchant.objects.filter(id=acme.id).update(time_zone="Asia/Tokyo")
+    now, day = timezone.now(), timedelta(days=1)
+    period = {"sale_starts_at": "2020-01-01T00:00+09:00", "sale_ends_at": "2099-02-01T00:00+09:00"}
+    add(acme, "DATED", sale_amount=800, **period)
+    add(acme, "ENDED", sale_amount=800, sale_ends_at=now - day)
+    add(acme, "FUTURE", sale_amount=800, sale_starts_at=now + day)
+    add(acme, "OPEN", sale_amount=800)
+
+    google, openai = rows(acme, "google"), rows(acme, "openai")
+
+    assert {row["price"] for row in (*google.values(), *openai.values())} == {"12.50 USD"}
+    sale = "8.00 USD"
+    assert [row.get("sale_price") for row in google.values()] == [sale, None, sale, sale]
+    assert [row.get("sale_price") for row in openai.values()] == [sale, None, None, sale]
+    dated, _, future, undated = (row.get("sale_price_effective_date") for row in google.values())
+    assert dated == "2020-01-01T00:00:00+09:00/2099-01-31T23:59:59+09:00"
+    assert (bool(future), undated) == (True, None)
+    assert openai["DATED"]["sale_price_end_date"] == "2099-01-31"
 
 
 def test_warns_of_one_link_with_several_prices(acme):
