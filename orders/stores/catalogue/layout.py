@@ -44,6 +44,7 @@ class Layout:
     """A file with one product in each row. Call `survey`, then `plan`, then `products`."""
 
     is_export = False
+    lacks_attributes = False
 
     def __init__(self, columns: dict[str, int], *, shop_url: str = "") -> None:
         self.columns = columns
@@ -53,6 +54,8 @@ class Layout:
         self.shared = SharedSkus()
         self.missing_counts = MissingCounts()
         self.replaced: set[str] = set()  # SKUs to deactivate, unless a row has them
+        self.optional_rows: set[int] = set()  # skipped if their product is new
+        self.unidentified_rows: set[int] = set()  # a complete export may give them other SKUs
 
     def texts(self, cells: list[str]) -> Texts:
         width = len(cells)

@@ -24,6 +24,7 @@ from orders.stores.catalogue.row_notes import RowNotes
 from orders.stores.catalogue.spool import SpooledList
 from orders.stores.catalogue.stored_products import stored_products
 from orders.stores.catalogue.unlisted import resolve_unlisted
+from orders.stores.catalogue.woocommerce_updates import update_variations
 
 __all__ = ["MAX_FILE_SIZE", "ImportReport", "Sample", "preview_import"]
 
@@ -102,6 +103,8 @@ def preview_import(
             questions=questions,
             catalogue=partial(stored_products, merchant),
         )
+        if file.lacks_attributes:
+            update_variations(merchant, file)
         if not (questions.unanswered() or file.is_inventory):
             resolve_unlisted(merchant, file, questions)
         report = _with_problems(
@@ -164,8 +167,9 @@ def _compare(
             elif not (missing := _missing_values(file, number, values)):
                 _add_new(report, values, merchant.currency)
                 writes.append(values)
-            elif values.get("is_active") is False:
-                notes.add("New inactive products skipped as they lack a name or a price", number)
+            elif values.get("is_active") is False or number in file.optional_rows:
+                kind = "Parents and new" if values.get("is_active", True) else "New inactive"
+                notes.add(f"{kind} products skipped as they lack a name or a price", number)
             else:
                 for problem in missing:
                     file.reject(problem)

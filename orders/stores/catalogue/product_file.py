@@ -54,6 +54,9 @@ class ProductFile:
     invalid_skus: set[str] = field(default_factory=set)
     missing_counts: MissingCounts = field(default_factory=MissingCounts)
     is_inventory: bool = False
+    lacks_attributes: bool = False
+    optional_rows: set[int] = field(default_factory=set)
+    unidentified_rows: set[int] = field(default_factory=set)
 
     def reject(self, problem: Problem) -> None:
         self.problems.append(problem)
@@ -138,6 +141,8 @@ def read_products(
                 if problems:
                     break  # the row's other products have the same ones
     file.replaced = {sku for sku in layout.replaced if sku not in file.rows}
+    file.optional_rows, file.unidentified_rows = layout.optional_rows, layout.unidentified_rows
+    file.lacks_attributes = layout.lacks_attributes
     progress("Reading", done, done)
     file.notes += [*table.notes, *layout.notes.sentences(), *reader.sale_notes()]
     file.notes += _file_notes(headings, layout, survey)

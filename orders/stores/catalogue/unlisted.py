@@ -37,6 +37,9 @@ def resolve_unlisted(merchant: Merchant, file: ProductFile, questions: Questions
                 notes.add(subject, file.rows[sku][0])
         elif sku not in file.replaced and sku not in file.invalid_skus:
             products[sku] = product
+    file.optional_rows.update(
+        file.rows[sku][0] for sku in new & groups if "unit_amount" not in file.rows[sku][1]
+    )
     file.notes += notes.sentences()
     if products and file.rows:
         unlisted = _Unlisted(file, questions, products)
@@ -74,6 +77,12 @@ class _Unlisted:
         subject = "SKUs that differ only as a spreadsheet rewrites numbers"
         self._ask_about_pairs("rewritten", subject, rewritten, default="merge" if has_names else "")
         renamed = {old: sku for old, sku in (by_number | by_name).items() if old not in rewritten}
+        unidentified = self._file.unidentified_rows
+        named = {
+            old: renamed.pop(old) for old, sku in by_name.items() if rows[sku][0] in unidentified
+        }
+        subject = "Products recognised by name, as the export lacks their ID or SKU"
+        self._ask_about_pairs("named", subject, named, default="merge")
         subject = "Products that may be in the file under another SKU"
         self._ask_about_pairs("renamed", subject, renamed, default="keep")
 
@@ -114,6 +123,8 @@ class _Unlisted:
             del self._products[old]
             if answer == "merge":
                 number, values = rows.pop(sku)
+                if number in self._file.unidentified_rows:
+                    values.pop("shop_variant", None)
                 rows[old] = number, values | {"sku": old}
             elif answer == "withdraw":
                 self._file.replaced.add(old)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator
-from itertools import islice
+from itertools import chain, islice
 
 import orjson
 
@@ -13,7 +13,6 @@ from orders.stores.catalogue.layout import (
     BACKORDERS,
     FOR_SALE,
     MAX_PRODUCTS,
-    NO_COUNT,
     NOT_FOR_SALE,
     Layout,
     Texts,
@@ -22,7 +21,8 @@ from orders.stores.catalogue.layout import (
     unescaped,
 )
 from orders.stores.catalogue.row_notes import RowNotes
-from orders.stores.catalogue.spool import SpooledDict
+from orders.stores.catalogue.spool import SpooledDict, SpooledList
+from orders.stores.catalogue.variants import Variant, variant_key
 from orders.stores.catalogue.woocommerce_variations import (
     Variations,
     fixed_options,
@@ -43,6 +43,9 @@ LINKS = "Variations whose link selects their options, unless the shop has change
 NON_LATIN = (
     "Variations whose link may not select them, as an attribute's name is not in Latin script"
 )
+NO_PARENTS = (
+    "Possible parents, whose variations need the Parent column to get their status and link"
+)
 _INHERITED = (
     *("id", "sku", "name", "active", "visibility", "tax_status", "tax_class"),
     *("stock", "backorders", "category", "image_url", "brand"),
@@ -61,6 +64,8 @@ class WooCommerceExport(Layout):
         self._variations = Variations(self)
         self._needs_plan = False
         self._parent_keys: set[str] = set()
+        # Without types, any row may be a variation.
+        self.lacks_attributes = not columns.keys() & {"type", "attribute1_name"}
 
     def find_parents(self, rows: Iterable[list[str]]) -> None:
         """Without types, only the rows that name a parent show which products are variable."""
@@ -93,16 +98,30 @@ class WooCommerceExport(Layout):
             self._needs_plan |= bool(parent["stock"])
         elif _types(texts)[0] in VARIATION_TYPES:
             self._needs_plan |= has_any_option(texts)
+            self.lacks_attributes = "attribute1_name" not in texts
+        if self._is_shop_row(texts):
+            self.shared.count(texts.get("sku", ""))
 
     def plan(self, rows: Iterable[tuple[int, Texts]], *, capacity: int, mark: str) -> None:
+        unread = iter(rows)
+        read: SpooledList[tuple[int, Texts]] = SpooledList()
+
+        def variants() -> Iterator[Variant]:
+            for number, texts in unread:
+                if self._needs_plan and _types(texts)[0] in VARIATION_TYPES:
+                    read.append((number, texts))
+                if texts.get("sku") and self._is_shop_row(texts):
+                    yield self._variant(number, texts)
+
+        self.plan_shared(variants())
         if self._needs_plan:
             variations = (
                 (number, self.product(number, texts))
-                for number, texts in rows
+                for number, texts in chain(read, unread)
                 if _types(texts)[0] in VARIATION_TYPES
             )
             self._variations.plan(variations, capacity=capacity, mark=mark)
-            self.notes = RowNotes()  # `products` adds them again
+        self.notes = RowNotes()  # `products` adds them again
 
     def products(self, number: int, texts: Texts) -> Iterator[Texts]:
         product = self.product(number, texts)
@@ -112,6 +131,8 @@ class WooCommerceExport(Layout):
             yield product
 
     def is_product(self, texts: Texts) -> bool:
+        if "type" not in texts and not any(map(texts.get, ("sku", "id", "name", "price", "stock"))):
+            return False
         return _types(texts)[0] not in {*PARENT_TYPES, "grouped"}
 
     def can_be_free_on_sale(self, texts: Texts) -> bool:
@@ -129,16 +150,18 @@ class WooCommerceExport(Layout):
         if types[0] in VARIATION_TYPES:
             parent, options = self._parent(number, texts), fixed_options(texts)
             page_id = parent.get("id", "")
-            texts["group"] = identifier(parent.get("sku") or (page_id and f"wc-{page_id}"))
+            texts["group"] = _group(parent)
             texts["options"] = orjson.dumps(options).decode() if options else ""
         if self.shop_url and page_id.isdecimal():
             texts["url"] = f"{self.shop_url}/?p={page_id}"
             if options:
                 texts["url"] = with_selected(texts["url"], texts, options)
                 self.notes.add(LINKS if all(map(survives_redirect, options)) else NON_LATIN, number)
-        if not texts.get("sku"):
-            identity = (f"wc-{texts['id']}", {}) if texts.get("id") else (name, options)
-            texts["sku"] = self.derived_sku(number, *identity)
+        texts |= self._skus(number, texts, parent, options)
+        if "type" not in texts and texts.get("price") == "":
+            self.optional_rows.add(number)
+            if "parent" not in texts:
+                self.notes.add(NO_PARENTS, number)
         # WooCommerce leaves the options out of the name if there are more than two.
         is_named = name not in {"", _name(parent)}
         if "type" in self.columns and _is_shop_type(types) and not texts.get("requires_shipping"):
@@ -157,6 +180,37 @@ class WooCommerceExport(Layout):
             "category": _deepest(texts.get("category") or parent.get("category", "")),
             "brand": _deepest(texts.get("brand") or parent.get("brand", "")),
         }
+
+    def _is_shop_row(self, texts: Texts) -> bool:
+        """In a merchant's own spreadsheet, a repeated SKU is a mistake."""
+        return self.is_product(texts) and (bool(texts["id"]) or _is_shop_type(_types(texts)))
+
+    def _variant(self, number: int, texts: Texts) -> Variant:
+        is_variation = _types(texts)[0] in VARIATION_TYPES
+        parent = self._parent(number, texts) if is_variation else {}
+        options = fixed_options(texts) if is_variation else {}
+        return Variant(
+            key=variant_key(*_identity(texts, options)),
+            sku=texts["sku"],
+            name=_name(texts),
+            group=_group(parent),
+            options=options,
+            is_for_sale=self._active(number, texts, parent) != "no",
+        )
+
+    def _skus(self, number: int, texts: Texts, parent: Texts, options: dict[str, str]) -> Texts:
+        """Return the columns of a row whose SKU is missing or shared."""
+        if not texts.get("sku"):
+            sku = self.derived_sku(number, *_identity(texts, options))
+            # The shop shows such a variation under its parent's SKU.
+            skus = {"sku": sku, "shop_sku": identifier(parent.get("sku", ""))}
+        elif self.shared:
+            skus = self.shared_texts(number, variant_key(*_identity(texts, options)))
+        else:
+            return {}
+        if "sku" in skus and not (texts["id"] and "sku" in self.columns):
+            self.unidentified_rows.add(number)
+        return skus
 
     def _parent(self, number: int, texts: Texts) -> Texts:
         key = texts.get("parent", "")
@@ -201,8 +255,16 @@ class WooCommerceExport(Layout):
         if in_stock and "stock" in self.columns and not is_shared:
             return "unlimited", ""
         if in_stock:
-            self.notes.add(NO_COUNT, number)
+            self.no_count(number, is_tracked=is_shared)
         return "", ""
+
+
+def _identity(texts: Texts, options: dict[str, str]) -> tuple[str, dict[str, str]]:
+    return (f"wc-{texts['id']}", {}) if texts["id"] else (_name(texts), options)
+
+
+def _group(parent: Texts) -> str:
+    return identifier(parent.get("sku") or (f"wc-{parent['id']}" if parent.get("id") else ""))
 
 
 def _keys(texts: Texts) -> Iterator[str]:

@@ -147,6 +147,7 @@ class Variations:
                 continue
             yield variation | {
                 "sku": sku,
+                "shop_variant": "",
                 "name": layout.variant_name(number, variation["name"], chosen),
                 "options": orjson.dumps(fixed_options(variation) | chosen).decode(),
                 "stock": self._share(variation, sku),
