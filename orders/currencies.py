@@ -35,7 +35,7 @@ _SYMBOLS = {
     "kr": ("dkk", "isk", "nok", "sek"), "kr.": ("dkk", "isk", "nok", "sek"), "fr.": ("chf",),
     "zł": ("pln",), "kč": ("czk",), "ft": ("huf",), "r$": ("brl",), "₹": ("inr",), "₩": ("krw",),
     "₺": ("try",), "₪": ("ils",), "₫": ("vnd",), "฿": ("thb",), "₴": ("uah",), "元": ("cny",),
-    "円": ("jpy",),
+    "円": ("jpy",), "sfr": ("chf",), "sfr.": ("chf",),
 }  # fmt: skip
 _SPACES = re.compile(r"[\s\u00a0\u2009\u202f]+")
 # East Asian keyboards type full-width digits and marks.

@@ -6,6 +6,7 @@ from datetime import datetime
 from decimal import Decimal
 from typing import Annotated, Any, Literal
 
+from django.utils import timezone
 from drf_spectacular.utils import extend_schema_field
 from rest_framework import serializers
 
@@ -23,6 +24,7 @@ from orders.base.json_documents import GIVEN, Document, source
 from orders.models import DiscountCode
 from orders.stores.catalogue.code_uses import times_used
 from orders.stores.catalogue.fields import MAX_DESCRIPTION_LENGTH, MAX_STOCK
+from orders.stores.catalogue.sales import current_price, has_sale
 
 
 @extend_schema_field({"type": "string", "pattern": r"^[0-9]{1,3}(\.[0-9]{1,4})?$"})
@@ -48,7 +50,13 @@ class ProductChangeInput(Members):
     """Fields of a product. Set `stock` to null for unlimited stock."""
 
     name = Text(required=False, max_length=200)
-    unit_amount = Amount(required=False)
+    unit_amount = Amount(
+        required=False, help_text="A new price ends a running sale, unless you also set the sale."
+    )
+    regular_amount = Amount(required=False, help_text="The price outside a sale, which continues.")
+    sale_amount = Amount(required=False, allow_null=True, help_text="Null ends the sale.")
+    sale_starts_at = Time(required=False, allow_null=True, max_length=40)
+    sale_ends_at = Time(required=False, allow_null=True, max_length=40)
     stock = Integer(required=False, allow_null=True, min_value=0, max_value=MAX_STOCK)
     description = _optional_text(MAX_DESCRIPTION_LENGTH)
     image_url = _optional_text(2000)
@@ -135,6 +143,10 @@ def _decimal(value: Decimal | None) -> str | None:
     return None if value is None else f"{value.normalize():f}"
 
 
+def _of_sale(name: str) -> Any:
+    return source(lambda row: getattr(row, name) if has_sale(row, timezone.now()) else None)
+
+
 def _times_used(code: DiscountCode) -> int:
     return 0 if code._state.adding else times_used([code])[code.id]
 
@@ -181,7 +193,15 @@ class ProductDocument(Document):
     description: str
     image_url: str
     currency: str = source("merchant.currency")
-    unit_amount: int
+    unit_amount: Annotated[int, "The price that a buyer pays now."] = source(
+        lambda product: current_price(product, timezone.now())
+    )
+    regular_amount: Annotated[int, "The price outside a sale."] = source("unit_amount")
+    sale_amount: Annotated[int | None, "Null unless a sale is running or to come."] = _of_sale(
+        "sale_amount"
+    )
+    sale_starts_at: datetime | None = _of_sale("sale_starts_at")
+    sale_ends_at: datetime | None = _of_sale("sale_ends_at")
     stock: Annotated[int | None, "Unsold items, including those being paid for. Null if unlimited."]
     active: Annotated[bool, "Whether agents can find and buy it."] = source("is_active")
     requires_shipping: RequiresShipping

@@ -146,7 +146,9 @@ class SaveEntry(EntryStep):
     def write(self, values: dict[str, Any], claim: Claim) -> Entry:
         actor, now, model = claim.actor, timezone.now(), self.pages.model
         if self.entry:
-            return update_entry(self.entry, changes=values, actor=actor, now=now, claim=claim)
+            return update_entry(
+                self.entry, changes=values, actor=actor, now=now, claim=claim, is_edited=True
+            )
         return create_entry(
             model, merchant=self.row, values=values, actor=actor, now=now, claim=claim
         )

@@ -13,8 +13,10 @@ from django.template.defaultfilters import pluralize
 from django.utils import timezone
 
 from orders.currencies import decimal_text, format_amount, row_of
+from orders.models import Product
 from orders.stores.catalogue.code_uses import times_used
 from orders.stores.catalogue.entries import Entry
+from orders.stores.catalogue.sales import SALE_FIELDS, SALE_TIMES, current_price, has_sale
 from orders.ui.forms.fields import AmountField
 from orders.ui.forms.step_forms import StepForm
 from orders.ui.spending.mandate_form import TIME_FORMAT, TimeField
@@ -160,6 +162,11 @@ class ProductForm(EntryForm):
     sku = forms.CharField(label="SKU", help_text="Agents order by it. It cannot be changed later.")
     name = forms.CharField()
     unit_amount = AmountField(label="Price")
+    sale_amount = AmountField(
+        label="Sale price", required=False, help_text="Clear it to end the sale."
+    )
+    sale_starts_at = TimeField(label="Sale starts")
+    sale_ends_at = TimeField(label="Sale ends")
     stock = CountField(
         label="Stock",
         required=False,
@@ -200,8 +207,42 @@ class ProductForm(EntryForm):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        if self.step.entry:
+        for name in SALE_TIMES:
+            self.fields[name].help_text = f"In {self.step.row.time_zone}."
+        if product := self.step.entry:
             del self.fields["sku"]
+            if (price := current_price(product, timezone.now())) != product.unit_amount:
+                self.fields["unit_amount"].help_text = (
+                    f"Buyers now pay {format_amount(price, self.step.row.currency)}. A new price"
+                    " ends the sale, unless you change the sale too."
+                )
+
+    def full_clean(self) -> None:
+        """Save a changed sale as it was shown, because the stored one may have ended since."""
+        super().full_clean()
+        if self.is_bound and self.cleaned_data.keys() & self._sale.keys():
+            self.cleaned_data |= self._sale
+            ends = self._sale.get("sale_ends_at")
+            if self._sale.get("sale_amount") is not None and ends and ends <= timezone.now():
+                self.add_error("sale_ends_at", "Must be in the future.")
+
+    def clean(self) -> Any:
+        self._sale = {
+            name: self.cleaned_data[name] for name in SALE_FIELDS if name in self.cleaned_data
+        }
+        return super().clean()
+
+    def ambiguous_amounts(self) -> list[str]:
+        """A sale price of 0 could also be meant as no sale."""
+        is_free = self.is_valid() and self.cleaned_data.get("sale_amount") == 0
+        return super().ambiguous_amounts() + (["a sale price of 0 (free)"] if is_free else [])
+
+    @classmethod
+    def values_of(cls, entry: Entry) -> dict[str, Any]:
+        assert isinstance(entry, Product)
+        hidden = () if has_sale(entry, timezone.now()) else SALE_FIELDS
+        values = super().values_of(entry)
+        return {name: value for name, value in values.items() if name not in hidden}
 
 
 class ShippingOptionForm(EntryForm):

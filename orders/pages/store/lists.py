@@ -10,6 +10,7 @@ from orders.models import StockHold
 from orders.pages.store.imports import current_imports
 from orders.pages.store.tabs import render_tab, with_pictures
 from orders.stores.catalogue.code_uses import times_used
+from orders.stores.catalogue.sales import current_price, has_sale
 from orders.stores.catalogue.storefront import search_products
 from orders.stores.catalogue.tax_warnings import tax_warnings
 from orders.ui.spending.lists import paginate
@@ -25,6 +26,7 @@ def products(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     query = request.GET.get("search", "").replace("\0", "").strip()
     rows = search_products(merchant, query)
     page = paginate(request, rows, order="sku", parameter="after")
+    now = timezone.now()
     # With a connected store, holds are on that store's stock.
     held = {} if merchant.store_id else StockHold.held(merchant, [row.sku for row in page.rows])
     return render_tab(
@@ -32,7 +34,16 @@ def products(request: HttpRequest, viewer: Viewer) -> HttpResponse:
         viewer,
         "products",
         page=page,
-        rows=[(row, row.options.items(), held.get(row.sku, 0)) for row in page.rows],
+        rows=[
+            (
+                row,
+                row.options.items(),
+                held.get(row.sku, 0),
+                current_price(row, now),
+                has_sale(row, now),
+            )
+            for row in page.rows
+        ],
         has_pictures=any(product.image_url for product in page.rows),
         query=query,
         unfinished=current_imports(merchant).filter(done__gt=0, finished_at=None),

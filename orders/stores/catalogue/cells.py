@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import re
+import unicodedata
 from collections.abc import Iterable
-from datetime import datetime, tzinfo
 
 import orjson
 
@@ -12,8 +12,35 @@ from orders import currencies
 from orders.base.spreadsheet_damage import formula_error
 
 UNLIMITED = frozenset({"unlimited", "infinite", "∞"})
-TRUE = frozenset({"1", "true", "yes", "y", "active", "wahr", "ja", "vrai", "oui"})
-FALSE = frozenset({"0", "-1", "false", "no", "n", "inactive", "falsch", "nein", "faux", "non"})
+# Spreadsheets translate TRUE and FALSE. Each line is one language.
+_FLAGS = """
+    1/0 1/-1 true/false yes/no y/n active/inactive
+    wahr/falsch ja/nein j/n
+    vrai/faux oui/non
+    verdadero/falso sí/no si/no
+    vero/falso sì/no
+    verdadeiro/falso sim/não sim/nao
+    waar/onwaar ja/nee
+    sant/falskt ja/nej
+    sand/falsk
+    sann/usann ja/nei
+    tosi/epätosi kyllä/ei
+    prawda/fałsz tak/nie
+    pravda/nepravda ano/ne áno/nie
+    igaz/hamis igen/nem
+    adevărat/fals da/nu
+    doğru/yanlış doğru/yanliş evet/hayır evet/hayir
+    истина/ложь да/нет
+    істина/хибність так/ні
+    αληθές/ψευδές αληθες/ψευδες ναι/όχι ναι/οχι
+    benar/salah ya/tidak
+    đúng/sai có/không
+    はい/いいえ
+    是/否
+    예/아니요
+"""
+TRUE = frozenset(pair.split("/")[0] for pair in _FLAGS.split())
+FALSE = frozenset(pair.split("/")[1] for pair in _FLAGS.split())
 
 # One mark before exactly three digits: 1.234 is a thousand times more in Berlin than in Boston.
 _AMBIGUOUS = re.compile(r"\D*[1-9][0-9]{0,2}(?P<mark>[.,])[0-9]{3}\D*")
@@ -24,9 +51,8 @@ _COUNT = re.compile(
 )
 _SCIENTIFIC = re.compile(r"[0-9](?:[.,][0-9]+)?E\+[0-9]{2,3}", re.IGNORECASE)
 _NEGATIVE = re.compile(r"\D*[-−(]\D*[0-9].*|.*[0-9]-")
-_DATE = re.compile(
-    r"(\d{4})[-/](\d\d?)[-/](\d\d?)(?:[ T](\d\d?):(\d\d)(?::(\d\d))?)?", flags=re.ASCII
-)
+# A dash in place of the decimals, as in 25,- and 25:-.
+_DASH = re.compile(r"(?<=[0-9]) ?(?P<mark>[.,:/]) ?[-‐‑–—−=]{1,2}(?=\D*$)")
 # A comma separates options only before another name, because values such as 1,5 have one too.
 _OPTION_SEPARATOR = re.compile(r"[;|\n]|,(?=[^,;|\n:=]+[:=])")
 MAX_NUMBER_LENGTH = 40
@@ -34,12 +60,15 @@ MAX_NUMBER_LENGTH = 40
 
 def decimal_mark(prices: Iterable[str]) -> str:
     """Return the mark that a column's unambiguous prices have before their decimals, or ""."""
-    marks = set()
+    marks, dashed = set(), set()
     for text in prices:
         if len(text) > MAX_NUMBER_LENGTH or _AMBIGUOUS.fullmatch(text):
             continue
         if (match := _DECIMALS.search(text)) and text.count(match["mark"]) == 1:
             marks.add(match["mark"])
+        elif (dash := _DASH.search(text)) and dash["mark"] in ".,":
+            dashed.add(dash["mark"])
+    marks = marks or dashed  # people write 25.- beside 9,90
     return marks.pop() if len(marks) == 1 else ""
 
 
@@ -61,6 +90,11 @@ def read_sku(text: str) -> str:
 
 def read_price(text: str, *, currency: str, mark: str) -> int:
     """Return minor units. `mark` is the file's `decimal_mark`."""
+    if len(text) <= MAX_NUMBER_LENGTH and (dash := _DASH.search(text)):
+        whole = text[: dash.start()]
+        text = (whole[:-4] + whole[-3:] if _AMBIGUOUS.fullmatch(whole) else whole) + text[
+            dash.end() :
+        ]
     _check_number(text)
     decimals = currencies.row_of(currency).decimals
     if ambiguous := _AMBIGUOUS.fullmatch(text):
@@ -111,7 +145,12 @@ def read_stock(text: str, *, mark: str) -> int | None:
 
 def flag_word(text: str) -> str:
     """Strip the number formatting of exports and spreadsheets, as in `'-1` and `1.0`."""
-    return text.lower().lstrip("'").removesuffix(".0")
+    word = unicodedata.normalize("NFKC", text).lower().lstrip("'")
+    return word.rstrip("0")[:-1] if word.endswith((".0", ",0", ".00", ",00")) else word
+
+
+def is_true(text: str) -> bool:
+    return flag_word(text) in TRUE
 
 
 def read_flag(text: str) -> bool:
@@ -139,16 +178,6 @@ def read_options(text: str) -> dict[str, str]:
         if all(len(pair) == 2 for pair in pairs):
             return {pair[0]: pair[1] for pair in pairs}
     raise ValueError("Write options as Size: M; Colour: Black.")
-
-
-def read_time(text: str, *, zone: tzinfo | None, is_end: bool) -> datetime:
-    """Return a time in `zone`. A date alone is the start of its day, or with `is_end` the end."""
-    if not (match := _DATE.fullmatch(text)):
-        raise ValueError("Write the date with the year first, such as 2027-01-31.")
-    year, month, day, hour, minute, second = (int(part or 0) for part in match.groups())
-    if is_end and not match[4]:
-        hour, minute, second = 23, 59, 59
-    return datetime(year, month, day, hour, minute, second, tzinfo=zone)
 
 
 def _check_number(text: str) -> None:

@@ -18,6 +18,7 @@ from orders.core import audit_lines
 from orders.errors import Invalid, NotFound
 from orders.models import DiscountCode, Merchant, Product, ShippingOption, TaxRate
 from orders.stores.catalogue.fields import clean, known_state
+from orders.stores.catalogue.price_changes import InvalidPrice, resolve_prices
 
 Entry = Product | ShippingOption | TaxRate | DiscountCode
 E = TypeVar("E", bound=Entry)
@@ -50,21 +51,29 @@ def create_entry(
     Raises:
         Invalid: its `errors` field maps field names to messages.
     """
-    cleaned = _cleaned(values, merchant)
+    cleaned = _with_prices(kind(), _cleaned(values, merchant), now, is_edited=False)
+    given = [name for name in values if name in cleaned]
     entry: Any = kind(merchant=merchant, **cleaned | _known_states(kind(), cleaned))
     with _constraints_as_errors(), transaction.atomic():
         entry.save(force_insert=True)
-        _audit("create", entry, {"after": _facts(entry, values)}, actor, now, claim)
+        _audit("create", entry, {"after": _facts(entry, given)}, actor, now, claim)
     created: E = entry
     return created
 
 
 def update_entry(
-    entry: E, *, changes: Mapping[str, Any], actor: str, now: datetime, claim: Claim | None = None
+    entry: E,
+    *,
+    changes: Mapping[str, Any],
+    actor: str,
+    now: datetime,
+    claim: Claim | None = None,
+    is_edited: bool = False,
 ) -> E:
     """Write only the fields in `changes`, and return the entry as it is now.
 
     Purchases deduct stock concurrently, so pass `stock` only if the merchant entered a new count.
+    `is_edited` means that the merchant entered each value, so none was read and written back.
 
     Raises:
         Invalid, NotFound
@@ -75,6 +84,7 @@ def update_entry(
     with _constraints_as_errors(), transaction.atomic():
         current = _locked(entry)
         values |= _known_states(current, values)
+        values = _with_prices(current, values, now, is_edited=is_edited)
         changed = [name for name, value in values.items() if getattr(current, name) != value]
         if changed:
             before = _facts(current, changed)
@@ -125,6 +135,17 @@ def _cleaned(values: Mapping[str, Any], merchant: Merchant) -> dict[str, Any]:
     if errors:
         raise _invalid(errors)
     return cleaned
+
+
+def _with_prices(
+    entry: Entry, changes: dict[str, Any], now: datetime, *, is_edited: bool
+) -> dict[str, Any]:
+    if not isinstance(entry, Product):
+        return changes
+    try:
+        return resolve_prices(entry, changes, now=now, is_edited=is_edited)
+    except InvalidPrice as error:
+        raise _invalid({error.field: str(error)}) from error
 
 
 def _known_states(entry: Entry, changes: Mapping[str, Any]) -> dict[str, Any]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import unicodedata
 from collections.abc import Callable, Iterable, Mapping
+from datetime import datetime
 from decimal import Decimal
 from functools import partial
 from typing import Any
@@ -15,7 +16,17 @@ from orders.base.countries import NEEDS_STATE, countries, state_code
 MAX_STOCK = 1_000_000_000
 MAX_DESCRIPTION_LENGTH = 5000
 MAX_OPTIONS = 10
-AMOUNTS = frozenset({"unit_amount", "amount", "free_from", "amount_off", "minimum_subtotal"})
+AMOUNTS = frozenset(
+    {
+        "unit_amount",
+        "regular_amount",
+        "sale_amount",
+        "amount",
+        "free_from",
+        "amount_off",
+        "minimum_subtotal",
+    }
+)
 # Common mistakes that would match no address.
 NOT_COUNTRIES = {"UK": "Use GB for the United Kingdom.", "EU": "List each EU country separately."}
 
@@ -128,6 +139,12 @@ def _stock(count: int) -> int:
     return count
 
 
+def _sale_time(moment: datetime) -> datetime:
+    if not 1 < moment.year < 9999:  # it could overflow in the merchant's time zone
+        raise ValueError("The year is out of range. Leave the date empty for no limit.")
+    return moment
+
+
 def _max_uses(count: int) -> int:
     if not 1 <= count <= MAX_STOCK:
         raise ValueError(f"Must be from 1 to {MAX_STOCK:,}.")
@@ -172,6 +189,8 @@ _CLEANERS: dict[str, Callable[[Any], Any]] = {
     "gtin": _gtin,
     "tax_class": _tax_class,
     "stock": _stock,
+    "sale_starts_at": _sale_time,
+    "sale_ends_at": _sale_time,
     "countries": _countries,
     "country": _country,
     "state": _state,

@@ -17,10 +17,13 @@ from orders.base.spreadsheet import MAX_FILE_SIZE, Problem, UnreadableFile
 from orders.currencies import format_amount
 from orders.models import Merchant, Product
 from orders.stores.catalogue.columns import excerpt
+from orders.stores.catalogue.dates import sale_time_text
+from orders.stores.catalogue.imported_sales import ImportedSales
 from orders.stores.catalogue.layout import clean_shop_url
 from orders.stores.catalogue.product_file import FIELDS, ProductFile, Progress, read_products
 from orders.stores.catalogue.questions import Question, Questions
 from orders.stores.catalogue.row_notes import RowNotes
+from orders.stores.catalogue.sales import SALE_FIELDS, SALE_TIMES
 from orders.stores.catalogue.spool import SpooledList
 from orders.stores.catalogue.stored_products import stored_products
 from orders.stores.catalogue.unlisted import resolve_unlisted
@@ -35,6 +38,7 @@ PRODUCT_FIELDS = (
     *("sku", "name", "unit_amount", "stock", "description", "image_url", "is_active"),
     *("requires_shipping", "taxable", "group", "options", "category", "url", "brand", "gtin"),
     "tax_class",
+    *SALE_FIELDS,
     *("shop_sku", "shop_variant", "always_in_stock"),
 )
 _COLUMNS = {name: column for column, name in FIELDS.items()}
@@ -92,12 +96,13 @@ def preview_import(
     """
     progress = progress or (lambda stage, done, total: None)
     questions = Questions(answers)
+    now = (now or timezone.now()).astimezone(ZoneInfo(merchant.time_zone))
     try:
         file = read_products(
             content,
             currency=merchant.currency,
             progress=progress,
-            now=(now or timezone.now()).astimezone(ZoneInfo(merchant.time_zone)),
+            now=now,
             shop_url=clean_shop_url(shop_url),
             skip_invalid=skip_invalid,
             questions=questions,
@@ -108,7 +113,7 @@ def preview_import(
         if not (questions.unanswered() or file.is_inventory):
             resolve_unlisted(merchant, file, questions)
         report = _with_problems(
-            _compare(merchant, file, progress, questions), file, skip_invalid=skip_invalid
+            _compare(merchant, file, progress, questions, now), file, skip_invalid=skip_invalid
         )
     except UnreadableFile as error:
         report = ImportReport(errors=[error.problem], error_count=1)
@@ -137,7 +142,7 @@ def _with_problems(report: ImportReport, file: ProductFile, *, skip_invalid: boo
 
 
 def _compare(
-    merchant: Merchant, file: ProductFile, progress: Progress, questions: Questions
+    merchant: Merchant, file: ProductFile, progress: Progress, questions: Questions, now: datetime
 ) -> ImportReport:
     """Also rejects the rows of new products that lack a required value."""
     writes: SpooledList[dict[str, Any]] = SpooledList()
@@ -148,6 +153,7 @@ def _compare(
     )
     rated = set(merchant.tax_rates.values_list("tax_class", flat=True))
     empty_cells: Counter[str] = Counter()
+    sales = ImportedSales(file.labels, questions, notes, now)
     for start in range(0, len(skus), BATCH_SIZE):
         batch = skus[start : start + BATCH_SIZE]
         predecessors = [file.predecessors[sku] for sku in batch if sku in file.predecessors]
@@ -158,6 +164,7 @@ def _compare(
                 _deactivate(report, writes, stored.get(sku), merchant.currency)
                 continue
             number, values = file.rows[sku]
+            sales.complete(number, values, stored.get(file.predecessors.get(sku, sku), {}))
             values = stored.get(file.predecessors.get(sku, ""), {}) | values
             file.missing_counts.complete(number, values, stored.get(sku, {}), questions, notes)
             if sku in stored:
@@ -188,7 +195,7 @@ def _price_notes(product: dict[str, Any], rated: set[str]) -> Iterator[str]:
     """`rated` are the tax classes that have a rate in any region."""
     if not product.get("is_active", True):
         return
-    if product.get("unit_amount") == 0:
+    if 0 in (product.get("unit_amount"), product.get("sale_amount")):
         yield "Products with a price of 0, which agents can buy for nothing"
     if not product.get("taxable", True):
         return
@@ -225,6 +232,11 @@ def _add_new(report: ImportReport, values: dict[str, Any], currency: str) -> Non
             f"{_COLUMNS.get(name, name)} {_display(name, shown[name], currency)}"
             for name in ("unit_amount", "stock", "is_active", "requires_shipping", "taxable")
             if shown.get(name, True) is not True
+        ]
+        changes[1:1] = [
+            f"{_COLUMNS[name]} {_display(name, values[name], currency)}"
+            for name in SALE_FIELDS
+            if values.get(name) is not None
         ]
         if values.get("tax_class"):
             changes.append(f"tax_class {excerpt(values['tax_class'])}")
@@ -272,7 +284,11 @@ def _missing_values(file: ProductFile, number: int, values: dict[str, Any]) -> l
 
 
 def _display(name: str, value: Any, currency: str) -> str:
-    if name == "unit_amount":
+    if name in SALE_FIELDS and value is None:
+        return "none"
+    if name in SALE_TIMES:
+        return sale_time_text(value, is_end=name == "sale_ends_at")
+    if name in {"unit_amount", "sale_amount"}:
         return format_amount(value, currency)
     if name == "stock":
         return "unlimited" if value is None else f"{value:,}"

@@ -25,6 +25,7 @@ from orders.stores.catalogue.cart_taxes import (
     tax_lines,
 )
 from orders.stores.catalogue.fields import normal_code
+from orders.stores.catalogue.sales import current_price
 from orders.stores.quotes import (
     AppliedDiscount,
     Cart,
@@ -65,7 +66,8 @@ def price_cart(cart: Cart, prices: PriceList, *, now: datetime) -> Quote:
     cart_taxes = CartTaxes(products, region.rates, step)
     taxes, includes_tax = cart_taxes.lines, cart_taxes.are_included
 
-    listed = [prices.products[item.sku].unit_amount * item.quantity for item in cart.items]
+    units = [current_price(product, now) for product in products]
+    listed = [price * item.quantity for price, item in zip(units, cart.items, strict=True)]
     codes, warnings = _usable_codes(cart, prices, subtotal=sum(listed), now=now)
     payable, discounts = listed, []
     for code in codes:
@@ -74,7 +76,7 @@ def price_cart(cart: Cart, prices: PriceList, *, now: datetime) -> Quote:
         discounts.append(
             AppliedDiscount(code=code.code, amount=amount, id=code.id, uses_left=code.max_uses)
         )
-    lines = tuple(map(_line, cart.items, products, taxes, payable))
+    lines = tuple(map(_line, cart.items, products, units, taxes, payable))
 
     offered = _shipping_rates(region.options, subtotal=sum(payable))
     chosen = _chosen_rate(offered, cart.shipping_option)
@@ -128,15 +130,15 @@ def _missing_rate(products: Sequence[Product], rates: Mapping[str, TaxRate]) -> 
     return None
 
 
-def _line(item: CartItem, product: Product, tax: Tax, payable: int) -> QuotedLine:
-    subtotal = tax.net(product.unit_amount * item.quantity)
+def _line(item: CartItem, product: Product, price: int, tax: Tax, payable: int) -> QuotedLine:
+    subtotal = tax.net(price * item.quantity)
     return QuotedLine(
         sku=item.sku,
         name=product.name,
         options=product.options,
         shop_sku=product.shop_sku,
         quantity=item.quantity,
-        unit_amount=tax.net(product.unit_amount),
+        unit_amount=tax.net(price),
         subtotal=subtotal,
         discount=subtotal - tax.net(payable),
         tax=tax.on(payable),

@@ -14,6 +14,7 @@ from orders.base.spreadsheet import Problem, Row, Table, UnreadableFile, open_ta
 from orders.base.workbook import is_workbook
 from orders.stores.catalogue import cells
 from orders.stores.catalogue.columns import column_label, excerpt, heading_key
+from orders.stores.catalogue.dates import FileDates
 from orders.stores.catalogue.layout import MAX_PRODUCTS, Layout, Texts
 from orders.stores.catalogue.missing_counts import MissingCounts
 from orders.stores.catalogue.product_workbook import Number, open_workbook
@@ -78,6 +79,7 @@ class _Survey:
     min_width: int | None = None
     total_row: int | None = None
     mark: str = ""
+    dates: FileDates = field(default_factory=FileDates)
 
 
 def read_products(
@@ -118,7 +120,9 @@ def read_products(
     layout.plan(rows, capacity=MAX_PRODUCTS - survey.products, mark=survey.mark)
     labels = {column: column_label(headings, index) for column, index in layout.columns.items()}
     file = ProductFile(labels=labels, notes=[], missing_counts=layout.missing_counts)
-    reader = RowReader(layout, currency=currency, mark=survey.mark, now=now or timezone.now())
+    reader = RowReader(
+        layout, currency=currency, mark=survey.mark, now=now or timezone.now(), dates=survey.dates
+    )
     collector = _Collector(file, layout, skip_invalid=skip_invalid)
     shifted = _shift_check(table, layout, width=max(len(headings), survey.min_width or 0))
     done = 0
@@ -144,7 +148,7 @@ def read_products(
     file.optional_rows, file.unidentified_rows = layout.optional_rows, layout.unidentified_rows
     file.lacks_attributes = layout.lacks_attributes
     progress("Reading", done, done)
-    file.notes += [*table.notes, *layout.notes.sentences(), *reader.sale_notes()]
+    file.notes += [*table.notes, *layout.notes.sentences()]
     file.notes += _file_notes(headings, layout, survey)
     return file
 
@@ -169,9 +173,13 @@ def _survey(table: Table, layout: Layout) -> _Survey:
     """Read the file once without validating it, so that one above the limit is refused quickly."""
     survey, prices = _Survey(), set()
     number, texts = 0, Texts()
+    dated = layout.columns.keys() & {"sale_starts", "sale_ends"}
     for number, row in _body(table):  # noqa: B007 (the last row may be a total)
         texts = layout.texts(row)
         layout.survey(texts)
+        for column in dated:
+            if text := texts[column]:
+                survey.dates.survey(text)
         if layout.is_product(texts):
             survey.products += 1
             for column in ("price", "sale_price"):

@@ -5,28 +5,48 @@ from __future__ import annotations
 from collections.abc import Callable
 from datetime import datetime
 from functools import lru_cache, partial
+from math import inf
 from typing import Any
 
 from orders.base.spreadsheet import SAVE_AS_CSV, UNDECODABLE
 from orders.stores.catalogue import cells
 from orders.stores.catalogue.columns import DETAILS, excerpt, is_currency_name
+from orders.stores.catalogue.dates import ADVICE, ORDERS, FileDates, sale_time_text
 from orders.stores.catalogue.fields import MAX_DESCRIPTION_LENGTH, clean
 from orders.stores.catalogue.layout import Layout, Texts, shortened
+from orders.stores.catalogue.sales import SALE_FIELDS
 
 # Columns that are not named after their `Product` field.
-FIELDS = {"price": "unit_amount", "active": "is_active"}
-SALE_COLUMNS = ("sale_price", "sale_starts", "sale_ends")
+FIELDS = {
+    "price": "unit_amount",
+    "active": "is_active",
+    "sale_price": "sale_amount",
+    "sale_starts": "sale_starts_at",
+    "sale_ends": "sale_ends_at",
+}
+IGNORED_SALE = "Products whose sale price is ignored, as it is 0 or not below their price"
+ENDED_SALE = "Products whose sale is past its end date"
+
+Readings = dict[str, datetime]
 
 
 class RowReader:
     """`mark` is the file's decimal mark. `now` has the time zone of the file's dates."""
 
-    def __init__(self, layout: Layout, *, currency: str, mark: str, now: datetime) -> None:
+    def __init__(
+        self,
+        layout: Layout,
+        *,
+        currency: str,
+        mark: str,
+        now: datetime,
+        dates: FileDates | None = None,
+    ) -> None:
         self._is_export, self._notes, self._now = layout.is_export, layout.notes, now
         self._can_be_free = layout.can_be_free_on_sale
         self._optional = DETAILS | ({"description", "image_url"} if layout.is_export else set())
-        self._readers = _readers(currency, mark, now)
-        self._sale_changes: dict[str, datetime] = {}
+        self._readers = _readers(currency, mark, dates or FileDates(), now)
+        self._questions = layout.questions
 
     def read(self, number: int, texts: Texts) -> tuple[dict[str, Any], dict[str, str]]:
         """Return the values of the cells that are not empty, and the errors by column."""
@@ -50,19 +70,9 @@ class RowReader:
         if not texts.get("sku"):
             errors["sku"] = "The SKU is empty. Enter one, or delete the row."
         values.pop("currency", None)
-        sale, starts, ends = (values.pop(column, None) for column in SALE_COLUMNS)
-        if sale is not None and not errors:
-            self._apply_sale(
-                number, values, sale, starts, ends, can_be_free=self._can_be_free(texts)
-            )
+        if "sale_amount" in values and not errors:
+            errors = self._resolve_sale(number, texts, values)
         return values, errors
-
-    def sale_notes(self) -> list[str]:
-        return [
-            f"The catalogue keeps one price, so import again when a sale {event}. The first"
-            f" {event} on {time:%Y-%m-%d}."
-            for event, time in self._sale_changes.items()
-        ]
 
     def _read_cell(self, column: str, text: str) -> Any:
         if UNDECODABLE in text:
@@ -72,35 +82,56 @@ class RowReader:
         except ValueError as error:
             raise ValueError(f"{excerpt(text)} is not valid. {error}") from error
 
-    def _apply_sale(
-        self,
-        number: int,
-        values: dict[str, Any],
-        sale: int,
-        starts: datetime | None,
-        ends: datetime | None,
-        *,
-        can_be_free: bool,
-    ) -> None:
-        if ends and ends < self._now:
-            return
-        if sale >= values.get("unit_amount", 0) or not (sale or can_be_free):
-            subject = "Products whose sale price is ignored, as it is 0 or not below their price"
-            self._notes.add(subject, number)
-        elif starts and starts > self._now:
-            self._note_sale_change("starts", starts, number)
-        else:
-            values["unit_amount"] = sale
-            self._notes.add("Products at their sale price", number)
-            if ends:
-                self._note_sale_change("ends", ends, number)
+    def _resolve_sale(self, number: int, texts: Texts, values: dict[str, Any]) -> dict[str, str]:
+        """Replace the readings in `values` with a sale that can apply, and return any error."""
+        sale, starts, ends = (values.pop(name, None) for name in SALE_FIELDS)
+        try:
+            if sale < values.get("unit_amount", inf) and (sale or self._can_be_free(texts)):
+                values |= self._sale(number, texts, sale, starts or {}, ends or {})
+            else:
+                self._notes.add(IGNORED_SALE, number)
+        except ValueError as error:
+            return {"sale_price": str(error)}
+        return {}
 
-    def _note_sale_change(self, event: str, time: datetime, number: int) -> None:
-        self._notes.add(f"Products whose sale {event} later", number)
-        self._sale_changes[event] = min(time, self._sale_changes.get(event, time))
+    def _sale(
+        self, number: int, texts: Texts, amount: int, starts: Readings, ends: Readings
+    ) -> dict[str, Any]:
+        """Return the sale's values, with times as text. An empty date cell clears the date."""
+        if ends and max(ends.values()) <= self._now:
+            self._notes.add(ENDED_SALE, number)
+            return {}
+        if len(set(starts.values())) > 1 and max(starts.values()) <= self._now:
+            starts = {}  # it has started in every reading
+        start = self._choose(number, texts.get("sale_starts", ""), starts, is_end=False)
+        end = self._choose(number, texts.get("sale_ends", ""), ends, is_end=True)
+        if start and end and end <= start:
+            self._notes.add("Products whose sale is ignored, as it ends before it starts", number)
+            return {}
+        return {"sale_amount": amount} | {
+            FIELDS[column]: moment and moment.isoformat()
+            for column, moment in (("sale_starts", start), ("sale_ends", end))
+            if column in texts
+        }
+
+    def _choose(
+        self, number: int, text: str, readings: Readings, *, is_end: bool
+    ) -> datetime | None:
+        if len(set(readings.values())) <= 1:
+            return next(iter(readings.values()), None)
+        choices = {
+            order: f"{ORDERS[order]}: {sale_time_text(moment, is_end=is_end)}"
+            for order, moment in readings.items()
+        }
+        question = f"Which date is {excerpt(text)} in row {number}? The answer applies to the file."
+        if moment := readings.get(self._questions.ask("date_order", question, choices)):
+            return moment
+        raise ValueError(f"{excerpt(text)} has more than one reading. {ADVICE}")
 
 
-def _readers(currency: str, mark: str, now: datetime) -> dict[str, Callable[[str], Any]]:
+def _readers(
+    currency: str, mark: str, dates: FileDates, now: datetime
+) -> dict[str, Callable[[str], Any]]:
     def reader(name: str, read: Callable[[str], Any] = cells.read_text) -> Callable[[str], Any]:
         return lambda text: clean(name, read(text), currency)
 
@@ -115,8 +146,8 @@ def _readers(currency: str, mark: str, now: datetime) -> dict[str, Callable[[str
         "shop_variant": str,
         "price": price,
         "sale_price": price,
-        "sale_starts": partial(cells.read_time, zone=now.tzinfo, is_end=False),
-        "sale_ends": partial(cells.read_time, zone=now.tzinfo, is_end=True),
+        "sale_starts": cached(partial(dates.readings, zone=now.tzinfo, is_end=False)),
+        "sale_ends": cached(partial(dates.readings, zone=now.tzinfo, is_end=True)),
         "stock": cached(reader("stock", partial(cells.read_stock, mark=mark))),
         "image_url": reader("image_url", cells.read_image),
         "options": reader("options", cells.read_options),

@@ -9,7 +9,7 @@ from urllib.parse import quote
 
 import orjson
 
-from orders.stores.catalogue.cells import FALSE, flag_word
+from orders.stores.catalogue.cells import FALSE, flag_word, is_true
 from orders.stores.catalogue.columns import find_headings, heading_key
 from orders.stores.catalogue.layout import (
     BACKORDERS,
@@ -116,7 +116,7 @@ class ShopifyExport(Layout):
         handle = texts["handle"]
         parent = self._products.get(handle) or _product_texts(texts)
         options = _options(texts, parent)
-        if parent["gift_card"].lower() == "true":
+        if is_true(parent["gift_card"]):
             self.notes.add("Gift cards, whose codes you have to send yourself", number)
         sku = _own_sku(texts)
         category = "" if parent["category"] == "Uncategorized" else parent["category"]
@@ -169,7 +169,7 @@ class ShopifyExport(Layout):
     def _stock(self, number: int, texts: Texts) -> str:
         if texts.get("tracker") == "":
             return "unlimited"
-        if texts.get("policy", "").lower() in {"continue", "true"}:
+        if (policy := texts.get("policy", "")).lower() == "continue" or is_true(policy):
             self.notes.add(BACKORDERS, number)
             return "unlimited"
         # A shop with several locations exports no counts.

@@ -16,6 +16,7 @@ from orders.models import DiscountCode, Merchant, Product, ShippingOption, TaxRa
 from orders.stores.base import UnknownProducts
 from orders.stores.catalogue.fields import normal_code
 from orders.stores.catalogue.pricing import PriceList, price_cart
+from orders.stores.catalogue.sales import SALE_TIMES
 from orders.stores.quotes import Cart, Quote
 
 Entry = TypeVar("Entry", bound=models.Model)
@@ -27,7 +28,7 @@ SNAPSHOT = """json_build_array(
     ARRAY(
         SELECT to_json(product) FROM json_array_elements_text($1::json) AS wanted(sku), LATERAL (
             SELECT sku, name, options, unit_amount, stock, requires_shipping, taxable, tax_class,
-                shop_sku,
+                shop_sku, sale_amount, sale_starts_at, sale_ends_at,
                 CASE WHEN stock IS NOT NULL THEN (
                     SELECT sum(quantity) FROM orders_stockhold AS hold
                     WHERE hold.merchant_id = m.id AND hold.sku = wanted.sku
@@ -91,6 +92,10 @@ def parameters_for(cart: Cart) -> list[str | None]:
 def load_snapshot(column: str, *, currency: str) -> Snapshot:
     """Decode the value of `SNAPSHOT`."""
     read_at, products, options, rates, codes = orjson.loads(column)
+    for product in products:
+        if product["sale_amount"] is not None:
+            for name in SALE_TIMES:
+                product[name] = product[name] and datetime.fromisoformat(product[name])
     for rate in rates:
         rate["percentage"] = Decimal(rate["percentage"])
     for code in codes:

@@ -39,6 +39,8 @@ UNSUPPORTED_TYPES = frozenset(
 )
 # "Published" is 1, or -1 for a draft, 0 if private and 2 if pending review.
 _UNPUBLISHED = FALSE | NOT_FOR_SALE | {"2"}
+_PUBLISHED = TRUE | FOR_SALE
+_ON_BACKORDER = TRUE | {"notify"}
 LINKS = "Variations whose link selects their options, unless the shop has changed their slugs"
 NON_LATIN = (
     "Variations whose link may not select them, as an attribute's name is not in Latin script"
@@ -237,7 +239,7 @@ class WooCommerceExport(Layout):
             return "no"
         if (parent or texts).get("visibility") == "hidden":
             self.notes.add("Products that the shop hides, but agents will find", number)
-        unknown = (flag for flag in flags if flag_word(flag) not in TRUE | FOR_SALE)
+        unknown = (flag for flag in flags if flag_word(flag) not in _PUBLISHED)
         return next(unknown, "yes" if flags else "")
 
     def _stock(self, number: int, texts: Texts, parent: Texts) -> tuple[str, str]:
@@ -247,7 +249,7 @@ class WooCommerceExport(Layout):
             return "0", ""
         is_shared = count == "parent" or (not count and bool(parent.get("stock")))
         owner = parent if is_shared else texts
-        if in_stock == "backorder" or flag_word(owner.get("backorders", "")) in {"1", "notify"}:
+        if in_stock == "backorder" or flag_word(owner.get("backorders", "")) in _ON_BACKORDER:
             self.notes.add(BACKORDERS, number)
             return "unlimited", ""
         if count := owner.get("stock", ""):

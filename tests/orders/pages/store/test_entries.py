@@ -64,6 +64,22 @@ def test_every_list_and_form_says_when_the_catalogue_is_not_in_use(acme, manager
     assert all("The catalogue is not in use" in manager.see(url) for url in urls)
 
 
+def test_sets_shows_and_ends_a_sale(acme, manager):
+    url = f"{PRODUCTS}/{add_product(acme, 'MUG').id}"
+    sale = {"sale_amount": "8", "sale_ends_at": "2099-01-31T18:00"}
+    shown = "Sale: 8.00 USD instead of 15.00 USD until 31 Jan 2099, 18:00 8.00 USD"
+
+    assert "0 (free)" in submit(manager, url, sale_amount="0").text
+    assert (
+        "in the future" in submit(manager, url, **sale | {"sale_ends_at": "2001-01-31T18:00"}).text
+    )
+    assert shown in text(submit(manager, url, **sale).text)
+    assert shown in text(submit(manager, url, name="Cup").text)
+    assert "MUG 15.00 USD" in text(submit(manager, url, sale_amount="").text)
+    submit(manager, url, **sale)
+    assert "MUG 8.00 USD" in text(submit(manager, url, unit_amount="8").text)
+
+
 class TestCreate:
     @pytest.mark.parametrize(
         ("price", "stock", "expected"),

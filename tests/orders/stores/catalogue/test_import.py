@@ -147,7 +147,8 @@ class TestCommand:
             "Attribute 1 name,Attribute 1 value(s)\n5,variable,,Atlas,none,,,,Globe,Maps,,,\n"
             '6,"variation, virtual",,Atlas - PDF,,32,40,id:5,,,20000004,Format,PDF\n'
         )
-        details = {"sku": "wc-6", "unit_amount": 3200, "taxable": False, "requires_shipping": False}
+        details = {"sku": "wc-6", "unit_amount": 4000, "sale_amount": 3200}
+        details |= {"taxable": False, "requires_shipping": False}
         details |= {"group": "wc-5", "options": {"Format": "PDF"}, "brand": "Globe"}
         details |= {"category": "Maps", "gtin": "20000004", "url": "https://maps.test/?p=5"}
 

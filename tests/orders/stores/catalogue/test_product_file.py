@@ -119,8 +119,8 @@ ERRORS = [
     ("sku,price,taxable\nA,1,19%", "Row 2, column C (taxable): '19%' is not valid. Must be yes"),
     ("sku,price,sale price\nA,9,half", "Row 2, column C (sale price): 'half' is not valid."),
     (
-        "sku,price,sale price,sale ends\nA,9,8,01/02/2027",
-        "Row 2, column D (sale ends): '01/02/2027' is not valid. Write the date",
+        "sku,price,sale price,sale ends\nA,9,8,31/02/2027",
+        "Row 2, column D (sale ends): '31/02/2027' is not valid. Write the date",
     ),
     (codecs.BOM_UTF16_LE + b"s", "Row 1: The header needs a sku column"),
 ]
@@ -148,7 +148,7 @@ def test_names_the_row_column_and_cause(content, error):
         ("Ｓｔｏｃｋ", "2-", {"stock": 0}),
         ("Status", "Draft", {"is_active": False}),
         ("Status", "New", {}),
-        ("Sale price", "32", {"unit_amount": 3200}),
+        ("Sale price", "32", {"sale_amount": 3200}),
         ("Sale price", "0", {}),
     ],
 )

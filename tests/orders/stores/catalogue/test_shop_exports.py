@@ -250,9 +250,13 @@ class TestWooCommerce:
     @pytest.mark.parametrize(
         ("cells", "expected", "note"),
         [
-            ({"sale": "32"}, {"unit_amount": 3200}, ""),
-            ({"sale": "27,5", "price": "39,9"}, {"unit_amount": 2750}, ""),
-            ({"sale": "45"}, {"unit_amount": 4000}, "sale price is ignored"),
+            ({"sale": "32"}, {"unit_amount": 4000, "sale_amount": 3200}, ""),
+            ({"sale": "27,5", "price": "39,9"}, {"unit_amount": 3990, "sale_amount": 2750}, ""),
+            (
+                {"sale": "45"},
+                {"unit_amount": 4000, "sale_amount": "absent"},
+                "sale price is ignored",
+            ),
             ({"published": "-1"}, {"is_active": False}, ""),
             ({"published": "'-1", "price": ""}, {"is_active": False}, ""),
             ({"published": "0"}, {"is_active": False}, ""),
@@ -309,19 +313,20 @@ class TestWooCommerce:
         assert note in notes
 
     @pytest.mark.parametrize(
-        ("starts", "ends", "amount", "note"),
+        ("starts", "ends", "expected"),
         [
-            ("2027-03-01 0:00:00", "2027-03-10 23:59:59", 3200, "first ends on 2027-03-10"),
-            ("", "2027-03-10", 3200, "first ends on 2027-03-10"),
-            ("", "2027-03-09 23:59:59", 4000, ""),
-            ("2027-03-11 0:00:00", "", 4000, "first starts on 2027-03-11"),
+            ("2027-03-01 0:00:00", "2027-03-10 23:59:59", (3200, "03-01T00:00", "03-11T00:00")),
+            ("", "2027-03-10", (3200, "", "03-11T00:00")),
+            ("", "2027-03-09 23:59:59", (None, "", "")),
+            ("2027-03-11 0:00:00", "", (3200, "03-11T00:00", "")),
+            ("2027-04-11", "2027-03-20", (None, "", "")),
         ],
     )
-    def test_applies_a_sale_within_its_dates(self, starts, ends, amount, note):
-        products, notes = woocommerce(POT | {"sale": "32", "starts": starts, "ends": ends}, now=NOW)
+    def test_reads_a_sale_with_its_dates(self, starts, ends, expected):
+        pot = woocommerce(POT | {"sale": "32", "starts": starts, "ends": ends}, now=NOW)[0]["POT"]
 
-        assert products["POT"]["unit_amount"] == amount
-        assert note in notes
+        times = [(pot.get(name) or "")[5:16] for name in ("sale_starts_at", "sale_ends_at")]
+        assert (pot["unit_amount"], pot.get("sale_amount"), *times) == (4000, *expected)
 
     def test_skips_groups_and_reads_short_rows(self):
         text = export(WOOCOMMERCE, [POT | {"type": "grouped", "sku": "SET", "price": ""}, POT])
@@ -382,14 +387,14 @@ class TestWooCommerce:
     ("headings", "kind", "amount"),
     [
         ("Type,SKU,Name,Regular price", "simple", 0),
-        ("Type,SKU,Name,Regular price", "Mugs", 900),
-        ("Handle,Variant SKU,Title,Variant Price", "mug", 900),
+        ("Type,SKU,Name,Regular price", "Mugs", None),
+        ("Handle,Variant SKU,Title,Variant Price", "mug", None),
     ],
 )
-def test_a_sale_price_of_0_is_free_only_in_woocommerces_own_rows(headings, kind, amount):
+def test_a_sale_price_of_0_is_read_only_in_woocommerces_own_rows(headings, kind, amount):
     products, _ = read(f"{headings},Sale price\n{kind},MUG,Mug,9.00,0")
 
-    assert products["MUG"]["unit_amount"] == amount
+    assert (products["MUG"]["unit_amount"], products["MUG"].get("sale_amount")) == (900, amount)
 
 
 def test_says_that_it_ignores_an_unknown_status():

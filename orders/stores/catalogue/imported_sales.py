@@ -1,0 +1,83 @@
+"""Compare the sales in a product file with the stored ones."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from datetime import datetime
+from typing import Any
+
+from orders.models import Product
+from orders.stores.catalogue.price_changes import NO_SALE, new_price
+from orders.stores.catalogue.questions import MAX_DETAILS, Questions
+from orders.stores.catalogue.row_notes import RowNotes
+from orders.stores.catalogue.row_values import ENDED_SALE, IGNORED_SALE
+from orders.stores.catalogue.sales import SALE_FIELDS, SALE_TIMES, current_price, has_sale
+
+FREE_SALE = {"ignore": "Sell them at their regular price", "free": "Give them away during the sale"}
+
+Values = dict[str, Any]
+
+
+class ImportedSales:
+    """`columns` are the file's, and `now` is in the merchant's time zone."""
+
+    def __init__(
+        self, columns: Collection[str], questions: Questions, notes: RowNotes, now: datetime
+    ) -> None:
+        self._columns, self._questions, self._notes, self._now = columns, questions, notes, now
+        self._free: list[str] = []
+
+    def complete(self, number: int, values: Values, stored: Values) -> None:
+        """Add the resulting sale to a row's `values`, and put all times in the merchant's zone."""
+        if "sale_amount" not in values and stored.get("sale_amount") is None:
+            return
+        for name in SALE_TIMES:
+            if values.get(name):
+                values[name] = datetime.fromisoformat(values[name]).astimezone(self._now.tzinfo)
+            if stored.get(name):
+                stored[name] = stored[name].astimezone(self._now.tzinfo)
+        before = _prices(stored)
+        if "sale_amount" in values:
+            values |= self._sale(number, values, before)
+        elif "sale_price" in self._columns:
+            if "unit_amount" in values or "price" not in self._columns:
+                values |= NO_SALE
+        elif "unit_amount" in values:
+            values |= new_price(before, values["unit_amount"], self._now)
+        if values.get("sale_amount", 0) is None and has_sale(before, self._now):
+            self._notes.add("Products whose sale this file ends", number)
+
+    def _sale(self, number: int, values: Values, before: Product) -> Values:
+        """A file without date columns keeps a sale's dates, so that the sale still ends."""
+        now, amount = self._now, values["sale_amount"]
+        is_same_sale = has_sale(before, now) or amount == before.sale_amount
+        after = _prices(vars(before) | ({} if is_same_sale else NO_SALE) | values)
+        if amount >= (after.unit_amount or 0) or not (amount or self._may_be_free(values, before)):
+            self._notes.add(IGNORED_SALE, number)
+            return NO_SALE
+        if not has_sale(after, now):
+            subject = ENDED_SALE
+        elif current_price(after, now) != amount:
+            subject = "Products whose sale starts later"
+        elif after.sale_ends_at:
+            subject = "Products at their sale price until its end date"
+        else:
+            subject = "Products at their sale price, with no end date"
+        self._notes.add(subject, number)
+        return {name: getattr(after, name) for name in SALE_FIELDS}
+
+    def _may_be_free(self, values: Values, before: Product) -> bool:
+        if before.unit_amount == 0 or (before.sale_amount == 0 and has_sale(before, self._now)):
+            return True
+        if len(self._free) < MAX_DETAILS:
+            self._free.append(values["sku"])  # the question keeps this list
+        text = "These products have a sale price of 0. Are they free?"
+        ask = self._questions.ask
+        return ask("free_sale", text, FREE_SALE, default="ignore", details=self._free) == "free"
+
+
+def _prices(values: Values) -> Product:
+    """Return a product with only its prices. `Model.__init__` would slow a large import down."""
+    product = object.__new__(Product)
+    vars(product).update({name: values.get(name) for name in ("unit_amount", *SALE_FIELDS)})
+    return product

@@ -1,0 +1,99 @@
+"""Prices, flags and dates as spreadsheets write them."""
+
+from datetime import UTC, datetime
+
+import pytest
+
+from orders.stores.catalogue import cells
+from orders.stores.catalogue.product_file import read_products
+from orders.stores.catalogue.questions import Questions
+
+
+def read(text, **answers):
+    questions, now = Questions(answers), datetime(2027, 6, 1, tzinfo=UTC)
+    file = read_products(
+        text.encode(), currency="chf", progress=lambda *_: None, now=now, questions=questions
+    )
+    return [values for _, values in file.rows.values()], list(questions.asked)
+
+
+def sales(*periods, **answers):
+    rows = "".join(f"A{index};10;8;{period}\n" for index, period in enumerate(periods))
+    return read(f"sku;price;sale_price;sale_starts;sale_ends\n{rows}", **answers)
+
+
+@pytest.mark.parametrize(
+    ("texts", "amount"),
+    [
+        ("25,-|25.–|Fr. 25.-|SFr. 25.—|25:-|25,-- CHF|25,=|25/-", 2500),
+        ("1.299,--|1'299.-|1 299:-|1.299:-|Fr. 1.299.-|1,299.-", 129_900),
+    ],
+)
+def test_reads_a_dash_as_no_decimals(texts, amount):
+    assert {cells.read_price(text, currency="chf", mark="") for text in texts.split("|")} == {
+        amount
+    }
+
+
+@pytest.mark.parametrize("text", ["25-", "25,00-", "-25,-", ",-", "25,- €", "25,- 30,-"])
+def test_refuses_other_dashes(text):
+    assert read(f"sku;price\nA;{text}") == ([], [])
+
+
+def test_reads_translated_flags():
+    assert not cells.TRUE & cells.FALSE
+    assert all(map(cells.read_flag, ["VERDADERO", "WAAR", "Si\u0301", "ИСТИНА", "DOĞRU", "1,00"]))
+    assert not any(map(cells.read_flag, ["FALSO", "FAŁSZ", "Não", "YANLIŞ", "ΨΕΥΔΕΣ", "0,0"]))
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "Handle,Variant SKU,Variant Inventory Qty,Continue selling when out of stock\na,A,0,VERO",
+        "Type,SKU,Regular price,Stock,Backorders allowed?\nsimple,A,5,0,WAHR",
+    ],
+)
+def test_an_export_allows_backorders_in_any_language(text):
+    assert read(text)[0][0]["stock"] is None
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        *("1/31/2099 23:59", "31.01.99", "1/31/99 11:59:59\u202fPM", "31-Jan-2099", "2099/1/31"),
+        *("31/01/2099 11:59 p. m.", "31-janv.-99", "Saturday, January 31, 2099", "31. 1. 2099"),
+        *("31 de enero de 2099", "2099年1月31日", "31.1.2099 23.59", "2099-01-31T23:59:59.000Z"),
+        *("Feb 1, 2099 12:00 AM", "01.02.2099 00:00", "31-01-99", "2099-02-01T01:00+01:00"),
+    ],
+)
+def test_reads_the_end_of_january(text):
+    (product,), asked = sales(f";{text}")
+
+    assert datetime.fromisoformat(product["sale_ends_at"]) == datetime(2099, 2, 1, tzinfo=UTC)
+    assert not asked
+
+
+@pytest.mark.parametrize("text", ["soon", "31-Jan", "46418", "2099-31-01", "1/31/2099 25:00"])
+def test_refuses_other_dates(text):
+    assert sales(f";{text}") == ([], [])
+
+
+@pytest.mark.parametrize(
+    ("periods", "start", "is_asked"),
+    [
+        (["3/4/2099;", ";1/31/2020"], "2099-03-04", False),
+        (["3/4/2099;31/5/2099"], "2099-04-03", False),
+        (["4/4/2099;"], "2099-04-04", False),
+        (["3/4/2027;"], "", False),
+        ([";3/4/2027"], "", False),
+        (["3/9/2027;"], "2027-09-03", True),
+        (["28-01-31;"], "2031-01-28", True),
+        (["3/4/2099;", ";2099-01-31", ";Jan 31, 2099"], "2099-04-03", True),
+        (["3/4/2099;", ";1/31/2099", ";31/1/2099"], "2099-04-03", True),
+    ],
+)
+def test_asks_only_about_two_readings_that_matter(periods, start, is_asked):
+    products, asked = sales(*periods, date_order="dmy")
+
+    assert (products[0].get("sale_starts_at") or "")[:10] == start
+    assert asked == ["date_order"] * is_asked
