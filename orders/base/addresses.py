@@ -10,7 +10,17 @@ import unicodedata
 from collections.abc import Mapping
 from functools import lru_cache
 
-from orders.base.countries import NEEDS_STATE, Country, countries, country_code, fold, state_code
+from orders.base.countries import (
+    NEEDS_STATE,
+    Country,
+    countries,
+    country_code,
+    fold,
+    state_code,
+    states,
+)
+from orders.base.regions import Region, find_region
+from orders.base.territories import TERRITORIES
 
 POSTAL_FIELDS = ("name", "line1", "line2", "city", "state", "postal_code", "country")
 _DEFAULT_LAYOUT = "%N%n%A%n%C %Z"
@@ -32,15 +42,43 @@ def normalized(address: Mapping[str, str]) -> dict[str, str]:
     return fields
 
 
+def region_of(address: Mapping[str, str]) -> Region:
+    """Return where the address is, for shipping and tax."""
+    country = country_code(address.get("country") or "") or ""
+    postal_code = _postal_code((address.get("postal_code") or "").strip(), country)
+    return find_region(country, (address.get("state") or "").strip(), postal_code or "")
+
+
+def us_territory(address: Mapping[str, str]) -> str | None:
+    """Return the code of the US territory that the address is in. Stores treat it as a country."""
+    code = region_of(address).country
+    return code if code in TERRITORIES and TERRITORIES[code].parent == "US" else None
+
+
+def state_conflict(address: Mapping[str, str]) -> dict[str, str]:
+    """Return a form's error by field, if the postal code belongs to another state."""
+    conflict = region_of(address).conflict
+    return {"state": conflict.replace("`", "").replace("_", " ")} if conflict else {}
+
+
 def store_address(address: Mapping[str, str]) -> dict[str, str]:
     """Return the normalised address, with a state's code only where every store uses that code.
 
     Elsewhere the buyer's spelling stays, since "Tokyo" belongs on a label and "13" does not.
     """
     fields = normalized(address)
-    if "state" in fields and fields.get("country") not in NEEDS_STATE:
-        fields["state"] = address["state"].strip()
+    if "state" in fields:
+        code = region_of(fields).state if fields.get("country") in NEEDS_STATE else ""
+        fields["state"] = code or address["state"].strip()
     return fields
+
+
+def provider_address(address: Mapping[str, str]) -> dict[str, str]:
+    """Return the address with a code for a state such as "Calif.", which a provider may reject."""
+    country, state = address.get("country", ""), address.get("state", "")
+    if country not in NEEDS_STATE or len(state) <= 2 or state in states(country).values():
+        return dict(address)
+    return {**address, "state": region_of(address).state or state}
 
 
 def missing_fields(address: Mapping[str, str]) -> list[str]:
@@ -71,7 +109,7 @@ def wrong_fields(address: Mapping[str, str]) -> list[str]:
     if (country := countries().get(code)) is None:
         return ["country"]
     wrong = []
-    if state and code in NEEDS_STATE and not state_code(code, state):
+    if state and code in NEEDS_STATE and not region_of(fields).state:
         wrong.append("state")
     if postal_code and country.needs_postal_code and not _postal_code(postal_code, code):
         wrong.append("postal_code")
@@ -151,7 +189,18 @@ def place_of(address: Mapping[str, str] | None) -> dict[str, list[str]]:
 
     Case, accents and punctuation are ignored, but words stay apart: 12-3 is not 123.
     """
-    fields = normalized(address or {})
+    fields, region = normalized(address or {}), region_of(address or {})
+    if region.country in TERRITORIES:
+        fields["country"] = region.country
+        if "postal_code" in fields:  # without one, the state can be the only district or town
+            fields.pop("state", None)
+    elif region.state:
+        fields["state"] = region.state
+    return address_words(fields)
+
+
+def address_words(fields: Mapping[str, str]) -> dict[str, list[str]]:
+    """Return the folded words of each postal field, except the recipient's name."""
     return {
         name: [fold(word) for word in re.findall(r"\w+", fields[name])]
         for name in POSTAL_FIELDS

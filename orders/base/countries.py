@@ -24,6 +24,7 @@ UM US UY UZ VA VC VE VG VI VN VU WF WS YE YT ZA ZM ZW
 COUNTRIES = frozenset(_COUNTRY_CODES.split())
 # Sales tax and delivery depend on the state here, and every store knows it by the same code.
 NEEDS_STATE = ("AU", "CA", "US")
+UNKNOWN_COUNTRY = "Unknown or ambiguous country. Use its ISO 3166-1 alpha-2 code, such as US."
 LIBRARY_FIELDS = {
     "line1": "street_address",
     "city": "city",
@@ -31,7 +32,7 @@ LIBRARY_FIELDS = {
     "postal_code": "postal_code",
     "country": "country_code",
 }
-# Common alpha-3 codes and names, which UCP allows and people type.
+# The commonest codes and names, which need no other data loaded, and everyday ones that CLDR lacks.
 _OTHER_NAMES = """
 AE ARE,UAE,United Arab Emirates; AR ARG,Argentina; AT AUT,Austria; AU AUS,Australia; BE BEL,Belgium;
 BR BRA,Brazil; CA CAN,Canada; CH CHE,Switzerland; CN CHN,China; CZ CZE,Czechia,Czech Republic;
@@ -41,13 +42,21 @@ HK HKG,Hong Kong; IE IRL,Ireland,Republic of Ireland; IL ISR,Israel; IN IND,Indi
 JP JPN,Japan; KR KOR,South Korea,Republic of Korea; LU LUX,Luxembourg; MO Macau; MX MEX,Mexico;
 NL NLD,Netherlands,The Netherlands,Holland; NO NOR,Norway; NZ NZL,New Zealand; PL POL,Poland;
 PT PRT,Portugal; RU Russia; SE SWE,Sweden; SG SGP,Singapore; TR Turkiye,Türkiye;
-US USA,United States,United States of America; ZA ZAF,South Africa
+US USA,United States,United States of America; ZA ZAF,South Africa;
+CD DR Congo,DRC,Democratic Republic of the Congo; CG Republic of the Congo; CI Ivory Coast;
+CZ Česká republika,Tschechische Republik,République tchèque,República Checa; GF Guyane;
+CN People's Republic of China; DE Bundesrepublik Deutschland; NL Holanda; PS Palestine;
+GB Britain,Großbritannien,Grande-Bretagne,Gran Bretaña,Angleterre,Inglaterra,Inghilterra;
+GB United Kingdom of Great Britain and Northern Ireland; VI USVI,United States Virgin Islands;
+US EEUU,EUA,Estados Unidos de América,États-Unis d'Amérique,Vereinigte Staaten von Amerika
 """
 COUNTRY_ALIASES = {
     alias.upper(): entry[:2]
     for entry in map(str.strip, _OTHER_NAMES.split(";"))
     for alias in entry[3:].split(",")
 }
+# CLDR gives each of these to one country in some language, but people use them for two.
+_AMBIGUOUS_NAMES = ("congo", "kongo", "конго", "korea", "sanmartin", "stmartin", "virginislands")
 # The data set's names are in capitals, and these are abbreviated or ambiguous.
 _NAMES = {
     "AX": "Åland Islands",
@@ -83,6 +92,15 @@ _OTHER_SPELLINGS = {
         "US Virgin Islands": "VI",
         "Washington DC": "DC",
     },
+}
+# Traditional abbreviations, other than a state's code with full stops.
+_ABBREVIATIONS = {
+    "CA": "AB Alta Alb; MB Man; NL Nfld Labrador; ON Ont; QC Que; SK Sask; YT Yuk YK",
+    "US": """AK Alas; AL Ala; AR Ark; AZ Ariz; CA Cal Cali Calif; CO Col Colo; CT Conn; DE Del;
+        FL Fla Flor; ID Ida; IL Ill; IN Ind; KS Kan Kans; KY Ken; MA Mass; MI Mich; MN Minn;
+        MS Miss; MT Mont; NC NCar NCarolina; ND NDak NDakota; NE Neb Nebr; NM NMex; NV Nev;
+        NY NYS; OK Okla; OR Ore Oreg; PA Penn Penna; SC SCar SCarolina; SD SDak SDakota; TN Tenn;
+        TX Tex; VI USVI; WA Wash; WI Wis Wisc; WV WVa WVirginia; WY Wyo""",
 }
 # Words that people add to a state's name, or leave out of it.
 _KIND_OF_STATE = re.compile(
@@ -127,11 +145,17 @@ def countries() -> dict[str, Country]:
 
 @lru_cache(maxsize=512)
 def country_code(text: str) -> str | None:
-    """Return the code for "us", "USA" or "United States". Two unknown letters are kept."""
-    name = text.strip().upper().replace(".", "")
+    """Return the code for "us", "USA" or "États-Unis"; None if it is unknown or ambiguous.
+
+    Two unknown letters are kept.
+    """
+    name = re.sub(r"\. ?", "", text.strip().upper())
     if code := COUNTRY_ALIASES.get(name):
         return code
-    return name if re.fullmatch("[A-Z]{2}", name) else _codes_by_name().get(fold(name))
+    if re.fullmatch("[A-Z]{2}", name):
+        return name
+    name = fold(name.removeprefix("THE "))
+    return (_codes_by_name().get(name) or _from_cldr(name)) if name else None
 
 
 def is_valid_address(address: Mapping[str, str]) -> bool:
@@ -174,7 +198,27 @@ def _title(name: str) -> str:
 
 @cache
 def _codes_by_name() -> dict[str, str]:
-    return {fold(country.name): code for code, country in countries().items()}
+    names = COUNTRY_ALIASES | {country.name: code for code, country in countries().items()}
+    return {fold(name): code for name, code in names.items()}
+
+
+def _from_cldr(name: str) -> str | None:
+    from orders.base.country_names import from_alpha_3  # loads Babel
+
+    code = from_alpha_3(name.upper()) if re.fullmatch("[a-z]{3}", name) else None
+    return code if code in countries() else _codes_by_local_name().get(name)
+
+
+@cache
+def _codes_by_local_name() -> dict[str, str | None]:
+    """A name that means several countries has no code."""
+    from orders.base.country_names import local_names  # loads Babel
+
+    codes: dict[str, str | None] = dict.fromkeys(_AMBIGUOUS_NAMES)
+    for code, name in local_names():
+        if code in countries() and codes.setdefault(fold(name), code) != code:
+            codes[fold(name)] = None
+    return codes
 
 
 @cache
@@ -183,6 +227,9 @@ def _states(country: str) -> tuple[dict[str, str], dict[str, str]]:
     rules = load_validation_data(country)
     names: dict[str, str] = {}
     spellings = dict(_OTHER_SPELLINGS.get(country, {}))
+    for row in filter(None, _ABBREVIATIONS.get(country, "").split(";")):
+        code, *abbreviations = row.split()
+        spellings |= dict.fromkeys(abbreviations, code)
     languages = [key for key in rules if key.startswith(f"{country}--") and "/" not in key]
     for language in (country, *languages):
         for code, *known_as in _listed_states(rules[language]):

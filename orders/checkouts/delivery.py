@@ -7,7 +7,13 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from orders.base.addresses import POSTAL_FIELDS, missing_fields, store_address, wrong_fields
+from orders.base.addresses import (
+    POSTAL_FIELDS,
+    missing_fields,
+    region_of,
+    store_address,
+    wrong_fields,
+)
 from orders.core.wording import address_lines
 from orders.models import CheckoutSession
 from orders.stores import quotes
@@ -31,8 +37,11 @@ _NAMED_FIELD = re.compile("`(line1|line2|city|state|postal_code|country)`")
 
 
 def store_cart(cart: Cart) -> Cart:
-    """Return the cart as a store receives it."""
-    return replace(cart, address=store_address(cart.address)) if cart.address else cart
+    """Return the cart as a store receives it. An address that contradicts itself is not priced."""
+    if not cart.address:
+        return cart
+    has_conflict = region_of(cart.address).conflict
+    return replace(cart, address=None if has_conflict else store_address(cart.address))
 
 
 def has_goods(quote: Quote) -> bool:
@@ -117,6 +126,8 @@ def _address_error(address: Mapping[str, str] | None, quote: Quote) -> Message |
         # Without shipping options, only the store knows whether it sends anything.
         is_needed = is_parcel(quote) and quote.shipping_options
         return quotes.address_required() if is_needed else None
+    if conflict := region_of(address).conflict:
+        return quotes.address_undeliverable(conflict)
     missing = _missing_fields(address, quote.required_fields) if is_parcel(quote) else []
     wrong = wrong_fields(address)
     # Wallets shorten the postal code for as long as they withhold the street.

@@ -18,7 +18,7 @@ from orders.core.rules.mandate_rules import MandateError
 from orders.handlers.modes import is_in_current_mode
 from orders.handlers.registry import default_method_of
 from orders.models import CheckoutSession, Consent, Mandate
-from orders.models.address_books import address_id_of
+from orders.models.address_books import entry_id
 from orders.models.compiled import Query, next_object, one_row
 
 NO_BUDGET = "The buyer has not saved a payment method for you in this currency."
@@ -113,7 +113,7 @@ def why_undeliverable(
     if not checkout.shipping_address:
         return ""
     approved = orjson.loads(addresses) if addresses else read_book(buyer_id_of(actor)).entries
-    return "" if address_id_of(checkout.shipping_address) in approved else NEW_ADDRESS
+    return "" if entry_id(approved, checkout.shipping_address) in approved else NEW_ADDRESS
 
 
 def _read_approval(query: Query, actor: str, **parameters: str) -> Approval | None:

@@ -13,7 +13,6 @@ from orders.base.places import is_reformatted
 from orders.core.access import orders_of_connection
 from orders.core.connection_buyers import buyer_id_of
 from orders.models import AddressBook, Buyer, Connection, Operation, Order, ShippingCorrection
-from orders.models.address_books import address_id_of
 
 
 def read_book(buyer_id: str) -> AddressBook:
@@ -59,12 +58,11 @@ def redirect_address(order: Order, address: dict[str, str], *, now: datetime) ->
 
     An unknown address can mean a move or a typing error, so budgets stop using the old one.
     """
-    old_id, new_id = address_id_of(order.shipping_address), address_id_of(address)
     for buyer_id in buyers_of(order):
         # This also stores the book, which would otherwise be derived from the correction.
         with changing_book(buyer_id) as book:
-            if new_id not in book.entries:
-                book.remove(old_id, at=now)
+            if book.id_of(address) not in book.entries:
+                book.remove(book.id_of(order.shipping_address), at=now)
 
 
 def note_stored_address(order: Order, stored: dict[str, str], *, now: datetime) -> None:
@@ -74,9 +72,9 @@ def note_stored_address(order: Order, stored: dict[str, str], *, now: datetime) 
         return
     if is_reformatted(order.checkout.shipping_address or {}, stored):
         return  # the store lacks a correction that was made in Sarvex
-    address_id = address_id_of(address)
     for buyer_id in buyers_of(order):
         with changing_book(buyer_id) as book:
+            address_id = book.id_of(address)
             # Every sync sees the change, and the buyer may have approved the address again.
             if book.removed.get(address_id, 0) < order.created_at.timestamp():
                 book.remove(address_id, at=now)

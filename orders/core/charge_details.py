@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
+from orders.base.addresses import provider_address
 from orders.core.fees import charged, fees_of
 from orders.core.line_items import line_name
 from orders.handlers.payment_forms import Browser, OrderDetails
@@ -64,4 +65,4 @@ def shipping_details(checkout: CheckoutSession, buyer: dict[str, Any]) -> dict[s
     """
     address = checkout.shipping_address
     recipient = {field: buyer[field] for field in ("name", "phone") if field in buyer}
-    return recipient | address if address and address.get("line1") else None
+    return recipient | provider_address(address) if address and address.get("line1") else None

@@ -21,7 +21,7 @@ def erase_addresses(accounts: Accounts, purchases: Purchases) -> int:
     for order in purchases.orders:
         for buyer_id in sorted(set(buyers_of(order)) - erased):
             with changing_book(buyer_id) as book:
-                count += book.erase(address_id_of(order.shipping_address))
+                count += book.erase(book.id_of(order.shipping_address))
                 for address in (order.shipping_address, order.checkout.shipping_address):
                     book.removed.pop(address_id_of(address), None)
     return count

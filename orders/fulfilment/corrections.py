@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import Any, cast
 
-from orders.base.addresses import missing_fields, wrong_fields
+from orders.base.addresses import missing_fields, state_conflict, wrong_fields
 from orders.base.json_documents import time_text
 from orders.base.order_items import Parcel
 from orders.base.tracking_links import custom_link, with_link
@@ -63,10 +63,11 @@ def address_errors(order: Order, address: Mapping[str, str]) -> dict[str, str]:
     option = paid_option(checkout)
     has_goods = len(digital_lines(order)) < len(order.line_items)
     missing = missing_fields(address) if has_goods and not (option and option.pickup) else []
-    return dict.fromkeys(missing, "This field is required.") | {
+    wrong = {
         name: "No such country." if name == "country" else "This is not valid in this country."
         for name in wrong_fields(address)
     }
+    return dict.fromkeys(missing, "This field is required.") | wrong | state_conflict(address)
 
 
 def require_valid_address(order: Order, address: Mapping[str, str]) -> None:

@@ -5,17 +5,31 @@ from __future__ import annotations
 from collections.abc import Mapping
 from datetime import datetime
 from hashlib import sha256
+from typing import Any
 
 import orjson
 from django.db import models
 
-from orders.base.addresses import place_of
+from orders.base.addresses import address_words, normalized, place_of
 from orders.models.buyer_accounts import Buyer
 
 
 def address_id_of(address: Mapping[str, str] | None) -> str:
-    """Return an id that all spellings of an address share, whoever the recipient is."""
-    return sha256(orjson.dumps(place_of(address))).hexdigest()[:32]
+    """Return the id for a new entry, whoever the recipient is. Stored books depend on it."""
+    return sha256(orjson.dumps(address_words(normalized(address or {})))).hexdigest()[:32]
+
+
+def entry_id(entries: Mapping[str, Any], address: Mapping[str, str] | None) -> str:
+    """Return the id of the entry for this place under any spelling, or else a new entry's id."""
+    address_id = address_id_of(address)
+    return (
+        address_id if address_id in entries else min(_ids_at(entries, address), default=address_id)
+    )
+
+
+def _ids_at(entries: Mapping[str, Any], address: Mapping[str, str] | None) -> list[str]:
+    place = place_of(address)
+    return [key for key, entry in entries.items() if place_of(entry["address"]) == place]
 
 
 class AddressBook(models.Model):
@@ -40,6 +54,9 @@ class AddressBook(models.Model):
     def __str__(self) -> str:
         return self.buyer_id
 
+    def id_of(self, address: Mapping[str, str] | None) -> str:
+        return entry_id(self.entries, address)
+
     def approve(
         self, address: dict[str, str], option: str, *, is_default: bool | None, at: datetime
     ) -> None:
@@ -48,7 +65,7 @@ class AddressBook(models.Model):
         `is_default` is None if the page did not ask, as in 0.4.0. The address then serves as the
         default for as long as the buyer has had no other.
         """
-        address_id = address_id_of(address)
+        address_id = self.id_of(address)
         if self.removed.get(address_id, 0) > at.timestamp():
             return
         if is_default and (self.chosen_at is None or self.chosen_at <= at):
@@ -72,17 +89,19 @@ class AddressBook(models.Model):
         """Remove an address without a trace, and return whether the book had it."""
         if address_id not in self.entries:
             return False
-        del self.entries[address_id]
-        if self.default_id == address_id:
-            self.default_id = ""
+        # An older book can have two spellings of one place, and either would approve both.
+        for key in _ids_at(self.entries, self.entries[address_id]["address"]):
+            del self.entries[key]
+            if self.default_id == key:
+                self.default_id = ""
         return True
 
     def correct(
         self, old: dict[str, str] | None, new: dict[str, str] | None, *, at: datetime
     ) -> None:
         """Apply a merchant's correction of an order. Only the buyer can approve a new address."""
-        address_id = address_id_of(old)
-        if address_id != address_id_of(new):
+        address_id = self.id_of(old)
+        if place_of(old) != place_of(new):
             self.remove(address_id, at=at)
         elif old and new and (entry := self.entries.get(address_id)):
             name = entry["address"].get("name")

@@ -23,7 +23,6 @@ from orders.core.rules.request_rules import is_open, request_obstacle
 from orders.errors import Invalid
 from orders.fulfilment.corrections import require_valid_address
 from orders.models import Order, OrderRequest
-from orders.models.address_books import address_id_of
 from orders.models.order_requests import new_order_request_id
 from orders.order_requests.close_requests import close_if_overtaken, withdraw
 from orders.order_requests.records import RequestRefused, recorded
@@ -122,7 +121,7 @@ def _is_approved(order: Order, new: NewRequest, actor: str) -> bool:
     if new.buyer_id in buyers or (actor.startswith("merchant:") and not new.is_from_assistant):
         return True
     recipient = recipient_of(order, _with_recipient(order, new.address or {}))
-    entries = (read_book(buyer_id).entries.get(address_id_of(new.address)) for buyer_id in buyers)
+    entries = (book.entries.get(book.id_of(new.address)) for book in map(read_book, buyers))
     return any(
         recipient == recipient_of(order, known)
         for entry in filter(None, entries)

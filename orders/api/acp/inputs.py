@@ -104,16 +104,25 @@ def _cart_fields(body: Fields, kept: Fields, *, buyer: Fields) -> tuple[Fields, 
 def _details(body: Fields) -> Fields:
     """Return `fulfillment_details`, completed by those of the fulfilment groups."""
     details = _bounded(body, "fulfillment_details") if "fulfillment_details" in body else {}
+    details = _without_nulls(details)
     for index, group in enumerate(body.get("fulfillment_groups", [])):
         if "fulfillment_details" not in group:
             continue
         path = f"$.fulfillment_groups[{index}]"
-        own = _bounded(group, "fulfillment_details", parent=path)
+        own = _without_nulls(_bounded(group, "fulfillment_details", parent=path))
         details = own | details
         if own.get("address") not in (None, details.get("address")):
             reason = "An order has one address. Create a session for each address."
             raise InvalidField(f"{path}.fulfillment_details.address", reason, code="unsupported")
     return details
+
+
+def _without_nulls(fields: Fields) -> Fields:
+    """Responses repeat these fields, and ACP writes an absent one as an empty string."""
+    return {
+        name: _without_nulls(value) if isinstance(value, dict) else value or ""
+        for name, value in fields.items()
+    }
 
 
 def _payment(data: Fields) -> Fields | None:

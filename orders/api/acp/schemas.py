@@ -1,7 +1,7 @@
 """The request bodies of ACP 2026-04-17.
 
-They differ from the published schemas in three places: an item can have a `quantity`, `extensions`
-can be empty, and a total of zero needs no `payment_data`.
+They differ from the published schemas in four places: an item can have a `quantity`, `extensions`
+can be empty, the parts of an address can be null, and a total of zero needs no `payment_data`.
 """
 
 from __future__ import annotations
@@ -46,6 +46,7 @@ def _strings(*names: str) -> dict[str, Shape]:
 
 ANY = Value("any value", lambda value: True)
 STRING = Value("a string", lambda value: isinstance(value, str))
+ADDRESS_PART = Value("a string", lambda value: isinstance(value, str | None))
 INTEGER = Value("an integer", is_integer)
 POSITIVE = Value("an integer of 1 or more", lambda value: is_integer(value) and value >= 1)
 BOOLEAN = Value("true or false", lambda value: isinstance(value, bool))
@@ -55,7 +56,11 @@ EMAIL = Value("an email address, such as ada@example.com", _is_email)
 FULFILLMENT_TYPE = choice("shipping", "digital", "pickup", "local_delivery")
 
 ADDRESS = Object(
-    _strings("name", "company", "line_one", "line_two", "city", "state", "country", "postal_code"),
+    {
+        **dict.fromkeys(("name", "company", "line_one", "line_two"), ADDRESS_PART),
+        **dict.fromkeys(("city", "state", "postal_code"), ADDRESS_PART),
+        "country": STRING,
+    },
     required=("name", "line_one", "city", "state", "country", "postal_code"),
 )
 BUYER = Object(
@@ -84,7 +89,7 @@ ITEM = Object(
     {"id": STRING, "quantity": POSITIVE, "name": STRING, "unit_amount": INTEGER}, required=("id",)
 )
 FULFILLMENT_DETAILS = Object(
-    {"name": STRING, "phone_number": STRING, "email": EMAIL, "address": ADDRESS}
+    {"name": ADDRESS_PART, "phone_number": ADDRESS_PART, "email": EMAIL, "address": ADDRESS}
 )
 FULFILLMENT_GROUP = Object(
     {

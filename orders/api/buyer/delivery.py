@@ -12,7 +12,13 @@ from orders.api.buyer.open_purchases import OpenPurchase
 from orders.api.capacity import slow_request
 from orders.api.validation.cart_inputs import CheckoutUpdateInput
 from orders.api.validation.inputs import validated
-from orders.base.addresses import missing_fields, place_of, store_address, wrong_fields
+from orders.base.addresses import (
+    missing_fields,
+    place_of,
+    state_conflict,
+    store_address,
+    wrong_fields,
+)
 from orders.base.countries import countries
 from orders.checkouts.delivery import is_parcel
 from orders.checkouts.store_checkout import update_checkout
@@ -78,7 +84,7 @@ class AddressForm(forms.Form):
         if "country" not in values:
             return
         values |= store_address(values)
-        errors = {name: WRONG[name] for name in wrong_fields(values)}
+        errors = {name: WRONG[name] for name in wrong_fields(values)} | state_conflict(values)
         if self._is_parcel:
             errors |= {name: MISSING[name] for name in missing_fields(values)}
         for name, message in errors.items():

@@ -72,8 +72,8 @@ KEY = _text("Optional. A unique value for this request. Reuse it when you retry.
 BUYER = _object({"email": _text(), "name": _text(), "phone": _text()})
 ADDRESS_FIELDS = {
     **{name: _text() for name in ("name", "line1", "line2", "city", "postal_code", "phone")},
-    "state": _text("The region's code, such as CA."),
-    "country": _text("An upper-case ISO 3166-1 alpha-2 code, such as US."),
+    "state": _text("The region's name or code, such as CA."),
+    "country": _text("The country's name or ISO 3166-1 code, such as US."),
 }
 ADDRESS = _object(
     ADDRESS_FIELDS,

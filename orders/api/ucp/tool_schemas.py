@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+from orders.api.ucp.addresses import MAX_LENGTHS
+
 Schema = dict[str, Any]
 
 TEXT: Schema = {"type": "string"}
@@ -42,10 +44,7 @@ LINE_ITEM = _object(
     "item",
     "quantity",
 )
-DESTINATION = _object(
-    _texts("id", "first_name", "last_name", "street_address", "extended_address")
-    | _texts("address_locality", "address_region", "postal_code", "address_country")
-)
+DESTINATION = _object(dict.fromkeys(MAX_LENGTHS, CHOICE))
 METHOD = _object(
     {
         "id": TEXT,

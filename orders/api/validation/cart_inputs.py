@@ -6,7 +6,7 @@ from typing import Any
 
 from rest_framework import serializers
 
-from orders.api.validation.checkout_inputs import Address, Buyer, ProviderCustomers
+from orders.api.validation.checkout_inputs import Address, Buyer, ProviderCustomers, address_part
 from orders.api.validation.inputs import (
     OF_LISTS,
     Choice,
@@ -17,7 +17,6 @@ from orders.api.validation.inputs import (
     Seconds,
     Text,
 )
-from orders.base.countries import country_code
 from orders.checkouts.create_checkout import MAX_LIFETIME
 
 MAX_ITEMS = 100
@@ -44,21 +43,11 @@ def _cart_items(*, required: bool) -> CartItem:
 class CartAddress(Address):
     """A shipping address, or a part of one for an estimate. A blank field counts as absent."""
 
-    name = Text(required=False, max_length=200, allow_blank=True)
-    line1 = Text(required=False, max_length=200, allow_blank=True)
-    city = Text(required=False, max_length=100, allow_blank=True)
-    state = Text(required=False, max_length=100, allow_blank=True)
-    postal_code = Text(required=False, max_length=20, allow_blank=True)
-    country = Text(max_length=100)  # type: ignore[assignment]
-    phone = Text(required=False, max_length=40, allow_blank=True)
+    line1 = address_part(200)
 
-    def validate_country(self, country: str) -> str:
-        if code := country_code(country):
-            return code
-        raise serializers.ValidationError("Must be an ISO 3166-1 alpha-2 code, such as US.")
-
-    def validate(self, attrs: dict[str, str]) -> dict[str, str]:
+    def validate(self, attrs: dict[str, Any]) -> dict[str, str]:
         """Keep `line1`, which clients and stores expect in every address."""
+        attrs = super().validate(attrs)
         filled = {name: value for name, value in attrs.items() if value.strip() or name == "line2"}
         return filled | {"line1": filled.get("line1", "")}
 

@@ -23,6 +23,7 @@ from orders.api.validation.inputs import (
     Seconds,
     Text,
 )
+from orders.base.countries import UNKNOWN_COUNTRY, country_code
 from orders.checkouts.create_checkout import DEFAULT_LIFETIME, MAX_LIFETIME
 from orders.core.charge_details import SAVED
 from orders.handlers.base import PAYMENT_METHODS
@@ -65,17 +66,32 @@ class Buyer(Members):
     phone = Text(required=False, max_length=40)
 
 
-class Address(Members):
-    """A shipping address."""
+def address_part(max_length: int) -> Text:
+    return Text(required=False, max_length=max_length, allow_blank=True, allow_null=True)
 
-    name = Text(required=False, max_length=200)
+
+class Address(Members):
+    """A shipping address. A null or empty field counts as absent, and responses have no nulls."""
+
+    name = address_part(200)
     line1 = Text(max_length=200)
-    line2 = Text(required=False, max_length=200, allow_blank=True)
-    city = Text(required=False, max_length=100)
-    state = Text(required=False, max_length=100)
-    postal_code = Text(required=False, max_length=20)
-    country = Matching(r"[A-Z]{2}", "Must be an ISO 3166-1 alpha-2 code, such as US.", max_length=2)
-    phone = Text(required=False, max_length=40)
+    line2 = address_part(200)
+    city = address_part(100)
+    state = address_part(100)
+    postal_code = address_part(20)
+    country = Text(
+        max_length=100, help_text="An ISO 3166-1 code or a name. Responses have the alpha-2 code."
+    )
+    phone = address_part(40)
+
+    def validate_country(self, country: str) -> str:
+        if code := country_code(country):
+            return code
+        raise serializers.ValidationError(UNKNOWN_COUNTRY)
+
+    def validate(self, attrs: dict[str, Any]) -> dict[str, str]:
+        """Keep an empty `line2`, which clients expect to read back."""
+        return {name: text for name, text in attrs.items() if text or (name, text) == ("line2", "")}
 
 
 class ItemOptions(Metadata):

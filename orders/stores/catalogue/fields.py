@@ -11,6 +11,7 @@ from functools import partial
 from typing import Any
 
 from orders import currencies
+from orders.base.communities import community_code
 from orders.base.countries import NEEDS_STATE, countries, state_code
 
 MAX_STOCK = 1_000_000_000
@@ -50,7 +51,7 @@ def normal_code(code: str) -> str:
 
 def known_state(country: str, text: str) -> str:
     """Return the code of a state that is given by its code or name. Raises `ValueError`."""
-    if code := state_code(country, text):
+    if code := state_code(country, text) or community_code(country, text):
         return code
     if country in NEEDS_STATE:
         raise ValueError(f"{text.strip()[:100]!r} is not a state or province of {country}.")

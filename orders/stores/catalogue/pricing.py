@@ -157,9 +157,7 @@ def _region(cart: Cart, prices: PriceList, products: Sequence[Product]) -> _Regi
     if not cart.address:
         is_needed = rates or (options and not is_collected)
         return _Region(options=pickups, problem=quotes.address_required() if is_needed else None)
-    country = cart.address["country"]
-    named = regions.named_states(country, rates, options)
-    state = regions.state_of(cart.address, named) if named else ""
+    country, state = regions.locate(cart.address, rates, options)
     if state is None:  # the country's rate or postage could be the wrong one
         message = (
             "Set the address's state to the ISO 3166-2 code of its state or province, such as NY"

@@ -5,8 +5,28 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Mapping, Sequence
 
-from orders.base.countries import state_code, states
+from orders.base.addresses import region_of
+from orders.base.communities import communities, community_code
+from orders.base.countries import states
+from orders.base.territories import TERRITORIES, territory_states
 from orders.models import ShippingOption, TaxRate
+
+
+def rate_countries(address: Mapping[str, str]) -> list[str]:
+    """Return the countries whose tax rates can apply to the address."""
+    country = region_of(address).country
+    return [country, TERRITORIES[country].parent] if country in TERRITORIES else [country]
+
+
+def locate(
+    address: Mapping[str, str], rates: Sequence[TaxRate], options: Sequence[ShippingOption]
+) -> tuple[str, str | None]:
+    """Return the country and state to price. The state is None if it matters and is unknown."""
+    country = region_of(address).country
+    named = named_states(country, rates, options)
+    if named and address.get("postal_code"):  # it shows that the address is in no territory
+        named -= territory_states(country).keys()
+    return country, state_of({**address, "country": country}, named) if named else ""
 
 
 def state_of(address: Mapping[str, str], known: Collection[str]) -> str | None:
@@ -17,12 +37,16 @@ def state_of(address: Mapping[str, str], known: Collection[str]) -> str | None:
     """
     country, typed = address["country"], address.get("state", "")
     code = typed.upper().replace(".", "").strip().removeprefix(f"{country}-")
-    if code in known:
+    found, community = region_of(address).state, community_code(country, typed)
+    if code in known and not (community and found):
         return code
-    found = state_code(country, typed)
-    if found in known or states(country).keys() >= set(known):
-        return found
-    return code if re.fullmatch("[A-Z0-9]{1,3}", code) else None
+    if community and not found and communities(country)[community].isdisjoint(known):
+        found = community
+    if found in known or {*states(country), *communities(country)} >= set(known):
+        return found or None
+    if re.fullmatch("[A-Z0-9]{1,3}", code):
+        return found or code
+    return None
 
 
 def named_states(
@@ -35,23 +59,58 @@ def named_states(
 
 def tax_rates(country: str, state: str, rates: Sequence[TaxRate]) -> dict[str, TaxRate]:
     """Return a region's rates by class. A state's standard rate replaces all of its country's."""
-    national = {
-        rate.tax_class: rate for rate in rates if rate.country == country and not rate.state
-    }
-    own = {rate.tax_class: rate for rate in rates if (rate.country, rate.state) == (country, state)}
-    return own if "" in own else national | own
+    levels = [(country, code) for code in ("", *_state_codes(country, state))]
+    if territory := TERRITORIES.get(country):
+        codes = ["", country] if territory.shares_tax else _codes_in_parent(country)
+        levels = [*((territory.parent, code) for code in codes), *levels]
+    found: dict[str, TaxRate] = {}
+    for level in levels:
+        own = {rate.tax_class: rate for rate in rates if (rate.country, rate.state) == level}
+        found = own if "" in own else found | own
+    return found
 
 
 def shipping_options(
     country: str, state: str, options: Sequence[ShippingOption]
 ) -> list[ShippingOption]:
     """Return the options for a region. A state's delivery options replace its country's."""
+    codes = _state_codes(country, state)
     served = [
         option
         for option in options
         if (not option.countries or country in option.countries)
-        and (not option.states or state in option.states)
+        and (not option.states or any(code in option.states for code in codes))
     ]
     if any(option.states and not option.pickup for option in served):
         return [option for option in served if option.states or option.pickup]
-    return served
+    return _territory_options(country, served, options) if country in TERRITORIES else served
+
+
+def _territory_options(
+    code: str, served: list[ShippingOption], options: Sequence[ShippingOption]
+) -> list[ShippingOption]:
+    """Combine the options that serve a territory as a country with those of its parent."""
+    territory, codes = TERRITORIES[code], set(_codes_in_parent(code))
+    as_state = [
+        option
+        for option in options
+        if territory.parent in option.countries and codes.intersection(option.states)
+    ]
+    if not all(option.pickup for option in as_state):
+        served = [option for option in served if option.countries or option.pickup]
+    own = served + as_state
+    has_delivery = any(option.countries and not option.pickup for option in own)
+    inherited = shipping_options(territory.parent, territory.served_by, options)
+    if has_delivery or not territory.shares_postage:
+        return own + [option for option in inherited if option.pickup and option not in own]
+    return inherited + [option for option in own if option.pickup and option not in inherited]
+
+
+def _state_codes(country: str, state: str) -> list[str]:
+    """Return the codes that cover a state, the widest first."""
+    wider = [code for code, provinces in communities(country).items() if state in provinces]
+    return [*wider, state] if state else []
+
+
+def _codes_in_parent(territory: str) -> list[str]:
+    return list(filter(None, (TERRITORIES[territory].state, territory)))

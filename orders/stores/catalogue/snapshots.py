@@ -16,6 +16,7 @@ from orders.models import DiscountCode, Merchant, Product, ShippingOption, TaxRa
 from orders.stores.base import UnknownProducts
 from orders.stores.catalogue.fields import normal_code
 from orders.stores.catalogue.pricing import PriceList, price_cart
+from orders.stores.catalogue.regions import rate_countries
 from orders.stores.catalogue.sales import SALE_TIMES
 from orders.stores.quotes import Cart, Quote
 
@@ -44,9 +45,9 @@ SNAPSHOT = """json_build_array(
                 tax_class
             FROM orders_taxrate WHERE merchant_id = m.id
             -- Without an address, it only matters whether there is any rate.
-            AND country = coalesce(
+            AND country = ANY(string_to_array(coalesce(
                 $2, (SELECT min(country) FROM orders_taxrate WHERE merchant_id = m.id)
-            )
+            ), ','))
         ) AS rate
     ),
     ARRAY(
@@ -84,7 +85,7 @@ def parameters_for(cart: Cart) -> list[str | None]:
     """Return the three parameters of `SNAPSHOT`."""
     return [
         orjson.dumps([item.sku for item in cart.items]).decode(),
-        cart.address["country"] if cart.address else None,
+        ",".join(rate_countries(cart.address)) if cart.address else None,
         orjson.dumps([normal_code(code) for code in cart.discount_codes]).decode(),
     ]
 

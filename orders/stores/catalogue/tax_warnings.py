@@ -35,7 +35,8 @@ def _country_warnings(merchant: Merchant, rates: Sequence[TaxRate]) -> Iterator[
         recent = merchant.orders.order_by("-created_at", "-id")[:RECENT_ORDERS]
         rows = recent.values_list("shipping_address__country", "checkout__tax_amount")
         served.update(country for country, tax in rows if country and not tax)
-    if untaxed := served - {rate.country for rate in rates}:
+    unrated = served - {rate.country for rate in rates}
+    if untaxed := {country for country in unrated if not regions.tax_rates(country, "", rates)}:
         yield (
             f"You have no tax rate for {_names(untaxed)}. Buyers there pay no tax. Add a rate, or"
             " a rate of 0% if no tax is due."

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
-from orders.base.addresses import normalized
+from orders.base.addresses import normalized, region_of
 from orders.base.countries import NEEDS_STATE, country_code, fold, state_code
 from orders.stores.records import AddressEdit, OrderSnapshot, StoredOrder
 from orders.stores.woocommerce.addresses import FIELDS, address_fields
@@ -35,6 +35,8 @@ def edited_fields(
 ) -> dict[str, str]:
     """Return the store's values that differ from `address` by more than their formatting."""
     ours = {FIELDS[name]: value for name, value in address_fields(address).items()}
+    if theirs["country"] == "US" != ours["country"]:  # the order can have a territory as its state
+        theirs = {**theirs, **{FIELDS[name]: text for name, text in address_fields(theirs).items()}}
     for name in ("name", "phone"):
         ours[name] = address.get(name) or order.buyer.get(name) or ""
     differs = {name: _words(ours[name]) != _words(theirs[name]) for name in theirs}
@@ -54,9 +56,10 @@ def _edited_state(client: Client, order: OrderSnapshot, ours: Address, theirs: A
     country, state = theirs["country"] or ours["country"], theirs["state"]
     old = ours["state"] if country == ours["country"] else ""
     code = state_code(country, old)
+    implied = region_of(ours).state if old else ""
 
     def is_same(text: str) -> bool:
-        return fold(text) == fold(old) or bool(code and code == state_code(country, text))
+        return fold(text) == fold(old) or state_code(country, text) in {code, implied} - {None}
 
     if not state:
         return {"state": ""}

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from orders.base.addresses import region_of
 from orders.stores.records import ADDRESS_FIELDS
 from orders.stores.woocommerce.values import plain_name
 
@@ -22,8 +23,8 @@ US_TERRITORIES = ("AS", "FM", "GU", "MH", "MP", "PR", "PW", "VI")
 
 def address_fields(address: Mapping[str, str]) -> dict[str, str]:
     """Include empty fields: a new cart starts with the store's own state and country."""
-    if address.get("country") == "US" and address.get("state") in US_TERRITORIES:
-        address = {**address, "country": address["state"], "state": ""}
+    if address.get("country") == "US" and (code := region_of(address).country) in US_TERRITORIES:
+        address = {**address, "country": code, "state": ""}
     return {
         store_field: address.get(sarvex_field) or "" for store_field, sarvex_field in FIELDS.items()
     }

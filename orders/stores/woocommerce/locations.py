@@ -8,6 +8,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
+from orders.base.addresses import region_of
+from orders.base.communities import community_code
 from orders.base.countries import NEEDS_STATE, countries, fold, state_code
 from orders.stores.woocommerce.client import Client
 from orders.stores.woocommerce.products import Product
@@ -97,6 +99,12 @@ def store_state(client: Client, country: str, state: str) -> str | None:
     return code if code or country in STATE_IS_OPTIONAL else None
 
 
+def implied_state(address: Mapping[str, str]) -> str:
+    """Return the province's code if the address names a community or an island in its place."""
+    code = region_of(address).state
+    return "" if code == state_code(address["country"], address["state"]) else code
+
+
 def read_states(client: Client, country: str) -> list[dict[str, Any]]:
     """Return no states for a country that the store does not know. Its cart rejects that."""
     if country not in countries():
@@ -115,9 +123,10 @@ def _with_state(
 ) -> dict[str, str]:
     """An unknown state is dropped if it is optional. Otherwise the cart rejects it."""
     accepted = {str(entry[key]).upper() for entry in states for key in ("code", "name")}
-    if not accepted or address["state"].upper() in accepted:
+    is_community = community_code(address["country"], address["state"])  # Valencia is both
+    if not accepted or (address["state"].upper() in accepted and not is_community):
         return address
-    code = _listed_code(states, address["country"], address["state"])
+    code = _listed_code(states, address["country"], implied_state(address) or address["state"])
     return address | {"state": code} if code or not needs_state else address
 
 
@@ -128,7 +137,8 @@ def _listed_code(states: list[dict[str, Any]], country: str, state: str) -> str:
         is_named = fold(name) == fold(state) or state_code(country, name) == code
         if is_named or entry["code"] == f"{country}-{code}":
             return str(entry["code"])
-    return ""
+    # The store's codes are ISO's here, and some of its names are not in the data set.
+    return code if country in ("ES", "IT") and any(row["code"] == code for row in states) else ""
 
 
 def _settings(client: Client, group: str) -> dict[str, Any]:

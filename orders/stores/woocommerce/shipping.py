@@ -76,7 +76,8 @@ def final_update(update: ShippingUpdate, address: Mapping[str, str], record: Rec
 def _fields(client: Client, order: OrderSnapshot, address: Mapping[str, str]) -> dict[str, str]:
     fields = address_fields(store_address(address)) | contact_fields(address, order.buyer)
     if fields["state"]:
-        code = locations.store_state(client, fields["country"], fields["state"])
+        state = locations.implied_state(address) or fields["state"]
+        code = locations.store_state(client, fields["country"], state)
         fields["state"] = code or fields["state"]
     return fields
 

@@ -8,6 +8,7 @@ from django import forms
 from django.utils import timezone
 
 from idempotency.responses import Answer, Claim
+from orders.base.countries import UNKNOWN_COUNTRY, country_code
 from orders.core.order_units import parcels_of
 from orders.fulfilment.corrections import address_errors
 from orders.fulfilment.update_shipping import (
@@ -31,13 +32,8 @@ class ShippingForm(ParcelForm):
     city = forms.CharField(label="City", required=False, max_length=100)
     state = forms.CharField(label="State or county", required=False, max_length=100)
     postal_code = forms.CharField(label="Postal code", required=False, max_length=20)
-    country = forms.RegexField(
-        r"^[A-Za-z]{2}\Z",
-        label="Country",
-        required=False,
-        strip=True,
-        help_text="A two-letter code, such as US or GB.",
-        error_messages={"invalid": "Enter a two-letter country code, such as US or GB."},
+    country = forms.CharField(
+        label="Country", required=False, max_length=100, help_text="A name, or a code such as US."
     )
     phone = forms.CharField(label="Phone", required=False, max_length=40)
     version = forms.CharField(widget=forms.HiddenInput, required=False, max_length=32)
@@ -47,8 +43,17 @@ class ShippingForm(ParcelForm):
         for name in PARCEL_FIELDS:
             self.ask_only_if(name, is_asked=len(parcels_of(self.step.row)) == 1)
 
+    def body(self) -> dict[str, Any]:
+        """Fingerprint the country as typed, so that "UK" matches a form that 0.5.0 accepted."""
+        return super().body() | {"country": (self["country"].data or "").strip().upper()}
+
     def clean_country(self) -> str:
-        return str(self.cleaned_data["country"]).upper()
+        text: str = self.cleaned_data["country"]
+        if text in ("", (self.step.row.shipping_address or {}).get("country")):
+            return text
+        if code := country_code(text):
+            return code
+        raise forms.ValidationError(UNKNOWN_COUNTRY)
 
     def clean(self) -> dict[str, Any]:
         """An address can be added or changed, but not removed. A download's may have no street."""

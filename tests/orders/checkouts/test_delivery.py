@@ -69,7 +69,7 @@ def test_an_address_without_a_street_gets_an_estimate(shop):
     assert shop.complete(session["id"], new_key()).json()["amount_total"] == 3800
 
 
-def test_blank_fields_are_absent_unless_the_merchant_sets_the_prices(shop):
+def test_blank_fields_are_absent_whoever_sets_the_prices(shop):
     doha = {"line1": "Street 820", "city": "Doha", "state": " ", "postal_code": "", "country": "QA"}
 
     order = shop.complete(open_cart(shop, shipping_address=doha), new_key()).json()
@@ -77,7 +77,7 @@ def test_blank_fields_are_absent_unless_the_merchant_sets_the_prices(shop):
     assert order["shipping_address"] == {"line1": "Street 820", "city": "Doha", "country": "QA"}
     priced = {"currency": "usd", "line_items": [{"quantity": 1, "unit_amount": 500}]}
     for address, status in (
-        (doha, 400),
+        (doha, 201),
         ({"country": "US"}, 400),
         ({"line1": "12 Mill Lane", "country": "ZZ"}, 201),
     ):

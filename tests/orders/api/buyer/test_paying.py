@@ -100,7 +100,7 @@ class TestDelivery:
     @pytest.mark.parametrize(
         ("wrong", "message"),
         [
-            ({"state": "Mass"}, "your state"),
+            ({"state": "MZ"}, "your state"),
             ({"postal_code": ""}, "your postal code"),
             ({"country": "QA", "state": "", "postal_code": ""}, "not ship"),
         ],

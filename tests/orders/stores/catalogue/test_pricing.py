@@ -161,7 +161,7 @@ def test_amounts(lines, options, amounts):
         ({"rates": US}, "address_required"),
         ({"to": "US", "rates": US}, "address_required"),
         ({"to": "US/CY", "rates": US}, "address_required"),
-        ({"to": "ES/Las Palmas", "rates": SPAIN}, "address_required"),
+        ({"to": "ES/Lanzarote", "rates": SPAIN}, "address_required"),
         ({"to": "US", "shipping": [STANDARD, ISLANDS]}, "address_required"),
         ({"shipping": [STANDARD, PICKUP]}, "address_required"),
         ({"to": "US/NY", "shipping": [ISLANDS]}, "address_undeliverable"),
