@@ -111,11 +111,11 @@ def test_protocol_errors_are_json_rpc_errors_and_have_no_effect(tools):
         (operator.send("cancel_checkout", "key", id=checkout), (403, -32000, "forbidden")),
         (tools.send("create_checkout"), invalid),
         (tools.send("create_checkout", checkout={"line_items": 1}), invalid),
-        (tools.send("get_order", id=7), invalid),
+        (tools.send("get_order", id=[7]), invalid),
         (tools.send("update_checkout", id=checkout, checkout=cart() | {"id": "cs_1"}), invalid),
         (tools.send("complete_checkout", id=checkout, checkout=payment()), no_key),
         (tools.send("cancel_checkout", id=checkout), no_key),
-        (tools.send("cancel_checkout", 7, id=checkout), (400, -32602, "idempotency_key_invalid")),
+        (tools.send("cancel_checkout", [7], id=checkout), (400, -32602, "idempotency_key_invalid")),
     ]
 
     assert [error_of(response) for response, _ in cases] == [expected for _, expected in cases]
