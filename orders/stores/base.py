@@ -114,7 +114,7 @@ class Connector(Storefront, Protocol):
 
     Reads raise `StoreUnavailable`. A write sends at most one request that cannot safely be
     repeated, never retries it, and raises one of the three `StoreError` subclasses. Instances use
-    no database and may be called from any thread.
+    no database, except to rank a search, and may be called from any thread.
     """
 
     label: ClassVar[str]

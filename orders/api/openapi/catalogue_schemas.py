@@ -89,7 +89,7 @@ LIST_PRODUCTS = describe_route(
         bodies.ListedProductDocument.of(_LISTED, stock=_LISTED.stock),
     ),
     parameters=[
-        query("q", "Only products that match these words."),
+        query("q", "Only products that match these words, or else similar ones with `near: true`."),
         query("sku", "Only the product with this SKU."),
         query("min_price", "The lowest `unit_amount`, in minor units.", int),
         query("max_price", "The highest `unit_amount`, in minor units.", int),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from decimal import Decimal
 from functools import partial
 from zlib import crc32
 
@@ -98,6 +99,16 @@ def _matching(shop: Shop, params: Params) -> list[Record]:
     ]
     if stock := params.choice("stock_status", STOCK_STATUSES):
         found = [product for product in found if products.stock_status(shop, product) == stock]
+    lowest, highest = params.text("min_price"), params.text("max_price")
+    if {lowest, highest} - {"", "0"}:
+        ids_in_range = {
+            pk
+            for product in shop.all("products")
+            if product["price"] != ""
+            and Decimal(lowest or 0) <= products.price(product) <= Decimal(highest or "Infinity")
+            for pk in (product["id"], product["parent_id"])
+        }
+        found = [product for product in found if product["id"] in ids_in_range]
     if parents := params.strings("parent"):
         found = [product for product in found if str(product["parent_id"]) in parents]
     for taxonomy, parameter in TAXONOMIES.items():

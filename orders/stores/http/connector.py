@@ -8,11 +8,11 @@ from datetime import timedelta
 from functools import partial
 from math import ceil
 from secrets import token_bytes
-from typing import Any, ClassVar
+from typing import Any, ClassVar, Literal
 from urllib.parse import quote as percent_encode
 
 from orders.errors import Invalid
-from orders.stores.base import StoreUnavailable, UnknownProducts
+from orders.stores.base import NO_FILTER, ProductFilter, StoreUnavailable, UnknownProducts
 from orders.stores.http import copies, pricing, product_search
 from orders.stores.http.client import Client, ReadRejected, signing_key
 from orders.stores.http.fields import Fields, Malformed
@@ -39,6 +39,7 @@ class HttpStore:
 
     label: ClassVar[str] = "HTTP store"
     secret_names: ClassVar[tuple[str, ...]] = ("secret",)
+    takes_filters: ClassVar[Literal[True]] = True
     deduplicates: ClassVar[bool] = True
 
     def __init__(self, *, merchant_id: str, url: str, secrets: Mapping[str, str]) -> None:
@@ -63,21 +64,30 @@ class HttpStore:
         return warnings
 
     def find_products(
-        self, *, query: str = "", sku: str = "", cursor: str = "", limit: int = 20
+        self,
+        *,
+        query: str = "",
+        sku: str = "",
+        cursor: str = "",
+        limit: int = 20,
+        filters: ProductFilter = NO_FILTER,
     ) -> ProductPage:
         if not cursor.startswith(product_search.CURSOR_PREFIX):
-            page = self._list_products(query, cursor, sku=sku, limit=limit)
+            page = self._list_products(query, cursor, sku=sku, limit=limit, filters=filters)
             if page.products or page.next_cursor or cursor or sku or not query.strip():
                 return page
-        read_batch = partial(self._list_products, sku="", limit=PAGE_SIZE)
+        read_batch = partial(self._list_products, sku="", limit=PAGE_SIZE, filters=filters)
         return product_search.search(read_batch, Query.of(query), cursor=cursor, limit=limit)
 
-    def _list_products(self, query: str, cursor: str, *, sku: str, limit: int) -> ProductPage:
+    def _list_products(
+        self, query: str, cursor: str, *, sku: str, limit: int, filters: ProductFilter
+    ) -> ProductPage:
         parameters = {
             "query": query or None,
             "sku": sku or None,
             "cursor": cursor or None,
             "limit": limit,
+            **(asdict(filters) if filters else {}),
         }
         parse = partial(pricing.parse_products, sku=sku, limit=limit)
         try:

@@ -6,11 +6,13 @@ Many stores look for every word as it was typed, so "a red hoodie" finds nothing
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from functools import cache
 
 from orders.core import paging
+from orders.stores.base import StoreUnavailable
 from orders.stores.quotes import ListedProduct, ProductPage
-from orders.stores.search_terms import Query
+from orders.stores.search_terms import Document, Matcher, Query, Rank
 
 # Returns one batch of the store's list, for a query and the store's cursor.
 ReadBatch = Callable[[str, str], ProductPage]
@@ -22,45 +24,60 @@ MAX_BATCHES = 3
 
 def search(read_batch: ReadBatch, query: Query, *, cursor: str, limit: int) -> ProductPage:
     """Return matches, ranked within each batch of the store's list."""
-    read_batch = cache(read_batch)
+    matches = _Matches(read_batch, query, limit)
     if cursor:
         with paging.own_cursors_only():
-            word, position, skip = paging.read_cursor("matches", cursor.removeprefix(CURSOR_PREFIX))
+            place = paging.read_cursor("matches", cursor.removeprefix(CURSOR_PREFIX))
+            word, position, skip, *near = place
             first = abs(int(skip))
-        return _page(read_batch, query, word, position, first, limit)
+        return matches.page(word, position, first, near=bool(near))
     if not query.terms:
         return ProductPage(products=())
-    if read_batch("", "").next_cursor:
-        for word in (fragment for noun in query.nouns for fragment in noun.fragments):
-            if (page := _page(read_batch, query, word, "", 0, limit)).products:
-                return page
-    page = _page(read_batch, query, "", "", 0, limit)
+    nouns = query.nouns if matches.read("", "").next_cursor else []
+    words = [fragment for noun in nouns for fragment in noun.fragments]
+    for word in (*words, ""):
+        if (page := matches.page(word)).products:
+            return page
+    parts = [fragment for noun in nouns for fragment in noun.near_fragments]
+    with suppress(StoreUnavailable):  # the time may run out, and near results are optional
+        for word in (*words, *parts, ""):
+            for is_near in (False, True):
+                if (page := matches.page(word, near=is_near)).products:
+                    return page
     # The store's own search found nothing either, so do not send the agent through all its list.
-    return page if page.products else ProductPage(products=())
+    return ProductPage(products=())
 
 
-def _page(
-    read_batch: ReadBatch, query: Query, word: str, position: str, first: int, limit: int
-) -> ProductPage:
-    products: list[ListedProduct] = []
-    for _ in range(MAX_BATCHES):
-        batch = read_batch(word, position)
-        matches = _ranked(batch.products, query)
-        end = first + limit - len(products)
-        products += matches[first:end]
-        if end < len(matches):
-            first = end
-            break
-        if not batch.next_cursor:
-            return ProductPage(products=tuple(products))
-        position, first = batch.next_cursor, 0
-        if len(products) == limit:
-            break
-    cursor = paging.spell_cursor("matches", [word, position, str(first)])
-    return ProductPage(products=tuple(products), next_cursor=CURSOR_PREFIX + cursor)
+class _Matches:
+    """One request's search, which reads and ranks each batch once."""
 
+    def __init__(self, read_batch: ReadBatch, query: Query, limit: int) -> None:
+        self.read, self._ranked = cache(read_batch), cache(self._rank)
+        self._query, self._limit = query, limit
 
-def _ranked(products: tuple[ListedProduct, ...], query: Query) -> list[ListedProduct]:
-    ranks = [(rank, p) for p in products if (rank := query.rank_product(p)) is not None]
-    ranks.sort(key=lambda entry: (entry[0], entry[1].name.count(" ")))
-    return [product for _, product in ranks]
+    def page(
+        self, word: str, position: str = "", first: int = 0, *, near: bool = False
+    ) -> ProductPage:
+        products: list[ListedProduct] = []
+        for _ in range(MAX_BATCHES):
+            matches = [p for rank, p in self._ranked(word, position) if near or not rank.is_near]
+            end = first + self._limit - len(products)
+            products += matches[first:end]
+            if end < len(matches):
+                first = end
+                break
+            position, first = self.read(word, position).next_cursor or "", 0
+            if not position:
+                return ProductPage(products=tuple(products), near=near)
+            if len(products) == self._limit:
+                break
+        place = [word, position, str(first), *(["near"] if near else [])]
+        cursor = CURSOR_PREFIX + paging.spell_cursor("matches", place)
+        return ProductPage(products=tuple(products), next_cursor=cursor, near=near)
+
+    def _rank(self, word: str, position: str) -> list[tuple[Rank, ListedProduct]]:
+        products = self.read(word, position).products
+        documents = list(map(Document.of, products))
+        ranks = map(Matcher(self._query, documents).rank, documents)
+        matches = [(rank, p) for rank, p in zip(ranks, products, strict=True) if rank is not None]
+        return sorted(matches, key=lambda entry: (entry[0], entry[1].name.count(" ")))

@@ -7,10 +7,10 @@ from contextlib import closing, contextmanager
 from dataclasses import replace
 from datetime import timedelta
 from functools import partial
-from typing import ClassVar
+from typing import ClassVar, Literal
 
 from orders.base.order_items import ItemQuantity
-from orders.stores.base import UnknownProducts
+from orders.stores.base import NO_FILTER, ProductFilter, UnknownProducts
 from orders.stores.cache import StoreCache
 from orders.stores.overlap import Overlap
 from orders.stores.quotes import Cart, ProductPage, Quote
@@ -44,6 +44,7 @@ from orders.stores.woocommerce.responses import expected_shape
 class WooCommerce:
     label: ClassVar[str] = "WooCommerce"
     secret_names: ClassVar[tuple[str, ...]] = ("consumer_key", "consumer_secret")
+    takes_filters: ClassVar[Literal[True]] = True
     deduplicates: ClassVar[bool] = False
     emails_buyers: ClassVar[bool] = True
     announces_parcels: ClassVar[bool] = True  # see `StoredOrder.announced_parcel`
@@ -57,10 +58,18 @@ class WooCommerce:
         return check(self._client)
 
     def find_products(
-        self, *, query: str = "", sku: str = "", cursor: str = "", limit: int = 20
+        self,
+        *,
+        query: str = "",
+        sku: str = "",
+        cursor: str = "",
+        limit: int = 20,
+        filters: ProductFilter = NO_FILTER,
     ) -> ProductPage:
         with self._reading() as client:
-            return product_list.find(client, query=query, sku=sku, cursor=cursor, limit=limit)
+            return product_list.find(
+                client, query=query, sku=sku, cursor=cursor, limit=limit, filters=filters
+            )
 
     def quote(self, cart: Cart) -> Quote:
         with self._reading() as client:

@@ -7,14 +7,17 @@ in the store's list, a position in a `Search`, or `sku` among the choices of one
 from __future__ import annotations
 
 import html
+import math
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from itertools import count, islice
 from typing import Any
 
 from orders.core.paging import own_cursors_only
-from orders.stores.base import StoreUnavailable
+from orders.stores.base import NO_FILTER, ProductFilter, StoreUnavailable
 from orders.stores.quotes import ListedProduct, ProductPage
 from orders.stores.search_terms import Query
 from orders.stores.woocommerce import known_products, skus
@@ -22,7 +25,7 @@ from orders.stores.woocommerce.client import Client
 from orders.stores.woocommerce.known_products import KnownProduct
 from orders.stores.woocommerce.listed_products import LIST_FIELDS as LIST_FIELDS
 from orders.stores.woocommerce.listed_products import listed_product, listed_variants, page_of
-from orders.stores.woocommerce.product_search import Search
+from orders.stores.woocommerce.product_search import Search, Source
 from orders.stores.woocommerce.products import (
     CONTAINERS,
     PAGE_SIZE,
@@ -31,6 +34,7 @@ from orders.stores.woocommerce.products import (
     record_by_id,
     records_by_sku,
 )
+from orders.stores.woocommerce.values import major
 
 Record = dict[str, Any]
 # Each entry comes with its cursor or position. None ends the page.
@@ -41,29 +45,74 @@ Products = Iterator[tuple[str, ListedProduct | None]]
 MAX_VARIABLE_PRODUCTS = 8
 MAX_READ_AHEAD = 5  # variable products; the variations of a few usually fill a page
 NUMBER = "[0-9]{1,9}"
-CURSOR = re.compile(rf"(sku|{NUMBER}|s{NUMBER}(?:-{NUMBER})*)\.({NUMBER})(?:\.({NUMBER}))?")
+CURSOR = re.compile(rf"(sku|n?{NUMBER}|s{NUMBER}(?:-{NUMBER})*)\.({NUMBER})(?:\.({NUMBER}))?")
 
 
-def find(client: Client, *, query: str, sku: str, cursor: str, limit: int) -> ProductPage:
+def find(
+    client: Client,
+    *,
+    query: str,
+    sku: str,
+    cursor: str,
+    limit: int,
+    filters: ProductFilter = NO_FILTER,
+) -> ProductPage:
     """Return a page of products. A query that is exactly a SKU finds that product alone."""
     with own_cursors_only():
         position, number, choice = _read_cursor(cursor)
     client.ahead(_currency)
-    search = None
+    search, prices = None, _price_range(client, filters)
     # Release 0.3.0 paged through the store's own search by offset.
     if query.strip() and not (sku or position == "sku" or position.isdecimal()):
-        search = Search(client, Query.of(query), partial(_expect_variations, client, limit=limit))
+        search = Search(
+            client, Query.of(query), partial(_expect_variations, client, limit=limit), prices
+        )
         search.read_ahead()
     if sku or position in ("", "sku"):
         exact = _find_exact(client, sku or query.strip())
         if sku or exact or position:
             return _page(((f"sku.0.{n}", p) for n, p in enumerate(exact) if n >= choice), limit)
+
+    def page_from(parents: Parents) -> ProductPage:
+        return _page(_walk(client, parents, search, (number, choice), filters), limit)
+
     if search:
-        parents = search.parents(position)
-    else:
-        with own_cursors_only():
-            parents = _parents(client, query.strip(), int(position or 0), limit)
-    return _page(_walk(client, parents, search, (number, choice)), limit)
+        return _search_page(search, position, page_from)
+    with own_cursors_only():
+        offset = int(position or 0)
+    return page_from(_parents(client, query.strip(), offset, limit, prices))
+
+
+def _search_page(
+    search: Search, position: str, page_from: Callable[[Parents], ProductPage]
+) -> ProductPage:
+    """Return the matches or, if the first page has none, similar products."""
+    if position.startswith("n"):
+        return replace(page_from(search.similar(position)), near=search.is_near)
+    page = page_from(search.parents(position))
+    if position or search.has_matches:
+        return page
+    with suppress(StoreUnavailable):  # the time may run out, and similar products are optional
+        similar = page_from(search.similar(""))
+        # An unfinished search keeps its cursor, and will reach any exact match itself.
+        if similar.products and (search.is_near or not page.next_cursor):
+            cursor = page.next_cursor or similar.next_cursor
+            return replace(similar, next_cursor=cursor, near=search.is_near)
+    return page
+
+
+def _price_range(client: Client, filters: ProductFilter) -> Source:
+    """Return the store's filter, which a variable product passes if any variation does.
+
+    It is widened to whole units, because the store rounds prices and ignores a limit of 0. The
+    store's `stock_status` filter takes one value, so it would lose the products on backorder.
+    """
+    bounds = {}
+    if filters.min_price:
+        bounds["min_price"] = math.floor(major(filters.min_price, _currency(client)))
+    if filters.max_price is not None:
+        bounds["max_price"] = math.ceil(major(filters.max_price, _currency(client))) or 1
+    return tuple((name, str(bound)) for name, bound in bounds.items())
 
 
 def _currency(client: Client) -> str:
@@ -127,9 +176,9 @@ def _for_sale(client: Client, record: Record) -> list[ListedProduct]:
     return variants
 
 
-def _parents(client: Client, query: str, offset: int, limit: int) -> Parents:
+def _parents(client: Client, query: str, offset: int, limit: int, prices: Source) -> Parents:
     size = min(limit + 10, PAGE_SIZE)  # A few will not be for sale.
-    filters = {"search": query} if query else {}
+    filters = dict(prices) | ({"search": query} if query else {})
     records = page_of(client, "products", filters, offset=offset, size=size)
     _expect_variations(client, records, limit=limit)
     for index, record in enumerate(records, offset):
@@ -139,7 +188,11 @@ def _parents(client: Client, query: str, offset: int, limit: int) -> Parents:
 
 
 def _walk(
-    client: Client, parents: Parents, search: Search | None, start: tuple[int, int]
+    client: Client,
+    parents: Parents,
+    search: Search | None,
+    start: tuple[int, int],
+    filters: ProductFilter,
 ) -> Products:
     """`start` is the variation and the choice to begin with in the first product."""
     expanded = 0
@@ -147,7 +200,7 @@ def _walk(
         (first, first_choice), start = start, (0, 0)
         if parent is None:
             yield f"{position}.0", None
-        elif not is_published(parent) or parent.get("catalog_visibility") == "hidden":
+        elif _is_left_out(parent, filters):
             continue
         elif parent["type"].startswith("variable"):
             if (expanded := expanded + 1) > MAX_VARIABLE_PRODUCTS:
@@ -155,13 +208,23 @@ def _walk(
             for number, variation in _variations(client, parent, first):
                 variants = enumerate(listed_variants(variation, parent, _currency(client)))
                 for choice, product in islice(variants, first_choice * (number == first), None):
-                    if search is None or search.accepts(parent, product.options):
+                    if filters.accepts(product) and (
+                        search is None or search.accepts(parent, product.options)
+                    ):
                         _remember(client, product, variation, int(parent["id"]))
                         yield f"{position}.{number}" + (f".{choice}" if choice else ""), product
         elif parent["type"] not in CONTAINERS and parent["purchasable"]:
             product = listed_product(parent, _currency(client))
             _remember(client, product, parent)
             yield f"{position}.0", product
+
+
+def _is_left_out(parent: Record, filters: ProductFilter) -> bool:
+    if not is_published(parent) or parent.get("catalog_visibility") == "hidden":
+        return True
+    # A variation can have stock although its parent's own count is 0.
+    has_shared_count = parent["type"].startswith("variable") and parent["manage_stock"]
+    return filters.in_stock and parent["stock_status"] == "outofstock" and not has_shared_count
 
 
 def _variations(client: Client, parent: Record, first: int) -> Iterator[tuple[int, Record]]:

@@ -14,7 +14,7 @@ from typing import Any
 from django.utils.functional import cached_property
 
 from orders.core.paging import own_cursors_only
-from orders.stores.search_terms import Query, Rank, Term
+from orders.stores.search_terms import Document, Matcher, Query, Rank, Term
 from orders.stores.woocommerce.client import Client
 from orders.stores.woocommerce.listed_products import page_of, term_names
 from orders.stores.woocommerce.products import PAGE_SIZE
@@ -26,26 +26,35 @@ EVERYTHING: Source = ()
 # A page of results ends early rather than keep its caller waiting.
 MAX_BATCHES = 3
 MAX_TERM_PAGES = 5
+MAX_NEAR_SOURCES = 4
 UNRANKED = len(Rank)  # Matched only by the store's own search.
 
 
 class Search:
     """One request's search. A position is `s`, an index in a batch, and that batch's offsets.
 
-    `expect` is called with the products that are likely to be yielded next.
+    Among similar products, it is `n` and an index. `expect` is called with the products that are
+    likely to be yielded next, and `prices` are filters for every list.
     """
 
     def __init__(
-        self, client: Client, query: Query, expect: Callable[[list[Record]], None]
+        self,
+        client: Client,
+        query: Query,
+        expect: Callable[[list[Record]], None],
+        prices: Source = (),
     ) -> None:
         self._client, self._query, self._expect = client, query, expect
         self._typed: Source = (("search", query.text),)
-        self._page = cache(partial(_read_page, client))
+        self._read = partial(_read_page, prices=prices)
+        self._page = cache(partial(self._read, client))
+        self._matchers: dict[int, Matcher] = {}  # by product
+        self.has_matches = self.is_near = False
         self._description = cache(partial(plain_text, most=5000))
 
     def read_ahead(self) -> None:
-        self._client.ahead(_read_page, self._typed, 0)
-        self._client.ahead(_read_page, EVERYTHING, 0)
+        self._client.ahead(self._read, self._typed, 0)
+        self._client.ahead(self._read, EVERYTHING, 0)
         self._client.ahead(_read_terms, "categories")
 
     def parents(self, position: str) -> Iterator[tuple[str, Record | None]]:
@@ -65,31 +74,58 @@ class Search:
                 raise ValueError("Not a cursor of this query.")
         for _ in range(MAX_BATCHES):
             batch, following = self._batch(sources, offsets)
-            ranked = [
-                (UNRANKED if rank is None else rank, plain_name(record["name"]).count(" "), record)
-                for record in [
-                    *(found if typed_ids and not any(offsets) else ()),
-                    *(record for record in batch if record["id"] not in typed_ids),
-                ]
-                if (rank := self._rank(record)) is not None
-                or record["id"] in typed_ids
-                or sources == [typed]
+            records = [
+                *(found if typed_ids and not any(offsets) else ()),
+                *(record for record in batch if record["id"] not in typed_ids),
             ]
-            ranked.sort(key=lambda entry: (entry[0], entry[1], entry[2]["id"]))
-            self._expect([record for *_, record in ranked[first:]])
-            for index, (_rank, _spaces, record) in enumerate(ranked[first:], first):
+            matches: list[tuple[int, Record]] = []
+            for rank, record in self._ranks(records):
+                is_found = record["id"] in typed_ids or sources == [typed]
+                if rank is not None and not rank.is_near:
+                    matches.append((rank, record))
+                elif is_found and not self._query.has_numbers:  # the store finds 25 in 250
+                    matches.append((UNRANKED, record))
+            ranked = _best_first(matches)[first:]
+            self.has_matches |= bool(ranked)
+            self._expect(ranked)
+            for index, record in enumerate(ranked, first):
                 yield _position(index, offsets), record
             if following is None:
                 return
             first, offsets = 0, following
         yield _position(0, offsets), None
 
+    def similar(self, position: str) -> Iterator[tuple[str, Record]]:
+        """Yield the near matches, or the exact ones that only a part of a noun finds."""
+        sources = [self._typed, EVERYTHING, *self._sources()]
+        if len(self._page(EVERYTHING, 0)) == PAGE_SIZE:
+            parts = [part for noun in self._query.nouns for part in noun.near_fragments]
+            for part in parts[:MAX_NEAR_SOURCES]:
+                sources.append((("search", part),))
+                self._client.ahead(self._read, sources[-1], 0)
+        records = {record["id"]: record for source in sources for record in self._page(source, 0)}
+        parents = [record for record in records.values() if record["type"] != "variation"]
+        matches = [(rank, record) for rank, record in self._ranks(parents) if rank is not None]
+        exact = [(rank, record) for rank, record in matches if not rank.is_near]
+        self.is_near, first = not exact, int(position.removeprefix("n") or 0)
+        ranked = _best_first(exact or matches)[first:]
+        self._expect(ranked)
+        for index, record in enumerate(ranked, first):
+            yield f"n{index}", record
+
     def accepts(self, parent: Record, options: Mapping[str, str]) -> bool:
         """Whether a variation matches as well as its parent does with all of its options."""
-        best, rank = self._rank(parent), self._rank(parent, options)
+        matcher = self._matchers[parent["id"]]
+        best, rank = (matcher.rank(self._document(parent, chosen)) for chosen in (None, options))
         return best is None or (rank is not None and rank <= max(best, Rank.PREFIX))
 
-    def _rank(self, record: Record, options: Mapping[str, str] | None = None) -> Rank | None:
+    def _ranks(self, records: list[Record]) -> list[tuple[Rank | None, Record]]:
+        documents = list(map(self._document, records))
+        matcher = Matcher(self._query, documents)
+        self._matchers |= {record["id"]: matcher for record in records}
+        return list(zip(map(matcher.rank, documents), records, strict=True))
+
+    def _document(self, record: Record, options: Mapping[str, str] | None = None) -> Document:
         attributes = [
             a for a in record.get("attributes") or () if a.get("visible") or a.get("variation")
         ]
@@ -99,14 +135,14 @@ class Search:
             if options is None or not attribute.get("variation")
             for value in attribute["options"]
         ]
-        return self._query.rank(
+        return Document(
             identifiers=(record["sku"], record.get("global_unique_id") or ""),
             names=(plain_name(record["name"]), *values, *(options or {}).values()),
             labels=(
                 *(plain_name(attribute["name"]) for attribute in attributes),
                 *term_names(record, "brands"),
                 *term_names(record, "categories"),
-                *self._ancestors(record),
+                *sorted(self._ancestors(record)),
             ),
             description=" ".join(
                 self._description(record.get(name)) for name in ("short_description", "description")
@@ -122,7 +158,7 @@ class Search:
         self._client.ahead(_read_terms, "brands")
         for noun in self._query.nouns:
             for source in self._sources_of(noun):
-                self._client.ahead(_read_page, source, 0)
+                self._client.ahead(self._read, source, 0)
             if sources := [source for source in self._sources_of(noun) if self._page(source, 0)]:
                 return sources
         return []
@@ -166,8 +202,13 @@ class Search:
         return _read_terms(self._client, "categories")
 
 
-def _read_page(client: Client, source: Source, offset: int) -> list[Record]:
-    return page_of(client, "products", dict(source), offset=offset, size=PAGE_SIZE)
+def _best_first(matches: Sequence[tuple[int, Record]]) -> list[Record]:
+    ranked = sorted(matches, key=lambda m: (m[0], plain_name(m[1]["name"]).count(" "), m[1]["id"]))
+    return [record for _, record in ranked]
+
+
+def _read_page(client: Client, source: Source, offset: int, *, prices: Source) -> list[Record]:
+    return page_of(client, "products", dict(source + prices), offset=offset, size=PAGE_SIZE)
 
 
 def _read_terms(client: Client, taxonomy: str) -> dict[int, Record]:

@@ -28,6 +28,8 @@ PRODUCTS = {
     "VIT-1": {"name": "Vitamin C"},
     "VIT-2": {"name": "Vitamin A"},
 }
+PRICES = dict.fromkeys(PRODUCTS, 100) | {"HOOD-R": 2000, "TEE-BL": 2001, "CAN": 1999}
+STOCK = {"CAN": 0, "TEE-BM": 0}
 TEES = ["TEE-BL", "TEE-BM", "TEE-WM"]
 QUERIES = {
     "mugs": ["MG-1042", "BRUSH", "CUP"],
@@ -63,7 +65,9 @@ QUERIES = {
 @pytest.fixture
 def in_catalogue(acme):
     for sku, fields in PRODUCTS.items():
-        Product.objects.create(merchant_id=acme.id, sku=sku, unit_amount=100, **fields)
+        Product.objects.create(
+            merchant_id=acme.id, sku=sku, unit_amount=PRICES[sku], stock=STOCK.get(sku), **fields
+        )
 
 
 @pytest.fixture
@@ -81,7 +85,9 @@ def in_woocommerce(acme, woo):
         if group and group not in parents:
             parents[group] = woo.add_product(group, "", **shared)
         fields = {"parent": parents[group]} if group else shared
-        woo.add_product(sku, "1.00", attributes=options, **fields)
+        woo.add_product(
+            sku, f"{PRICES[sku] / 100:.2f}", stock=STOCK.get(sku), attributes=options, **fields
+        )
     credentials, now = woo.credentials(), timezone.now()
     set_store(merchant_id=acme.id, kind="woocommerce", options=credentials, actor="test", now=now)
 
@@ -91,7 +97,13 @@ def in_http_store(acme, http_store):  # noqa: F811
     """The example store searches only names and SKUs, for every word as it was typed."""
     http_store.sql("DELETE FROM products")
     for sku, product in PRODUCTS.items():
-        http_store.sql("INSERT INTO products VALUES (?, ?, 100, NULL)", sku, product["name"])
+        http_store.sql(
+            "INSERT INTO products VALUES (?, ?, ?, ?)",
+            sku,
+            product["name"],
+            PRICES[sku],
+            STOCK.get(sku),
+        )
     http_store.connect(acme)
 
     def add_details(body):
@@ -137,6 +149,30 @@ class TestFindProducts:
                 pages.append(by_mcp(shop, q=query, limit=1, cursor=cursor))
 
             assert [skus(page) for page in pages] == [[sku] for sku in QUERIES[query]]
+
+    def test_filters_each_variant(self, shop):
+        assert skus(by_rest(shop, min_price=1999, max_price=2000)) == ["CAN", "HOOD-R"]
+        assert skus(by_rest(shop, min_price=1999, in_stock="true", limit=1)) == ["HOOD-R"]
+        assert skus(by_mcp(shop, q="tees", max_price=2000, in_stock=True)) == ["TEE-WM"]
+        assert skus(by_rest(shop, sku="CAN", max_price=0)) == []
+
+    def test_says_when_results_are_only_near(self, shop):
+        first = by_rest(shop, q="hooddie", limit=1)
+        second = by_mcp(shop, q="hooddie", limit=1, cursor=first["next_cursor"])
+
+        assert skus(first) + skus(second) == ["HOOD-B", "HOOD-R"]
+        assert [page["near"] for page in (first, second, by_rest(shop, q="hoodie"))] == [
+            True,
+            True,
+            False,
+        ]
+        assert "only resemble" in second["next_step"]
+
+    def test_explains_a_price_in_the_wrong_place_or_unit(self, acme):
+        assert "`max_price`" in by_mcp(acme, q="a gift under 20")["next_step"]
+        assert "means 0.20 USD" in by_mcp(acme, max_price=20)["next_step"]
+        for wrong in ("max_price=20.00", "min_price=2&max_price=1", "in_stock=maybe"):
+            assert acme.get(f"{{m}}/products?{wrong}").status == 400
 
     def test_describes_a_variant(self, shop):
         [product] = by_rest(shop, sku="TEE-BM")["data"]

@@ -44,6 +44,11 @@ class TestSearch:
 
         assert {text: sorted(skus(large, query=text, limit=limit)) for text in expected} == expected
 
+    def test_finds_a_misspelt_noun_beyond_the_first_batch(self, large):
+        page = large.find_products(query="pulover")
+
+        assert ([product.sku for product in page.products], page.near) == (["H2", "H5"], True)
+
     def test_continues_from_a_cursor_of_the_previous_release(self, large):
         page = large.find_products(query="hoodie", cursor="3.0")
 
