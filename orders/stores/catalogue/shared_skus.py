@@ -61,6 +61,10 @@ class SharedSkus:
         self._listed, self._repeated, self._earlier = set(), set(), set()  # to free their memory
         return _withdrawn(outdated, questions)
 
+    def may_affect(self, sku: str) -> bool:
+        """Whether a running `plan` needs the variants with this SKU."""
+        return bool(self._earlier) or sku in self._repeated
+
     def texts(self, key: str) -> dict[str, str]:
         """Return the columns that replace the variant's own, if any."""
         if key in self._variants:

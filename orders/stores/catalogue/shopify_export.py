@@ -95,7 +95,11 @@ class ShopifyExport(Layout):
         return len(self._products)
 
     def plan(self, rows: Iterable[tuple[int, Texts]], *, capacity: int, mark: str) -> None:
-        self.plan_shared(self.variant(texts) for _, texts in rows if self.is_product(texts))
+        self.plan_shared(
+            self.variant(texts)
+            for _, texts in rows
+            if self.shared.may_affect(_own_sku(texts)) and self.is_product(texts)
+        )
 
     def variant(self, texts: Texts) -> Variant:
         handle = texts["handle"]
