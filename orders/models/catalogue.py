@@ -53,6 +53,8 @@ class Product(models.Model):
     # Items that test orders took since the merchant last changed `stock`. Going live returns them.
     test_sold = models.BigIntegerField(default=0, db_default=0, editable=False)
     is_active = models.BooleanField(default=True)
+    # Left out of lists, searches and feeds, but found and bought by its SKU.
+    is_hidden = models.BooleanField(default=False, db_default=False)
     requires_shipping = models.BooleanField(default=True, db_default=True)
     taxable = models.BooleanField(default=True, db_default=True)
     # Selects the `TaxRate`. Empty for the standard rate.

@@ -61,6 +61,7 @@ class ProductChangeInput(Members):
     description = _optional_text(MAX_DESCRIPTION_LENGTH)
     image_url = _optional_text(2000)
     active = Truth(required=False, source="is_active")
+    hidden = Truth(required=False, source="is_hidden")
     requires_shipping = Truth(required=False)
     taxable = Truth(required=False)
     tax_class = _optional_text(100)
@@ -204,6 +205,7 @@ class ProductDocument(Document):
     sale_ends_at: datetime | None = _of_sale("sale_ends_at")
     stock: Annotated[int | None, "Unsold items, including those being paid for. Null if unlimited."]
     active: Annotated[bool, "Whether agents can find and buy it."] = source("is_active")
+    hidden: Annotated[bool, "Whether agents need its SKU to find it."] = source("is_hidden")
     requires_shipping: RequiresShipping
     taxable: bool
     tax_class: TaxClass

@@ -177,6 +177,11 @@ class ProductForm(EntryForm):
     )
     image_url = forms.CharField(label="Image URL", required=False)
     is_active = forms.BooleanField(label="For sale", required=False, initial=True)
+    is_hidden = forms.BooleanField(
+        label="Hidden",
+        required=False,
+        help_text="Agents find it only by its SKU, and feeds omit it.",
+    )
     requires_shipping = OnByDefaultField(
         label="Needs shipping", help_text="Clear it for a download or a service."
     )

@@ -39,7 +39,7 @@ PRODUCT_FIELDS = (
     *("requires_shipping", "taxable", "group", "options", "category", "url", "brand", "gtin"),
     "tax_class",
     *SALE_FIELDS,
-    *("shop_sku", "shop_variant", "always_in_stock"),
+    *("shop_sku", "shop_variant", "always_in_stock", "is_hidden"),
 )
 _COLUMNS = {name: column for column, name in FIELDS.items()}
 

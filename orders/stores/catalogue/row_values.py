@@ -20,6 +20,7 @@ from orders.stores.catalogue.sales import SALE_FIELDS
 FIELDS = {
     "price": "unit_amount",
     "active": "is_active",
+    "hidden": "is_hidden",
     "sale_price": "sale_amount",
     "sale_starts": "sale_starts_at",
     "sale_ends": "sale_ends_at",
@@ -156,7 +157,7 @@ def _readers(
         ),
         "tax_class": cached(reader("tax_class")),
         "currency": cached(check_currency),
-        **dict.fromkeys(("active", "requires_shipping", "taxable"), cells.read_flag),
+        **dict.fromkeys(("active", "hidden", "requires_shipping", "taxable"), cells.read_flag),
         **{
             name: reader(name)
             for name in ("name", "description", "group", "category", "url", "brand")

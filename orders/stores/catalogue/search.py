@@ -77,7 +77,9 @@ def find_products(
         last = [str(part) for part in found[ids[-1]]] if len(found) > limit else None
         near = any(Rank(rank).is_near for rank, _, _ in found.values())
     else:
-        rows = search_products(merchant, query).filter(Q(sku=sku) if sku else Q(), is_active=True)
+        rows = search_products(merchant, query).filter(
+            Q(sku=sku) if sku else Q(is_hidden=False), is_active=True
+        )
         products, last = paging.page_of(
             rows.filter(wanted), order=("sku",), size=limit, after=after
         )
@@ -126,6 +128,8 @@ def _ranked(
             # Excluding a rank costs as much as reading it, and is needless while all were empty.
             excluded = better if found or start != START else []
             rows = _active(merchant, all_of([words, *(f"!({other})" for other in excluded)]))
+            if rank != Rank.IDENTIFIER:
+                rows = rows.filter(is_hidden=False)
             matches = rows.filter(wanted).annotate(spaces=SPACES)
             if rank == first_rank:
                 matches = matches.filter(Q(spaces__gt=spaces) | Q(spaces=spaces, sku__gt=sku))

@@ -172,6 +172,7 @@ class WooCommerceExport(Layout):
         return texts | {
             "name": self.variant_name(number, name or _name(parent), {} if is_named else options),
             "active": self._active(number, texts, parent),
+            "hidden": _hidden(texts, parent),
             "stock": stock,
             "counted_by": counted_by,
             "family": parent.get("family", ""),
@@ -237,8 +238,8 @@ class WooCommerceExport(Layout):
         if texts.get("price") == "" and (_is_shop_type(_types(texts)) or texts.get("in_stock")):
             self.notes.add("Products without a price, which are not sold", number)
             return "no"
-        if (parent or texts).get("visibility") == "hidden":
-            self.notes.add("Products that the shop hides, but agents will find", number)
+        if _hidden(texts, parent) == "yes":
+            self.notes.add("Products that the shop hides, which agents find only by SKU", number)
         unknown = (flag for flag in flags if flag_word(flag) not in _PUBLISHED)
         return next(unknown, "yes" if flags else "")
 
@@ -272,6 +273,11 @@ def _group(parent: Texts) -> str:
 def _keys(texts: Texts) -> Iterator[str]:
     """Yield the texts by which a variation can name this row as its parent."""
     return filter(None, (texts.get("sku"), texts["id"] and f"id:{texts['id']}"))
+
+
+def _hidden(texts: Texts, parent: Texts) -> str:
+    visibility = parent.get("visibility") or texts.get("visibility", "")
+    return visibility and ("yes" if visibility.lower() == "hidden" else "no")
 
 
 def _taxable(texts: Texts, parent: Texts) -> str:

@@ -22,7 +22,8 @@ BODIES = {
     "products": (
         {"sku": "TEE / M 100%?", "name": "Tee", "unit_amount": 1500, "options": {"Size": "M"}}
         | {"group": "tee", "url": "https://shop.example/tee", "brand": "Acme", "gtin": "96385074"},
-        {"requires_shipping": False, "taxable": False, "category": "Tops", "active": False},
+        {"requires_shipping": False, "taxable": False, "category": "Tops", "active": False}
+        | {"hidden": True},
     ),
     "shipping-options": (
         {"name": "Post", "amount": 500, "countries": ["US"], "states": ["NY"]},

@@ -262,7 +262,7 @@ class TestWooCommerce:
             ({"published": "0"}, {"is_active": False}, ""),
             ({"published": "2"}, {"is_active": False}, ""),
             ({"price": ""}, {"is_active": False}, "without a price"),
-            ({"visibility": "hidden"}, {"is_active": True}, "hides"),
+            ({"visibility": "hidden"}, {"is_active": True, "is_hidden": True}, "hides"),
             ({"type": "simple, downloadable, virtual"}, {"requires_shipping": False}, ""),
             ({"type": "simple, downloadable"}, {"requires_shipping": True}, ""),
             ({"type": "subscription, virtual"}, {"is_active": False}, "Subscriptions"),

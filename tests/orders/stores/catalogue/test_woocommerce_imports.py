@@ -4,6 +4,7 @@ import pytest
 from django.utils import timezone
 
 from orders.stores.catalogue.importer import import_products
+from orders.stores.catalogue.storefront import Catalogue
 from tests.orders.stores.catalogue.test_chosen_columns import without
 from tests.orders.stores.catalogue.test_shop_exports import APRON, POT, SMALL, WOOCOMMERCE
 
@@ -65,3 +66,16 @@ def test_an_any_variation_is_updated_without_its_attributes(run, merchant):
 
     assert products == [("wc-21:l", "", 500), ("wc-21:s", "", 500)]
     assert sorted(merchant.products.values_list("stock", flat=True)) == [3, 4]
+
+
+def test_a_hidden_product_is_found_only_by_its_sku(run, merchant):
+    def found(**arguments):
+        return [product.sku for product in Catalogue(merchant).find_products(**arguments).products]
+
+    run(APRON | {"visibility": "hidden"}, SMALL, POT)
+    run(SMALL, only={"id", "price"})
+
+    assert (found(), found(query="apron"), found(query="aprn")) == (["POT"], [], [])
+    assert found(sku="wc-21") == found(query="wc-21") == ["wc-21"]
+    run(APRON | {"visibility": "search"}, SMALL)
+    assert found(query="apron") == ["wc-21"]
