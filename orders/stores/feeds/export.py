@@ -71,7 +71,7 @@ def export_feed(
     Raises:
         StoreUnavailable: the listing is incomplete, so discard what was written.
     """
-    report, wrong_gtins = FeedReport(warnings=feed.warnings()), 0
+    report, remarks = FeedReport(warnings=feed.warnings()), Counter[str]()
     links, now = SharedLinks(), timezone.now()
     write(feed.header())
     for products in _pages(merchant):
@@ -87,21 +87,27 @@ def export_feed(
             else:
                 rows[product.sku] = feed.row(product, sales.get(product.sku))
                 links.add(product)
-                wrong_gtins += bool(product.gtin and not valid("gtin", product.gtin))
+                remarks.update(_remarks(product))
         record_short_ids(merchant.id, rows, max_length=feed.max_id_length)
         write(b"".join(rows.values()))
         report.listed += len(products)
         report.exported += len(rows)
         on_progress(report)
     write(feed.footer)
-    if wrong_gtins:
-        report.warnings.append(f"Products exported without their invalid GTIN: {wrong_gtins:,}.")
+    report.warnings += [f"{remark}: {count:,}." for remark, count in remarks.items()]
     if skus := list(links.skus.values()):
         report.warnings.append(
             f"Page URLs that variants with different prices share: {_counted(len(skus), skus)}."
             " A platform may reject a product whose page shows another price, so give each its own."
         )
     return report
+
+
+def _remarks(product: ListedProduct) -> Iterator[str]:
+    if product.gtin and not valid("gtin", product.gtin):
+        yield "Products exported without their invalid GTIN"
+    if not product.description.strip():
+        yield "Products exported with their name in place of a missing description"
 
 
 def _counted(count: int, skus: list[str]) -> str:

@@ -44,7 +44,6 @@ class Feed(Protocol):
 def common_problems(product: ListedProduct) -> Iterator[str]:
     required = {
         "name": product.name.strip(),
-        "description": product.description.strip(),
         "page URL": valid("url", product.url),
         "picture": valid("url", product.image_url),
         "price": product.unit_amount > 0,
@@ -60,9 +59,10 @@ def common_fields(
     size, colour = options.get("size", ""), options.get("color") or options.get("colour", "")
     is_in_stock = product.stock is None or product.stock > 0
     currency = product.currency
+    description = product.description if product.description.strip() else product.name
     return {
         "title": product.name[:MAX_TITLE_LENGTH],
-        "description": product.description[:MAX_DESCRIPTION_LENGTH],
+        "description": description[:MAX_DESCRIPTION_LENGTH],
         "price": _money(sale.regular_amount if sale else product.unit_amount, currency),
         "sale_price": _money(sale.amount, currency) if sale else "",
         "availability": "in_stock" if is_in_stock else "out_of_stock",

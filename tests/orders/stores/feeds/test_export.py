@@ -203,15 +203,17 @@ def test_reports_the_products_that_it_leaves_out(acme, monkeypatch):
     for number in range(7):
         add(acme, f"BARE-{number}", url="", image_url="")
     add(acme, "DRAFT", is_active=False, url="")
-    add(acme, "FREE", unit_amount=0, description="")
-    add(acme, "L" * 51)
+    add(acme, "FREE", unit_amount=0)
+    add(acme, "L" * 51, description="")
     add(acme, "UNBRANDED", brand="", group="g" * 51, options={"Size": "L"}, gtin="12345")
 
     feed, report = run(acme, "openai")
     assert list(openai_rows(feed)) == ["L" * 51]
+    assert openai_rows(feed)["L" * 51]["description"] == "Blue mug"
+    assert "missing description: 1" in report
     assert "Exported 1 of 10 products." in report
     assert "No page URL: 7 (BARE-0, BARE-1, BARE-2, BARE-3, BARE-4, …)" in report
-    for line in ("No picture: 7", "No brand: 1 (UNBRANDED)", "No description: 1", "No price: 1"):
+    for line in ("No picture: 7", "No brand: 1 (UNBRANDED)", "No price: 1"):
         assert line in report
 
     feed, report = run(acme, "google")
