@@ -117,7 +117,7 @@ def _limited(rows: Iterable[TypedRow], max_size: int) -> Iterator[TypedRow]:
     """Apply a CSV file's size limit. Many cells can refer to one long text."""
     size = 0
     for number, cells in rows:
-        length = len(cells) + sum(map(len, map(text_of, filter(None, cells))))
+        length = len(cells) + sum(len(text_of(cell)) for cell in cells if cell)
         if (size := size + length) > max_size:
             raise too_much_text(max_size)
         yield number, cells
