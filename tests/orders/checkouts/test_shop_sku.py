@@ -28,7 +28,7 @@ def test_staff_pick_and_ship_two_sizes_by_the_sku_that_they_share(acme):
     sizes = items(**{"clog:38": 1, "clog:39": 1})
     cart = open_cart(acme, sizes, buyer=BUYER, shipping_address=ADDRESS)
     order = Order.objects.get(id=acme.complete(cart, new_key()).json()["order_id"])
-    assert "CL-7 · sold as clog:39" in manager.see(reverse("pages:products"))
+    assert "CL-7 · sold as clog:39" in manager.see(reverse("pages:products") + "?search=CL-7")
     merchant.products.all().delete()
 
     def warnings(sku, quantity):
