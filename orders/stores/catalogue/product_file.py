@@ -242,6 +242,8 @@ class _Collector:
 
     def _duplicate(self, sku: str, number: int, *, other: int) -> Problem:
         message = f"The SKU {excerpt(sku)} is also in row {other}. Keep one of the rows."
+        if number in self._layout.unidentified_rows:
+            message = f"Row {other} has the same name. Export the ID and SKU columns too."
         return Problem(number, self._file.labels.get("sku", ""), message)
 
 

@@ -19,6 +19,7 @@ SAME_PRODUCT = {
     "keep": "Keep both: they are different products",
 }
 MISSING = {"keep": "Keep them on sale", "withdraw": "Withdraw them from sale"}
+_FROM_IDENTITY = frozenset({"shop_variant", "group", "url"})
 _NUMBER = re.compile(r"'?\+?([0-9]+)(?:[.,]([0-9]+))?")
 
 Values = dict[str, Any]
@@ -37,8 +38,13 @@ def resolve_unlisted(merchant: Merchant, file: ProductFile, questions: Questions
                 notes.add(subject, file.rows[sku][0])
         elif sku not in file.replaced and sku not in file.invalid_skus:
             products[sku] = product
+    # A shop's export of counts also has its parents, and the products that it does not sell.
+    is_shop_update = (
+        "id" in file.labels and "price" not in file.labels and len(new) < len(file.rows)
+    )
+    optional = new if is_shop_update else new & groups
     file.optional_rows.update(
-        file.rows[sku][0] for sku in new & groups if "unit_amount" not in file.rows[sku][1]
+        file.rows[sku][0] for sku in optional if "unit_amount" not in file.rows[sku][1]
     )
     file.notes += notes.sentences()
     if products and file.rows:
@@ -83,6 +89,8 @@ class _Unlisted:
         }
         subject = "Products recognised by name, as the export lacks their ID or SKU"
         self._ask_about_pairs("named", subject, named, default="merge")
+        if named:
+            self._skip_namesakes(new.difference(named.values(), renamed.values()))
         subject = "Products that may be in the file under another SKU"
         self._ask_about_pairs("renamed", subject, renamed, default="keep")
 
@@ -107,6 +115,20 @@ class _Unlisted:
             ):
                 self._file.replaced.update(skus)
 
+    def _skip_namesakes(self, new: set[str]) -> None:
+        """Leave out the unidentified rows whose name matches several or inactive products."""
+        file, notes = self._file, RowNotes()
+        names = {_name(product) for product in self._products.values()}
+        names |= {name.rpartition(" - ")[0] for name in names}  # without their options
+        for sku in sorted(new & file.rows.keys()):
+            number, values = file.rows[sku]
+            if number in file.unidentified_rows and _name(values) in names:
+                del file.rows[sku]
+                notes.add(
+                    "Products skipped, as only an export with IDs and SKUs tells them apart", number
+                )
+        file.notes += notes.sentences()
+
     def _ask_about_pairs(
         self, key: str, subject: str, pairs: dict[str, str], *, default: str
     ) -> None:
@@ -124,7 +146,7 @@ class _Unlisted:
             if answer == "merge":
                 number, values = rows.pop(sku)
                 if number in self._file.unidentified_rows:
-                    values.pop("shop_variant", None)
+                    values = {name: values[name] for name in values.keys() - _FROM_IDENTITY}
                 rows[old] = number, values | {"sku": old}
             elif answer == "withdraw":
                 self._file.replaced.add(old)

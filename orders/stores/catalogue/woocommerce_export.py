@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator
+from functools import lru_cache
 from itertools import chain, islice
 
 import orjson
@@ -48,6 +49,7 @@ NON_LATIN = (
 NO_PARENTS = (
     "Possible parents, whose variations need the Parent column to get their status and link"
 )
+NO_TYPES = "Products without a type, which are sold even if they are external or subscriptions"
 _INHERITED = (
     *("id", "sku", "name", "active", "visibility", "tax_status", "tax_class"),
     *("stock", "backorders", "category", "image_url", "brand"),
@@ -101,8 +103,8 @@ class WooCommerceExport(Layout):
         elif _types(texts)[0] in VARIATION_TYPES:
             self._needs_plan |= has_any_option(texts)
             self.lacks_attributes = "attribute1_name" not in texts
-        if self._is_shop_row(texts):
-            self.shared.count(texts.get("sku", ""))
+        if texts.get("sku") and self._is_shop_row(texts):
+            self.shared.count(texts["sku"])
 
     def plan(self, rows: Iterable[tuple[int, Texts]], *, capacity: int, mark: str) -> None:
         unread = iter(rows)
@@ -112,7 +114,11 @@ class WooCommerceExport(Layout):
             for number, texts in unread:
                 if self._needs_plan and _types(texts)[0] in VARIATION_TYPES:
                     read.append((number, texts))
-                if texts.get("sku") and self._is_shop_row(texts):
+                if (
+                    (sku := texts.get("sku"))
+                    and self.shared.may_affect(sku)
+                    and self._is_shop_row(texts)
+                ):
                     yield self._variant(number, texts)
 
         self.plan_shared(variants())
@@ -240,6 +246,8 @@ class WooCommerceExport(Layout):
             return "no"
         if _hidden(texts, parent) == "yes":
             self.notes.add("Products that the shop hides, which agents find only by SKU", number)
+        if flags and "type" not in texts:
+            self.notes.add(NO_TYPES, number)
         unknown = (flag for flag in flags if flag_word(flag) not in _PUBLISHED)
         return next(unknown, "yes" if flags else "")
 
@@ -296,12 +304,17 @@ def _tax_class(texts: Texts, parent: Texts) -> str:
     return "standard" if is_standard else owner.get("tax_class", "").lower()
 
 
-def _types(texts: Texts) -> list[str]:
+def _types(texts: Texts) -> tuple[str, ...]:
     """Return a row's type and then its flags, as in `simple, downloadable, virtual`."""
-    return texts.get("type", "")[:200].lower().replace(" ", "").split(",")
+    return _split_types(texts.get("type", "")[:200])
 
 
-def _is_shop_type(types: list[str]) -> bool:
+@lru_cache(maxsize=100)
+def _split_types(text: str) -> tuple[str, ...]:
+    return tuple(text.lower().replace(" ", "").split(","))
+
+
+def _is_shop_type(types: tuple[str, ...]) -> bool:
     """A merchant's own spreadsheet can have the same headings, and types such as "Mugs"."""
     return types[0] in {"simple", "variation"} or "virtual" in types
 

@@ -15,7 +15,7 @@ from urllib.parse import quote
 MAX_LENGTH = 2000
 GLOBAL_PREFIX = "pa_"
 # WordPress spells some letters differently in German and Danish sites.
-_SITE_SPELLINGS = (
+_SITE_SPELLINGS: tuple[dict[int, str], ...] = (
     {},
     str.maketrans({"ä": "ae", "ö": "oe", "ü": "ue", "ß": "ss"}),
     str.maketrans({"ø": "oe", "å": "aa"}),

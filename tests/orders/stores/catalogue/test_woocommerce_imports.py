@@ -79,3 +79,14 @@ def test_a_hidden_product_is_found_only_by_its_sku(run, merchant):
     assert found(sku="wc-21") == found(query="wc-21") == ["wc-21"]
     run(APRON | {"visibility": "search"}, SMALL)
     assert found(query="apron") == ["wc-21"]
+
+
+def test_rows_that_chosen_columns_cannot_identify_are_skipped(run):
+    rows = [POT, POT | {"id": "8", "sku": "POT-2"}, POT | {"id": "9", "sku": "LID", "name": "Lid"}]
+    rows.append(POT | {"id": "10", "sku": "PAN", "name": "Pan", "price": ""})
+
+    assert (
+        run(*rows)
+        == run(*rows, only={"id", "name", "price"})
+        == run(*rows, only={"id", "sku", "count"})
+    )
