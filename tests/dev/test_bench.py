@@ -46,7 +46,10 @@ LINES = (
             r"added to 300 ms, merchant-priced purchase at \d+/s, p50 and p99",
             "others' p99 beside 50 duplicates / alone",
             "rate beside 10 / beside 100",
-            "search among 1,000 products, p50",
+            *(
+                f"{kind} search among 1,000 products, p50"
+                for kind in ("exact", "near", "empty", "filtered")
+            ),
             "CPU with OAuth / with an API key, cached",
             "CPU with OAuth / with an API key, not cached",
             "CPU, purchase from a budget / with a token",

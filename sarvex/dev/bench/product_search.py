@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import accumulate, product
 from random import Random
-from urllib.parse import urlencode
+from urllib.parse import quote_plus
 
 import requests
 
@@ -34,7 +34,6 @@ SENTENCES = (
 )
 SYLLABLES = ("ba", "den", "fi", "gor", "ka", "lum", "mo", "nix", "pra", "ril", "sto", "ven", "zu")
 DESCRIPTION_WORDS = 50
-MISSING = "purple submarine"
 # Each colour is in a seventh of the names, and each article in a tenth.
 QUERIES = (
     "mug",
@@ -56,8 +55,32 @@ QUERIES = (
     "bafi",
     "note",
     "MUG-0000001",
-    MISSING,
 )
+# Filters follow the query, as in a URL.
+KINDS = {
+    "exact": QUERIES,
+    "near": (
+        "vintgae lamp",
+        "olive hodie",
+        "blakc tee size medium",
+        "notebok",
+        "une lampe vintage",
+    ),
+    "empty": (
+        "purple submarine",
+        "xqzvw",
+        "black helicopter",
+        "mug 750 ml",
+        "navy mug&max_price=1",
+    ),
+    "filtered": (
+        "&max_price=2000",
+        "a gift&max_price=2000",
+        "mugs&min_price=100&max_price=500",
+        "black tee&in_stock=true",
+        "olive hodie&max_price=2000",
+    ),
+}
 
 
 @dataclass(frozen=True)
@@ -65,11 +88,10 @@ class Searches:
     products: int
     by_query: dict[str, Result]
 
-    @property
-    def total(self) -> Result:
+    def total(self, kind: str) -> Result:
         total = Result()
-        for result in self.by_query.values():
-            total.add(result)
+        for query in KINDS[kind]:
+            total.add(self.by_query[query])
         return total
 
 
@@ -80,14 +102,17 @@ def measure(stack: Stack, web: Server, size: Size) -> Searches:
             copy.write_row(row)
     goods.vacuum()
     paths = {
-        query: f"/merchants/{MERCHANT}/products?{urlencode({'q': query})}" for query in QUERIES
+        query: f"/merchants/{MERCHANT}/products?q={quote_plus(query, safe='&=')}"
+        for queries in KINDS.values()
+        for query in queries
     }
     headers = {"Authorization": goods.authorization}
     for query, path in paths.items():
         page = requests.get(web.url + path, headers=headers, timeout=60).json()
-        if bool(page.get("data")) == (query == MISSING):
+        is_wrong = bool(page.get("data")) == (query in KINDS["empty"])
+        if is_wrong or (query in KINDS["near"] and not page.get("near")):
             raise Refused(f"the search for {query!r} returned {page}")
-    results = {query: Result() for query in QUERIES}
+    results = {query: Result() for query in paths}
     for _, (query, path) in product(range(size.target_rounds), paths.items()):
         lines = (f"GET {path} HTTP/1.1", "Host: 127.0.0.1", f"Authorization: {goods.authorization}")
         request = "\r\n".join([*lines, "", ""]).encode()

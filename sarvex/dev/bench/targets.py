@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from statistics import median
 
-from sarvex.dev.bench import budget, duplicates, oauth, release, scale, slow_shop
+from sarvex.dev.bench import budget, duplicates, oauth, product_search, release, scale, slow_shop
 from sarvex.dev.bench.goods import FRESH, WARM
 from sarvex.dev.bench.installation import BACKGROUND
 from sarvex.dev.bench.load import Result
@@ -90,10 +90,7 @@ def _others(figures: Figures, rows: dict[str, Row]) -> Iterator[Target]:
     if figures.scale:
         yield _scale(*figures.scale)
     if figures.searches:
-        total = figures.searches.total
-        name, p50 = f"search among {figures.searches.products:,} products, p50", total.latency(0.5)
-        is_met = p50 <= MAX_SEARCH_MS
-        yield Target(name, f"{p50:.1f} ms", f"<= {MAX_SEARCH_MS} ms", is_met, _errors([total]))
+        yield from _searches(figures.searches)
     yield from map(_oauth, figures.tokens)
     if figures.budgets:
         yield _budget(figures.budgets)
@@ -105,6 +102,14 @@ def _others(figures: Figures, rows: dict[str, Row]) -> Iterator[Target]:
         yield _ratio(name, waited_ms, slow_shop.DELAY_MS, MAX_ROUND_TRIPS)
     if figures.memory:
         yield from _memory(figures.memory)
+
+
+def _searches(searches: product_search.Searches) -> Iterator[Target]:
+    for kind in product_search.KINDS:
+        total = searches.total(kind)
+        name, p50 = f"{kind} search among {searches.products:,} products, p50", total.latency(0.5)
+        is_met = p50 <= MAX_SEARCH_MS
+        yield Target(name, f"{p50:.1f} ms", f"<= {MAX_SEARCH_MS} ms", is_met, _errors([total]))
 
 
 def notes(figures: Figures) -> Iterator[str]:
