@@ -76,26 +76,6 @@ class Query:
     def has_numbers(self) -> bool:
         return any(map(str.isdecimal, self.text))
 
-    def rank(
-        self,
-        *,
-        identifiers: Iterable[str],
-        names: Iterable[str],
-        labels: Iterable[str],
-        description: str,
-    ) -> Rank | None:
-        """Return None unless the texts match exactly. Use a `Matcher` for several products."""
-        return self._exact_rank(
-            Document(tuple(identifiers), tuple(names), tuple(labels), description)
-        )
-
-    def rank_product(self, product: ListedProduct) -> Rank | None:
-        return self._exact_rank(Document.of(product))
-
-    def _exact_rank(self, document: Document) -> Rank | None:
-        rank = Matcher(self, [document]).rank(document)
-        return None if rank is None or rank.is_near else rank
-
 
 class Matcher:
     """Ranks a batch of products, from which it also takes the shop's language and words."""

@@ -11,14 +11,15 @@ from __future__ import annotations
 import re
 from datetime import datetime
 from functools import partial
+from typing import Any
 
-from django.db.models import Q, QuerySet, Value
-from django.db.models.functions import Length, Replace
+from django.db import connection
+from django.db.models import Q, QuerySet
 from django.db.models.lookups import GreaterThanOrEqual, LessThanOrEqual
 from django.utils import timezone
 
 from orders import search_words
-from orders.base.inline import planned_for_a_page
+from orders.base.inline import planned_for_a_page, sql_of
 from orders.core import paging
 from orders.models import Merchant, Product
 from orders.search.text_matches import HasWords
@@ -32,7 +33,16 @@ from orders.stores.search_terms import Query
 
 FEW_MATCHES = 500
 # Within a rank, a shorter name comes first: "Blue mug" before "Blue mug cleaning brush".
-SPACES = Length("name") - Length(Replace("name", Value(" ")))
+# The ORM would take longer to build this for each rank than PostgreSQL takes for an empty one.
+RANK_PAGE = """
+SELECT id, spaces, sku FROM (
+    SELECT id, sku, octet_length(name) - octet_length(replace(name, ' ', '')) AS spaces
+    FROM ({products}) products WHERE search @@ %s::tsquery AND (%s OR NOT is_hidden)
+) matches WHERE %s OR (spaces, sku) > (%s, %s) ORDER BY spaces, sku LIMIT %s
+"""
+ANY_MATCH = """
+SELECT 1 FROM ({products}) products WHERE search @@ %s::tsquery AND NOT is_hidden LIMIT 1
+"""
 
 Position = tuple[int, int, str]  # rank, spaces in the name, SKU
 START: Position = (-1, 0, "")
@@ -47,9 +57,10 @@ def search_products(merchant: Merchant, query: str = "") -> QuerySet[Product]:
         return products.none()
     # PostgreSQL overestimates prefix matches, and would walk the whole catalogue for a rare word.
     with planned_for_a_page():
-        exact = _any_rank(_rank_queries(merchant, parsed).exact())
+        exact = _rank_queries(merchant, parsed).exact()
         # Staff also type the start of a number or SKU.
-        matches = HasWords(of_merchant(merchant, any_of([exact, search_words.query(parsed.text)])))
+        words = any_of([exact[Rank.IDENTIFIER], exact[max(exact)], search_words.query(parsed.text)])
+        matches = HasWords(of_merchant(merchant, words))
         ids = list(Product.objects.filter(matches).values_list("id", flat=True)[:FEW_MATCHES])
     return products.filter(matches if len(ids) == FEW_MATCHES else Q(id__in=ids))
 
@@ -100,44 +111,63 @@ def _condition(filters: ProductFilter, now: datetime) -> Q:
     return condition
 
 
+class _Selection:
+    """A merchant's active products that meet a condition."""
+
+    def __init__(self, merchant: Merchant, condition: Q) -> None:
+        self._merchant = merchant
+        products = Product.objects.filter(condition, is_active=True)
+        self._sql = sql_of(products.values("id", "sku", "name", "search", "is_hidden"))
+
+    def read(self, statement: str, words: str, *parameters: int | str) -> list[Any]:
+        with connection.cursor() as cursor:
+            query = of_merchant(self._merchant, words)
+            cursor.execute(statement.format(products=self._sql), [query, *parameters])
+            return list(cursor.fetchall())
+
+
 def _best_matches(
     merchant: Merchant, query: Query, wanted: Q, start: Position, count: int
 ) -> dict[int, Position]:
     """Return exact matches by product id. Return near ones only if no product matches exactly."""
     if not query.terms:
         return {}
+    products = _Selection(merchant, wanted)
     with planned_for_a_page():
         queries = _rank_queries(merchant, query)
         if start[0] < Rank.NEAR:
             exact = queries.exact()
-            found = _ranked(merchant, exact, wanted, start, count)
-            # A shirt that costs too much is no reason to offer a skirt.
-            if found or start != START or (wanted and _active(merchant, _any_rank(exact)).exists()):
+            if (found := _ranked(products, exact, start, count)) or start != START:
                 return found
-        return _ranked(merchant, queries.near(), wanted, start, count)
+            # A shirt that costs too much is no reason to offer a skirt.
+            if wanted and _Selection(merchant, Q()).read(ANY_MATCH, exact[max(exact)]):
+                return {}
+        return _ranked(products, queries.near(), start, count)
 
 
 def _ranked(
-    merchant: Merchant, ranks: dict[Rank, str], wanted: Q, start: Position, count: int
+    products: _Selection, ranks: dict[Rank, str], start: Position, count: int
 ) -> dict[int, Position]:
     first_rank, spaces, sku = start
     found: dict[int, Position] = {}
     better: list[str] = []
     for rank, words in ranks.items():
+        # The remaining ranks are slow, so first ask whether any of them has a match.
+        is_slow = rank == Rank.PREFIX and Rank.NAME_AND_DESCRIPTION in ranks
+        if is_slow and not found and not products.read(ANY_MATCH, ranks[max(ranks)]):
+            break
         if rank >= first_rank and len(found) < count:
             # Excluding a rank costs as much as reading it, and is needless while all were empty.
             excluded = better if found or start != START else []
-            rows = _active(merchant, all_of([words, *(f"!({other})" for other in excluded)]))
-            if rank != Rank.IDENTIFIER:
-                rows = rows.filter(is_hidden=False)
-            matches = rows.filter(wanted).annotate(spaces=SPACES)
-            if rank == first_rank:
-                matches = matches.filter(Q(spaces__gt=spaces) | Q(spaces=spaces, sku__gt=sku))
-            page = matches.order_by("spaces", "sku").values_list("id", "spaces", "sku")
-            for product_id, name_spaces, product_sku in page[: count - len(found)]:
+            only = all_of([words, *(f"!({other})" for other in excluded)])
+            with_hidden, from_start = rank == Rank.IDENTIFIER, rank > first_rank
+            page = products.read(
+                RANK_PAGE, only, with_hidden, from_start, spaces, sku, count - len(found)
+            )
+            for product_id, name_spaces, product_sku in page:
                 found.setdefault(product_id, (int(rank), name_spaces, product_sku))
-        # Each rank includes those before it, except the first.
-        better = [*better[:1], words]
+        is_partial = rank == Rank.NAME_AND_DESCRIPTION
+        better = [*(better if is_partial else better[:1]), words]
     return found
 
 
@@ -151,14 +181,6 @@ def _position(after: list[str]) -> Position:
 
 def _rank_queries(merchant: Merchant, query: Query) -> RankQueries:
     return RankQueries(query, catalogue_languages(merchant), partial(words_like, merchant))
-
-
-def _any_rank(exact: dict[Rank, str]) -> str:
-    return any_of([exact[Rank.IDENTIFIER], exact[max(exact)]])
-
-
-def _active(merchant: Merchant, words: str) -> QuerySet[Product]:
-    return Product.objects.filter(HasWords(of_merchant(merchant, words)), is_active=True)
 
 
 def _listed(product: Product, currency: str, now: datetime) -> ListedProduct:

@@ -78,7 +78,8 @@ class ParsedQuery(Protocol):
 class RankQueries:
     """For a query with at least one term. `languages` is empty if the shop's are unknown.
 
-    In each result the best rank comes first. A rank includes those before it, except `IDENTIFIER`.
+    In each result the best rank comes first. Every rank but `NAME_AND_DESCRIPTION` includes those
+    between `IDENTIFIER` and itself.
     """
 
     def __init__(
@@ -107,7 +108,7 @@ class RankQueries:
         named = [_has(self._inflected[term], "n") for term in terms]
         prefixes = all_of(self._exactly(term, "l", prefix=True) for term in terms)
         anywhere = all_of(self._exactly(term, "ld", prefix=True) for term in terms)
-        partly_named = any_of([prefixes, all_of([anywhere, any_of(named)])])
+        partly_named = all_of([anywhere, any_of(named)])
         ranks = {
             Rank.WHOLE_QUERY: all_of(_has(term.readings, "n") for term in everything),
             Rank.NAME: all_of(named),
@@ -125,9 +126,11 @@ class RankQueries:
             if self._stop_word_in(term) - ENGLISH:
                 continue
             close, loose = self._near_readings(term)
-            near.append(any_of([self._exactly(term, "l", prefix=True), _has(close, "nl")]))
-            prefixes = [search_words.query(term.text), *self._described(term)]
-            distant.append(any_of([_has(close, "nld"), _has(loose, "nld"), *prefixes]))
+            # A prefix reads all the entries of its words, so use the shop's words where possible.
+            is_listed = term in self._expanded or term.is_size
+            prefixes = ["" if is_listed else search_words.query(term.text), *self._described(term)]
+            near.append(_has(close, "nl"))
+            distant.append(any_of([_has(close | loose, "nld"), *prefixes]))
         return self._stemmed({Rank.NEAR: all_of(near), Rank.DISTANT: all_of(distant)})[1]
 
     def _stop_word_in(self, term: Term) -> set[str]:
@@ -162,7 +165,7 @@ class RankQueries:
             return close, set()
         word = self._words[term.word]
         found = relatives(word, self._vocabulary, None)
-        close |= _readings(found.inflections) | found.splits
+        close |= _readings(found.inflections | found.completions) | found.splits
         if len(word.plain) > MIN_PART:
             close |= _readings(found.compounds)
         loose = _readings(found.containing)

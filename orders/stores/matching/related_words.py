@@ -33,6 +33,7 @@ class Relatives:
     inflections: set[str] = field(default_factory=set)  # schwarzer: schwarz
     compounds: set[str] = field(default_factory=set)  # Tasse: Kaffeetasse
     splits: set[Reading] = field(default_factory=set)  # Kaffeetasse: Kaffee and Tasse
+    completions: set[str] = field(default_factory=set)  # Leder: Ledergürtel
     containing: set[str] = field(default_factory=set)  # Leder: Kunstledergürtel
 
 
@@ -53,6 +54,8 @@ def relatives(word: Word, vocabulary: Vocabulary, languages: frozenset[str] | No
             start = plain.rfind(text)
             if (start == 0 or start >= MIN_PART) and len(plain) - start <= len(text) + MAX_ENDING:
                 trials.append((spelling[start:], plain, ""))
+        if plain.startswith(word.plain):
+            found.completions.add(plain)
         if len(word.plain) > 4 and word.plain in plain[MIN_PART:]:
             found.containing.add(plain)
         trials += [
