@@ -21,16 +21,25 @@ def update_variations(merchant: Merchant, file: ProductFile) -> None:
             if product["is_active"]:
                 on_sale.add(sku)
             if product["options"]:
-                number, values = file.rows[sku]
+                number, values = _variation_row(file, sku)
                 file.rows[sku] = number, values | _kept(product, values)
         elif product["options"] and product["is_active"]:
             bases = (base for base, _ in skus.readings(sku) if base in file.rows)
             if base := next(bases, ""):
                 expanded[base].append(sku)
     for base in expanded.keys() - on_sale:
-        number, values = file.rows.pop(base)
+        number, values = _variation_row(file, base)
+        del file.rows[base]
         for position, sku in enumerate(expanded[base]):
             file.rows[sku] = number, _share(values, position, len(expanded[base])) | {"sku": sku}
+
+
+def _variation_row(file: ProductFile, sku: str) -> tuple[int, dict[str, Any]]:
+    """An empty count does not prove unlimited stock, as an unnamed parent may have the count."""
+    number, values = file.rows[sku]
+    if "parent" not in file.labels and values.get("stock") is None:
+        values.pop("stock", None)
+    return number, values
 
 
 def _kept(product: Stored, values: dict[str, Any]) -> dict[str, str]:

@@ -150,7 +150,8 @@ class TestCommand:
         details = {"sku": "wc-6", "unit_amount": 4000, "sale_amount": 3200}
         details |= {"taxable": False, "requires_shipping": False}
         details |= {"group": "wc-5", "options": {"Format": "PDF"}, "brand": "Globe"}
-        details |= {"category": "Maps", "gtin": "20000004", "url": "https://maps.test/?p=5"}
+        details |= {"category": "Maps", "gtin": "20000004"}
+        details["url"] = "https://maps.test/?p=5&attribute_pa_format=PDF&attribute_format=PDF"
 
         run(export, "--shop-url", "maps.test/")
         run("sku,stock\nwc-6,3")

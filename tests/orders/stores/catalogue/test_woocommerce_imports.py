@@ -65,6 +65,7 @@ def test_an_any_variation_is_updated_without_its_attributes(run, merchant):
     products = run(variation | {"price": "5", "count": "7"}, only={"id", "name", "price", "count"})
 
     assert products == [("wc-21:l", "", 500), ("wc-21:s", "", 500)]
+    run(variation | {"count": ""}, only={"id", "in_stock", "count"})
     assert sorted(merchant.products.values_list("stock", flat=True)) == [3, 4]
 
 
