@@ -48,7 +48,7 @@ def with_order_id(caller: Caller, arguments: Arguments, *, read_only: bool = Fal
 
     Raises:
         NotFound, EmailNeeded
-        Invalid: several orders have, or have had, this number.
+        Invalid: several orders have, or have had, this number, or no email can confirm it.
     """
     arguments, principal = dict(arguments), caller.principal
     number, email = arguments.get("order_id"), arguments.pop("email", "")
@@ -67,9 +67,13 @@ def with_order_id(caller: Caller, arguments: Arguments, *, read_only: bool = Fal
     if len(orders) > 1:
         message = "Several orders have had this number."
         raise Invalid(message, errors={"order_id": [message]}, next_step=USE_ID)
-    if not email and _has_other_buyers(principal, orders[0]):
-        raise EmailNeeded(orders[0])
-    return arguments | {"order_id": orders[0].id}
+    [order] = orders
+    if not email and _has_other_buyers(principal, order, read_only=read_only):
+        if read_only or order.buyer.get("email"):
+            raise EmailNeeded(order)
+        message = "This order has no email, so its number is not enough."
+        raise Invalid(message, errors={"order_id": [message]}, next_step=USE_ID)
+    return arguments | {"order_id": order.id}
 
 
 def _may_be_number(text: str) -> bool:
@@ -88,13 +92,13 @@ def _numbered(principal: Principal, names: set[str]) -> list[Order]:
     return list(access.orders(principal).filter(is_named).order_by()[:MAX_MATCHES])
 
 
-def _has_other_buyers(principal: Principal, order: Order) -> bool:
+def _has_other_buyers(principal: Principal, order: Order, *, read_only: bool) -> bool:
     if connection_id_of(principal.actor) or not principal.is_agent:
         return False
     if email := order.buyer.get("email"):
         is_same = Q(buyer__has_key="email", buyer__email__iexact=email)
     elif address := order.shipping_address:
         is_same = Q(buyer=order.buyer, shipping_address=address)
-    else:
-        is_same = Q(buyer=order.buyer)
+    else:  # nothing shows that two such orders have one buyer
+        is_same = Q(buyer=order.buyer) if read_only else Q(id=order.id)
     return access.orders(principal).exclude(is_same).exists()

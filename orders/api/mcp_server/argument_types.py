@@ -11,7 +11,7 @@ from orders.api.bodies import MalformedJson, parse
 MAX_EXACT_FLOAT = 2**53
 # Not three zeros: "2.000" is two thousand in many countries.
 WHOLE_NUMBER = re.compile(r"([+-]?[0-9]{1,18})(\.00?)?")
-# In an argument with such a name, "20.00" is in major units, and must not become 20 minor units.
+# In an argument with such a name, 20.00 may be in major units, whether a number or text.
 MONEY = re.compile("amount|price")
 BOOLEANS = {"true": True, "false": False}
 
@@ -30,7 +30,7 @@ def with_types(value: Any, schema: dict[str, Any], name: str = "") -> Any:
     if isinstance(value, list):
         return [with_types(item, schema.get("items", {}), name) for item in value]
     if isinstance(value, float) and value.is_integer() and abs(value) < MAX_EXACT_FLOAT:
-        value = int(value)
+        value = value if MONEY.search(name) else int(value)
     return str(value) if type(value) is int and "string" in types else value
 
 

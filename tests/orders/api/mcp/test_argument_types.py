@@ -34,8 +34,8 @@ def test_converts_a_value_with_one_reading(name, sent, expected):
     ("name", "values"),
     [
         ("limit", [2.5, "2.5", "2.000", "1,000", True, "", 1e30]),
-        ("max_price", ["20.00", "20.0", "$20", 19.99]),
-        ("expected_amount_total", ["20.00"]),
+        ("max_price", ["20.00", "20.0", "$20", 19.99, 20.0]),
+        ("expected_amount_total", ["20.00", 20.0]),
         ("sku", [1.1, True, "007", "null", "{}", 1e20]),
         ("buyer", ["[]", "{", '{"name": "A", "name": "B"}', r'{"name": "\u0000"}']),
         ("unknown", ["2", 2.0]),

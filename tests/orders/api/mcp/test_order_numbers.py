@@ -52,6 +52,17 @@ def test_a_key_with_several_buyers_needs_the_orders_email(acme):
     assert "Several" in model.call("request_cancellation", **named)["error"]["message"]
 
 
+def test_orders_without_contact_details_may_have_different_buyers(acme):
+    add_product(acme)
+    model = Model(acme)
+    order, _ = (model.complete(model.create(buyer={}), None)["order"] for _ in range(2))
+
+    result = model.call("request_cancellation", order_id=order["number"])
+
+    assert list(result["error"]["errors"]) == ["order_id"]
+    assert model.call("get_order", order_id=order["number"])["order_id"] == order["order_id"]
+
+
 def test_an_assistant_finds_only_its_buyers_order(acme, settings):
     settings.SENDS_MAIL = True
     stocked(acme)
