@@ -42,13 +42,14 @@ def batch_reader(
 
 
 def filtered_page(
-    read: ReadBatch, filters: ProductFilter, *, cursor: str, limit: int
+    read: ReadBatch, filters: ProductFilter, *, cursor: str, limit: int, is_remote: bool = True
 ) -> ProductPage:
     """Read on while the filter leaves the page short. Raises as `Storefront.find_products`."""
     deadline, skip = time.monotonic() + MAX_SECONDS, 0
     if inside := CURSOR.fullmatch(cursor):
         skip, cursor = int(inside[1]), inside[2]
-    batch = read(cursor, BATCH_SIZE if inside else limit)
+    # A remote store's cursor may be a page number, so all its batches must have one size.
+    batch = read(cursor, BATCH_SIZE if inside or (filters and is_remote) else limit)
     if not (filters or inside):
         return batch
     products: list[ListedProduct] = []

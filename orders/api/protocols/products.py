@@ -53,7 +53,8 @@ def product_page(principal: Principal, parameters: dict[str, str]) -> dict[str, 
                 sku=full_sku(principal.merchant_id, parameters.get("sku", "")),
                 less_held=partial(less_held, merchant, counted_at=counted_at),
             )
-            page = filtered_page(read, filters, cursor=parameters.get("cursor", ""), limit=limit)
+            cursor, is_remote = parameters.get("cursor", ""), bool(merchant.store)
+            page = filtered_page(read, filters, cursor=cursor, limit=limit, is_remote=is_remote)
     except StoreUnavailable as error:
         log.warning("store_listing_failed", merchant=merchant.id, error=str(error))
         cause = "" if principal.is_agent else f" {error}"

@@ -1,5 +1,7 @@
 """Filters hold for a connector that knows none."""
 
+from dataclasses import replace
+
 import pytest
 
 from orders.stores.base import ProductFilter, StoreUnavailable
@@ -29,19 +31,29 @@ class Store:
         return filtered_page(read, filters, cursor=cursor, limit=limit)
 
 
+class NumberedStore(Store):
+    """Its cursor is a page number, whose meaning depends on the limit."""
+
+    def find_products(self, *, query, sku, cursor, limit):
+        number = int(cursor or 0)
+        page = super().find_products(query=query, sku=sku, cursor=number * limit, limit=limit)
+        return replace(page, next_cursor=page.next_cursor and str(number + 1))
+
+
+@pytest.mark.parametrize("kind", [Store, NumberedStore])
 @pytest.mark.parametrize("limit", [1, 7, 100])
-def test_fills_the_first_page_and_lists_each_match_once(limit):
-    store, filters = Store(900), ProductFilter(min_price=501, max_price=721, in_stock=True)
+def test_fills_the_first_page_and_lists_each_match_once(kind, limit):
+    store, filters = kind(900), ProductFilter(min_price=51, max_price=721, in_stock=True)
 
     pages = [store.page(filters, limit=limit)]
     while cursor := pages[-1].next_cursor:
         pages.append(store.page(filters, cursor=cursor, limit=limit))
 
     assert len(pages[0].products) == limit
-    assert [p.unit_amount for page in pages for p in page.products] == list(range(501, 722, 2))
+    assert [p.unit_amount for page in pages for p in page.products] == list(range(51, 722, 2))
 
 
-@pytest.mark.parametrize(("fails_at", "cursor"), [(None, "1920"), (120, "120")])
+@pytest.mark.parametrize(("fails_at", "cursor"), [(None, "2000"), (200, "200")])
 def test_an_unfinished_search_has_a_cursor(fails_at, cursor):
     page = Store(9000, fails_at).page(ProductFilter(min_price=8000))
 
