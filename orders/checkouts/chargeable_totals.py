@@ -1,40 +1,57 @@
-"""Report a cart whose total none of the merchant's providers can charge."""
+"""Report a cart whose total some or all of the merchant's providers cannot charge."""
 
 from __future__ import annotations
 
 from orders.currencies import format_amount
 from orders.handlers.amounts import AmountRules
 from orders.handlers.modes import offered_handlers
-from orders.handlers.registry import amounts_of, known_handlers
+from orders.handlers.registry import amounts_of, known_handlers, label_of
 from orders.models import Merchant
 from orders.stores.quotes import Message, Quote
 
 NOT_CHARGEABLE = "total_not_chargeable"
 
 
-def total_error(merchant_id: str, quote: Quote) -> Message | None:
-    """Return the error, if any. Only a total outside a provider's limits costs a query."""
+def total_message(merchant_id: str, quote: Quote) -> Message | None:
+    """Return an error, or a warning if another provider can charge the total.
+
+    Only a total outside a provider's limits costs a query.
+    """
     total, currency = quote.total, quote.currency
 
     def refuses(rules: AmountRules) -> bool:
         return rules.refusal(total, currency, charge=True) is not None
 
-    if not total or not any(map(refuses, _rules(known_handlers(), currency))):
+    if not total or not any(map(refuses, _rules(known_handlers(), currency).values())):
         return None
     if any(m.type == "error" and m.field.startswith("shipping_") for m in quote.messages):
         return None  # shipping and tax are still to be added
     handlers = offered_handlers(Merchant.objects.get(id=merchant_id))
     offered = _rules(handlers, currency)
-    if not handlers or not all(map(refuses, offered)):
+    unable = [label_of(name) for name, rules in offered.items() if refuses(rules)]
+    able = [label_of(name) for name, rules in offered.items() if not refuses(rules)]
+    if not handlers or (able and not unable):
         return None
-    text = f"The total of {format_amount(total, currency)} {_reason(offered, quote)}"
-    return Message(type="error", code=NOT_CHARGEABLE, field="amount_total", message=text)
+    reason = (
+        f"is outside the limits of {', '.join(unable)}. Pay with {' or '.join(able)}, or change it."
+        if able
+        else _reason(list(offered.values()), quote)
+    )
+    return Message(
+        type="warning" if able else "error",
+        code=NOT_CHARGEABLE,
+        field="amount_total",
+        message=f"The total of {format_amount(total, currency)} {reason}",
+    )
 
 
-def _rules(handlers: list[str], currency: str) -> list[AmountRules]:
+def _rules(handlers: list[str], currency: str) -> dict[str, AmountRules]:
     """Return the rules of the handlers that support the currency."""
-    declared = map(amounts_of, handlers)
-    return [rules for rules in declared if rules.currencies is None or currency in rules.currencies]
+    return {
+        name: rules
+        for name in handlers
+        if (rules := amounts_of(name)).currencies is None or currency in rules.currencies
+    }
 
 
 def _reason(offered: list[AmountRules], quote: Quote) -> str:

@@ -16,7 +16,7 @@ from idempotency.rows import Rows
 from idempotency.statements import fetch_row
 from orders.base.actor_names import is_guest
 from orders.checkouts import pricing
-from orders.checkouts.chargeable_totals import total_error
+from orders.checkouts.chargeable_totals import total_message
 from orders.checkouts.contact_details import check_contact
 from orders.checkouts.create_checkout import (
     DEFAULT_LIFETIME,
@@ -267,7 +267,7 @@ def _price(
         available=dated.available(merchant, counts),
     )
     # Not a part of the quote: a payment is checked against its own provider's limits.
-    if unchargeable := total_error(merchant.id, quote):
+    if unchargeable := total_message(merchant.id, quote):
         current["messages"].append(asdict(unchargeable))
     checkout.pricing = previous | current | {"seen_totals": totals}
 

@@ -10,6 +10,7 @@ from orders.api.acp.paths import json_path
 from orders.api.protocols.buyer_advice import decline_message
 from orders.api.protocols.sessions import LATE_PAYMENT, Session
 from orders.api.protocols.shops import Shop
+from orders.checkouts.chargeable_totals import NOT_CHARGEABLE
 from orders.checkouts.delivery import named_field, rename_fields
 from orders.stores import quotes
 
@@ -67,6 +68,8 @@ def render_messages(
     for message in session.messages:
         if message.code == "item_backordered":
             messages.append(_message("info", message.message, param="$.line_items"))
+        elif (message.type, message.code) == ("warning", NOT_CHARGEABLE):
+            messages.append(_message("info", message.message, param="$.totals"))
     return messages + [_message("info", UNUSED, param=path) for path in unused]
 
 

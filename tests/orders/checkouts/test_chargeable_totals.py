@@ -4,7 +4,7 @@ import pytest
 
 from orders.api.mcp import advice
 from orders.checkouts import chargeable_totals
-from orders.checkouts.chargeable_totals import total_error
+from orders.checkouts.chargeable_totals import total_message
 from orders.models import DiscountCode, ShippingOption
 from orders.stores.quotes import Quote
 from tests.buyer import Tab, add_public_keys
@@ -54,15 +54,28 @@ def test_the_buyer_can_add_the_shipping_that_makes_it_chargeable(shop):
     assert tab.can_pay
 
 
-def test_one_provider_that_can_charge_it_is_enough(acme, monkeypatch):
+def test_warns_if_only_another_provider_can_charge_it(shop, monkeypatch):
+    monkeypatch.setattr(chargeable_totals, "offered_handlers", lambda _: ["paypal", "stripe"])
+    text = "The total of 0.30 USD is outside the limits of Stripe. Pay with PayPal, or change it."
+
+    rest = create_cart(shop, discount_codes=["GIFT"]).json()
+    acp = Acp(shop).create(discounts={"codes": ["GIFT"]}).json()
+    ucp = Ucp.of(shop).create(cart(codes=["GIFT"])).json()
+
+    assert [(m["type"], m["message"]) for m in rest["messages"]] == [("warning", text)]
+    assert (acp["status"], acp["messages"][0]["content"]) == ("ready_for_payment", text)
+    assert (ucp["status"], ucp["messages"][0]["content"]) == ("ready_for_complete", text)
+
+
+def test_applies_the_limits_of_the_providers_on_offer(acme, monkeypatch):
     for handlers, total, currency, expected in [
-        (["stripe", "paypal"], 30, "usd", None),
+        (["paypal"], 30, "usd", None),
         ([], 30, "usd", None),
         (["stripe"], 50, "usd", None),
         (["paypal"], 100_050, "huf", "multiple of 1.00 HUF"),
         (["braintree"], 200_000_000, "inr", "above the largest"),
     ]:
         monkeypatch.setattr(chargeable_totals, "offered_handlers", lambda _, names=handlers: names)
-        error = total_error(acme.id, Quote(currency=currency, lines=(), shipping_amount=total))
+        error = total_message(acme.id, Quote(currency=currency, lines=(), shipping_amount=total))
 
         assert expected in error.message if expected else error is None
