@@ -10,6 +10,7 @@ import unicodedata
 from collections.abc import Mapping
 from functools import lru_cache
 
+from orders.base.communities import community_code
 from orders.base.countries import (
     NEEDS_STATE,
     Country,
@@ -20,7 +21,7 @@ from orders.base.countries import (
     states,
 )
 from orders.base.regions import Region, find_region
-from orders.base.territories import TERRITORIES
+from orders.base.territories import TERRITORIES, territory_at
 
 POSTAL_FIELDS = ("name", "line1", "line2", "city", "state", "postal_code", "country")
 _DEFAULT_LAYOUT = "%N%n%A%n%C %Z"
@@ -47,12 +48,6 @@ def region_of(address: Mapping[str, str]) -> Region:
     country = country_code(address.get("country") or "") or ""
     postal_code = _postal_code((address.get("postal_code") or "").strip(), country)
     return find_region(country, (address.get("state") or "").strip(), postal_code or "")
-
-
-def us_territory(address: Mapping[str, str]) -> str | None:
-    """Return the code of the US territory that the address is in. Stores treat it as a country."""
-    code = region_of(address).country
-    return code if code in TERRITORIES and TERRITORIES[code].parent == "US" else None
 
 
 def state_conflict(address: Mapping[str, str]) -> dict[str, str]:
@@ -190,11 +185,15 @@ def place_of(address: Mapping[str, str] | None) -> dict[str, list[str]]:
     Case, accents and punctuation are ignored, but words stay apart: 12-3 is not 123.
     """
     fields, region = normalized(address or {}), region_of(address or {})
-    if region.country in TERRITORIES:
+    country, state = fields.get("country", ""), fields.get("state", "")
+    # Any other text in the state reaches the label, where it can name another district or island.
+    is_known = not state or country in NEEDS_STATE or community_code(country, state)
+    if territory := TERRITORIES.get(region.country):
         fields["country"] = region.country
-        if "postal_code" in fields:  # without one, the state can be the only district or town
+        named = territory_at(territory.parent, region.state or state, "")
+        if named == region.country or state == territory.served_by:
             fields.pop("state", None)
-    elif region.state:
+    elif region.state and is_known:
         fields["state"] = region.state
     return address_words(fields)
 

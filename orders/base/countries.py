@@ -48,7 +48,8 @@ CZ Česká republika,Tschechische Republik,République tchèque,República Checa
 CN People's Republic of China; DE Bundesrepublik Deutschland; NL Holanda; PS Palestine;
 GB Britain,Großbritannien,Grande-Bretagne,Gran Bretaña,Angleterre,Inglaterra,Inghilterra;
 GB United Kingdom of Great Britain and Northern Ireland; VI USVI,United States Virgin Islands;
-US EEUU,EUA,Estados Unidos de América,États-Unis d'Amérique,Vereinigte Staaten von Amerika
+KR 한국; MD Republic of Moldova; SA KSA; SK Slovak Republic; TZ United Republic of Tanzania;
+US США,EEUU,EUA,Estados Unidos de América,États-Unis d'Amérique,Vereinigte Staaten von Amerika
 """
 COUNTRY_ALIASES = {
     alias.upper(): entry[:2]
@@ -89,7 +90,13 @@ _OTHER_SPELLINGS = {
         "Armed Forces Americas": "AA",
         "Armed Forces Europe": "AE",
         "Armed Forces Pacific": "AP",
+        "Carolina del Norte": "NC",
+        "Carolina del Sur": "SC",
+        "Dakota del Norte": "ND",
+        "Dakota del Sur": "SD",
         "US Virgin Islands": "VI",
+        "Virginia Occidental": "WV",
+        "Wash DC": "DC",
         "Washington DC": "DC",
     },
 }
@@ -154,8 +161,13 @@ def country_code(text: str) -> str | None:
         return code
     if re.fullmatch("[A-Z]{2}", name):
         return name
-    name = fold(name.removeprefix("THE "))
-    return (_codes_by_name().get(name) or _from_cldr(name)) if name else None
+    # Lists of countries have "United States (US)", "Netherlands (the)" and "Korea, South".
+    if match := re.fullmatch(r"(.+) \(([A-Z]{2}|THE)\)", name):
+        code = _named_country(match[1])
+        if code and (match[2] == "THE" or country_code(match[2]) == code):
+            return code
+    last, _, first = name.partition(", ")
+    return _named_country(name) or _named_country(first + last)
 
 
 def is_valid_address(address: Mapping[str, str]) -> bool:
@@ -194,6 +206,11 @@ def fold(text: str) -> str:
 
 def _title(name: str) -> str:
     return re.sub(r" (And|Da|Of|The)\b", lambda word: word[0].lower(), name.title())
+
+
+def _named_country(text: str) -> str | None:
+    name = fold(text.removeprefix("THE "))
+    return (_codes_by_name().get(name) or _from_cldr(name)) if name else None
 
 
 @cache

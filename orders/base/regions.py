@@ -11,7 +11,7 @@ from orders.base.countries import NEEDS_STATE, fold, state_code, states
 from orders.base.postal_areas import home_states, served_states
 from orders.base.territories import territory_at
 
-MIN_SIMILARITY = 0.5  # "Dakota del Sur" and "South Dakota"
+MIN_SIMILARITY = 0.5
 
 
 class Region(NamedTuple):
@@ -61,11 +61,11 @@ def _implied_states(country: str, text: str, postal_code: str) -> set[str]:
     name, names = fold(text), states(country)
     if not name.isascii():
         return served
-    return {
-        state
-        for state in served
-        if name[2:] and SequenceMatcher(a=name, b=fold(names[state])).ratio() >= MIN_SIMILARITY
-    }
+    if len(name) <= 2 or any(state_code(other, text) for other in NEEDS_STATE):
+        return set()
+    scores = {code: SequenceMatcher(a=name, b=fold(names[code])).ratio() for code in names}
+    best = max(MIN_SIMILARITY, *scores.values())  # "Alabma" also resembles Alaska
+    return {state for state in served if scores[state] == best}
 
 
 def _listed(country: str, codes: set[str]) -> str:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from orders.base.countries import countries, fold
+from orders.base.countries import country_code
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,6 +40,7 @@ TERRITORIES = {
     "CC": Territory("AU", ("6799",), served_by="WA", shares_postage=True),
     "CX": Territory("AU", ("6798",), served_by="WA", shares_postage=True),
     "NF": Territory("AU", ("2899",), served_by="NSW", shares_postage=True),
+    "LI": Territory("CH", ("948", "949"), shares_postage=True, shares_tax=True),
     "HK": Territory("CN", ("999077",), "91"),
     "MO": Territory("CN", ("999078",), "92"),
     "GL": Territory("DK", ("39",)),
@@ -52,12 +53,14 @@ TERRITORIES = {
     "RE": Territory("FR", ("974", "977", "978"), "974"),
     "PM": Territory("FR", ("975",)),
     "YT": Territory("FR", ("976",), "976"),
+    "MC": Territory("FR", ("980",), shares_postage=True, shares_tax=True),
     "WF": Territory("FR", ("986",)),
     "PF": Territory("FR", ("987",)),
     "NC": Territory("FR", ("988",)),
     "GG": Territory("GB", ("GY",), shares_postage=True),
     "IM": Territory("GB", ("IM",), shares_postage=True, shares_tax=True),
     "JE": Territory("GB", ("JE",), shares_postage=True),
+    "SM": Territory("IT", ("4789",), shares_postage=True),
     "SJ": Territory("NO", ("8099", "917"), "21", shares_postage=True),
 }
 
@@ -77,7 +80,7 @@ def territory_at(country: str, state: str, postal_code: str) -> str | None:
     # These countries list their territories as states. Elsewhere the postal code decides.
     by_state = state and (country in ("CN", "US") or not postal_code)
     for listed, code in territory_states(country).items():
-        if by_state and (state.upper() == listed or fold(state) == fold(countries()[code].name)):
+        if by_state and (state.upper() == listed or (state[3:] and country_code(state) == code)):
             return code
         if not by_state and postal_code.startswith(TERRITORIES[code].prefixes):
             return code

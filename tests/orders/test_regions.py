@@ -3,7 +3,7 @@
 import pytest
 from django.utils import timezone
 
-from orders.base.addresses import region_of, store_address, wrong_fields
+from orders.base.addresses import place_of, region_of, store_address, wrong_fields
 from orders.base.countries import country_code
 from orders.core.charge_details import shipping_details
 from orders.models import AddressBook, CheckoutSession, ShippingOption, TaxRate
@@ -26,6 +26,9 @@ def address(text):
         ("ROU|România|Rumaenien", "RO"),
         ("U.S.A.|U. S.|EE. UU.|the United States|Etats-Unis", "US"),
         ("Magyarország", "HU"),
+        ("Korea, Republic of|Korea, South|한국", "KR"),
+        ("Netherlands (the)|Netherlands (NL)", "NL"),
+        ("Georgia (US)|Congo (the)|Jersey, New", None),
         ("Congo|Korea|Virgin Islands|America|Europa|YUG|N/A|-", None),
     ],
 )
@@ -41,6 +44,10 @@ def test_country_names(names, code):
         ("US|Nueva York|10001", "NY"),
         ("US|TN|42223", "TN"),  # Fort Campbell is also in Kentucky
         ("US|TX|73960", "TX"),
+        ("US|Wash. D.C.|20001", "DC"),
+        ("US|Massachusets|02134", "MA"),
+        ("US|Virginia Occidental|25301", "WV"),
+        ("JP|Saitama|3701507", "11"),
         ("US|AA|34001", "AA"),
         ("US|NY|00100", "NY"),  # in no state's range
         ("CA|Que.|K1A 0M8", "QC"),
@@ -58,7 +65,18 @@ def test_finds_the_state(text, state):
     assert wrong_fields(address(text)) == []
 
 
-@pytest.mark.parametrize("text", ["US|Bayern|80331", "US|Carolina|", "US|Dakota|57638"])
+@pytest.mark.parametrize(
+    "text",
+    [
+        "US|Bayern|80331",
+        "US|Carolina|",
+        "US|Dakota|57638",
+        "US|Alabma|99801",
+        "US|North Carolna|29201",
+        "US|Arkansaw|66101",
+        "US|Ontario|59101",
+    ],
+)
 def test_does_not_guess_a_state(text):
     assert wrong_fields(address(text)) == ["state"]
 
@@ -67,6 +85,7 @@ def test_does_not_guess_a_state(text):
     ("text", "given", "actual"),
     [
         ("US|Ala.|998011234", "Alabama", "Alaska"),
+        ("US|Carolina del Norte|29201", "North Carolina", "South Carolina"),
         ("US|OR|98660", "Oregon", "Washington"),
         ("US|FL|00901", "Florida", "Puerto Rico"),
         ("US|PR|10001", "Puerto Rico", "New York"),
@@ -89,6 +108,11 @@ def test_a_conflict_names_both_states(text, given, actual):
         ("FR||97400,RE||97400", "FR RE", "RE", "RE"),
         ("FR||97400,RE||97400", "FR FR-974", "FR-974", "FR-974"),
         ("FR||97400,RE||97400", "FR", "", ""),
+        ("FR|La Réunion|", "FR RE", "RE", "RE"),
+        ("FR||98000,MC||98000", "FR MC", "MC", "MC"),
+        ("FR||98000,MC||98000", "FR", "FR", "FR"),
+        ("CH||9490,LI||9490", "CH LI", "LI", "LI"),
+        ("IT|RN|47890,SM||47890", "IT", "IT", ""),
         ("FR||75001", "FR FR-974", "FR", "FR"),
         ("GB||je2 3ab,GB|Jersey|,JE||JE2 3AB", "GB", "GB", ""),
         ("AU|WA|6798,CX||6798", "AU AU-WA", "AU-WA", ""),
@@ -110,9 +134,28 @@ def test_every_spelling_gets_the_same_rates(spellings, entries, shipping, tax):
         assert [row.id for row in regions.tax_rates(*place, rates).values()] == tax.split()
 
 
-@pytest.mark.parametrize("render", [address_document, address_fields])
-def test_a_store_gets_one_spelling_of_a_us_territory(render):
-    assert render(address("US|Puerto Rico|00901")) == render(address("PR||00901"))
+def test_woocommerce_gets_one_spelling_of_a_us_territory():
+    assert address_fields(address("US|Puerto Rico|00901")) == address_fields(address("PR||00901"))
+
+
+@pytest.mark.parametrize("text", ["US|PR|00901", "PR||00901", "VI|St Thomas|00802"])
+def test_an_http_store_gets_a_territory_as_written(text):
+    assert address_document(address(text)) == address(text)
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "is_same"),
+    [
+        ("US|P.R.|00901", "PR|Puerto Rico|00901", True),
+        ("AU|WA|6798", "CX||6798", True),
+        ("ES|Baleares|07001", "ES||07001", True),
+        ("HK|Kowloon|000000", "HK|New Territories|000000", False),
+        ("PR||00901", "PR|c/o 9 Calle Sol|00901", False),
+        ("ES|Madrid|28001", "ES|c/o 9 Calle Sol|28001", False),
+    ],
+)
+def test_an_approval_ignores_only_a_state_that_adds_nothing(first, second, is_same):
+    assert (place_of(address(first)) == place_of(address(second))) is is_same
 
 
 @pytest.mark.parametrize(

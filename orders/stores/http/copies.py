@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import UTC
 from typing import Any
 
-from orders.base.addresses import store_address, us_territory
+from orders.base.addresses import store_address
 from orders.core.line_items import line_subtotal
 from orders.stores.http.fields import Fields
 from orders.stores.http.pricing import MAX_CURSOR
@@ -138,8 +138,6 @@ def _line_key(order: OrderSnapshot, index: int) -> dict[str, Any]:
 
 def address_document(address: dict[str, str] | None) -> dict[str, str] | None:
     """The contract promises `line1` in every address, so an estimate has an empty one."""
-    if address and (territory := us_territory(address)):
-        address = {**address, "country": territory, "state": territory}
     return {"line1": "", **store_address(address)} if address else None
 
 

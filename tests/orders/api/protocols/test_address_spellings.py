@@ -7,6 +7,7 @@ from tests.buyer import EMAIL, Tab, add_public_keys
 from tests.order_requests import ask_for_address
 from tests.orders.api.acp.shops import totals
 from tests.protocols import acp, ucp
+from tests.protocols.models import Model
 from tests.shop import new_key
 from tests.stores import change_cart, create_cart, open_cart
 
@@ -38,6 +39,18 @@ def test_a_territory_has_one_total_and_null_means_absent(shop):
     sent = {"address_region": None, "postal_code": "00901", "address_country": "Porto Rico"}
     checkout = ucp.Ucp.of(shop).create(ucp.cart(address=ucp.ADDRESS | sent)).json()
     assert totals(checkout)["total"] == 5800
+
+
+def test_mcp_reads_the_same_spellings(shop):
+    model = Model(shop)
+    checkout = model.create(shipping_address=JUNEAU | {"state": "Ala.", "country": "EE. UU."})
+    assert "Alaska" in model.call("get_checkout", checkout_id=checkout)["messages"][0]["message"]
+
+    for region in ({"state": "P.R.", "country": "USA"}, {"state": None, "country": "Porto Rico"}):
+        cart = model.call(
+            "update_checkout", checkout_id=checkout, shipping_address=SAN_JUAN | region
+        )
+        assert (cart["shipping_amount"], cart["messages"]) == (2500, [])
 
 
 def test_a_postal_code_of_another_state_is_neither_priced_nor_saved(shop):
