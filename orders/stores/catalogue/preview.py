@@ -10,7 +10,8 @@ from functools import partial
 from typing import Any
 from zoneinfo import ZoneInfo
 
-from django.db.models import QuerySet
+from django.db.models import BooleanField, QuerySet
+from django.db.models.expressions import RawSQL
 from django.utils import timezone
 
 from orders.base.spreadsheet import MAX_FILE_SIZE, Problem, UnreadableFile
@@ -208,9 +209,10 @@ def _price_notes(product: dict[str, Any], rated: set[str]) -> Iterator[str]:
 def products_with(merchant_id: str, skus: list[str]) -> QuerySet[Product]:
     """Return the products with these sorted SKUs."""
     # The range keeps the index scan short even while an import makes the statistics stale.
-    return Product.objects.filter(
-        merchant=merchant_id, sku__range=(skus[0], skus[-1]), sku__in=skus
-    )
+    products = Product.objects.filter(merchant=merchant_id, sku__range=(skus[0], skus[-1]))
+    # One parameter: Django takes longer to build `sku__in` than PostgreSQL to run it.
+    listed = RawSQL("sku = ANY(%s)", [skus], output_field=BooleanField())
+    return products.filter(listed)
 
 
 def _deactivate(

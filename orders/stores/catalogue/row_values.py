@@ -141,25 +141,29 @@ def _readers(
             raise ValueError(f"Prices must be in {currency.upper()}, the merchant's currency.")
 
     cached = lru_cache(maxsize=20_000)
+    recent = lru_cache(maxsize=64)  # variants repeat their product's texts
     price = cached(reader("unit_amount", partial(cells.read_price, currency=currency, mark=mark)))
     return {
         **dict.fromkeys(("sku", "shop_sku"), reader("sku", cells.read_sku)),
         "shop_variant": str,
+        "name": reader("name"),
         "price": price,
         "sale_price": price,
         "sale_starts": cached(partial(dates.readings, zone=now.tzinfo, is_end=False)),
         "sale_ends": cached(partial(dates.readings, zone=now.tzinfo, is_end=True)),
         "stock": cached(reader("stock", partial(cells.read_stock, mark=mark))),
-        "image_url": reader("image_url", cells.read_image),
-        "options": reader("options", cells.read_options),
+        "image_url": recent(reader("image_url", cells.read_image)),
+        "options": recent(reader("options", cells.read_options)),
         "gtin": reader(
             "gtin", lambda text: cells.read_sku(text).removeprefix("'").removesuffix(".0")
         ),
         "tax_class": cached(reader("tax_class")),
         "currency": cached(check_currency),
-        **dict.fromkeys(("active", "hidden", "requires_shipping", "taxable"), cells.read_flag),
+        **dict.fromkeys(
+            ("active", "hidden", "requires_shipping", "taxable"), recent(cells.read_flag)
+        ),
         **{
-            name: reader(name)
-            for name in ("name", "description", "group", "category", "url", "brand")
+            name: recent(reader(name))
+            for name in ("description", "group", "category", "url", "brand")
         },
     }
