@@ -89,7 +89,7 @@ class TestEveryPage:
         browser.follow("Store")
         inspect(browser, "catalogue", "Built-in catalogue")
         browser.follow("Products")
-        browser.follow("Import CSV")
+        browser.follow("Import products")
         upload(browser, PRODUCTS.replace("42", "ask us"))
         inspect(browser, "errors", "Row 5")
         upload(browser, PRODUCTS)
