@@ -90,13 +90,15 @@ def read_sku(text: str) -> str:
 
 def read_price(text: str, *, currency: str, mark: str) -> int:
     """Return minor units. `mark` is the file's `decimal_mark`."""
+    decimals = currencies.row_of(currency).decimals
     if len(text) <= MAX_NUMBER_LENGTH and (dash := _DASH.search(text)):
         whole = text[: dash.start()]
-        text = (whole[:-4] + whole[-3:] if _AMBIGUOUS.fullmatch(whole) else whole) + text[
-            dash.end() :
-        ]
+        if grouped := _AMBIGUOUS.fullmatch(whole):
+            has_both_marks = {grouped["mark"], dash["mark"]} == {".", ","}
+            if decimals < 3 or has_both_marks:  # in dinars, 1.250/- has decimals
+                whole = whole[:-4] + whole[-3:]
+        text = whole + text[dash.end() :]
     _check_number(text)
-    decimals = currencies.row_of(currency).decimals
     if ambiguous := _AMBIGUOUS.fullmatch(text):
         own = ambiguous["mark"]
         if decimals == 3:  # `read_amount` takes the mark for a decimal one

@@ -27,8 +27,14 @@ SYNONYMS = {
     "currency": "currency code",
     "status": "product status",
     "sale_price": "special price",
-    "sale_starts": "date sale price starts",
-    "sale_ends": "date sale price ends",
+    "sale_starts": (
+        "date sale price starts, sale start, sale start date, sale starts at, sale from,"
+        " sale price start date, special price from date"
+    ),
+    "sale_ends": (
+        "date sale price ends, sale end, sale end date, sale ends at, sale until, sale to,"
+        " sale price end date, special price to date"
+    ),
     "requires_shipping": "needs shipping",
     "taxable": "charge tax",
     "tax_class": "vat class, steuerklasse, classe de tva",

@@ -17,11 +17,17 @@ LANGUAGES = (
 ADVICE = "Write the date with the year first, such as 2027-01-31."
 
 _TIME = re.compile(
-    r"[ t](?P<hour>\d\d?)[:.](?P<minute>\d\d)(?:[:.](?P<second>\d\d)(?:[.,]\d+)?)?"
-    r" ?(?:(?P<half>[ap])\.? ?m\.?)? ?(?P<offset>z|utc|[+-]\d\d:?\d\d)?$"
+    r"[ t](?P<hour>\d\d?)"
+    r"(?:[:.h](?P<minute>\d\d)(?:[:.](?P<second>\d\d)(?:[.,]\d+)?)?|(?= ?[ap]\.? ?m))"
+    r" ?(?:(?P<half>[ap])\.? ?m\.?|uhr|uur|h)? ?(?P<offset>z|utc|[+-]\d\d(?::?\d\d)?)?$"
 )
+# A spreadsheet's count of days, from 2009 to 2119. A cell shows it once it loses its format.
+_SERIAL = re.compile(r"(?P<days>[4-7]\d{4})(?:[.,](?P<fraction>\d+))?")
+_SERIAL_EPOCH = date(1899, 12, 30)
 _DIGITS = {"d": (1, 2), "m": (1, 2), "y": (2, 4)}
-_FILLERS = frozenset({"de", "st", "nd", "rd", "th", "г", *"年月日년월일"})
+_FILLERS = frozenset(
+    {"de", "st", "nd", "rd", "th", "at", "à", "um", "kl", "r", "г", *"年月日년월일"}
+)
 
 
 class FileDates:
@@ -67,6 +73,11 @@ def sale_time_text(moment: datetime, *, is_end: bool) -> str:
 def _parse(text: str) -> tuple[dict[str, date], time | None, bool]:
     """Return the valid days by order, the time, and whether the order depends on a locale."""
     text = " ".join(unicodedata.normalize("NFKC", text).lower().lstrip("'").split())
+    if serial := _SERIAL.fullmatch(text):
+        minutes = min(round(float(f"0.{serial['fraction'] or 0}") * 24 * 60), 24 * 60 - 1)
+        days = {"ymd": _SERIAL_EPOCH + timedelta(days=int(serial["days"]))}
+        return days, time(*divmod(minutes, 60)) if minutes else None, False
+    text = re.sub(r"^(20\d\d)(\d\d)(\d\d)\b", r"\1-\2-\3", text)
     clock = None
     if match := _TIME.search(text):
         try:
@@ -93,7 +104,8 @@ def _clock(match: re.Match[str]) -> time:
     if match["half"] and hour <= 12:
         hour = hour % 12 + (12 if match["half"] == "p" else 0)
     offset = "Z" if match["offset"] in {"z", "utc"} else match["offset"] or ""
-    return time.fromisoformat(f"{hour:02}:{match['minute']}:{match['second'] or '00'}{offset}")
+    clock = f"{hour:02}:{match['minute'] or '00'}:{match['second'] or '00'}"
+    return time.fromisoformat(clock.replace("24:00:00", "23:59:59") + offset)
 
 
 def _day(parts: dict[str, str]) -> date | None:

@@ -40,6 +40,11 @@ def test_refuses_other_dashes(text):
     assert read(f"sku;price\nA;{text}") == ([], [])
 
 
+@pytest.mark.parametrize(("text", "amount"), [("1.250/-", 1250), ("1,250.-", 1_250_000)])
+def test_a_dash_keeps_three_decimals(text, amount):
+    assert cells.read_price(text, currency="kwd", mark="") == amount
+
+
 def test_reads_translated_flags():
     assert not cells.TRUE & cells.FALSE
     assert all(map(cells.read_flag, ["VERDADERO", "WAAR", "Si\u0301", "ИСТИНА", "DOĞRU", "1,00"]))
@@ -64,6 +69,8 @@ def test_an_export_allows_backorders_in_any_language(text):
         *("31/01/2099 11:59 p. m.", "31-janv.-99", "Saturday, January 31, 2099", "31. 1. 2099"),
         *("31 de enero de 2099", "2099年1月31日", "31.1.2099 23.59", "2099-01-31T23:59:59.000Z"),
         *("Feb 1, 2099 12:00 AM", "01.02.2099 00:00", "31-01-99", "2099-02-01T01:00+01:00"),
+        *("72716", "72716,9993", "20990131", "2099-02-01 01:00:00+01", "31.01.2099 24:00 Uhr"),
+        *("31/01/2099 à 23h59", "February 1, 2099 at 12 AM", "31.01.2099 r."),
     ],
 )
 def test_reads_the_end_of_january(text):
@@ -73,7 +80,16 @@ def test_reads_the_end_of_january(text):
     assert not asked
 
 
-@pytest.mark.parametrize("text", ["soon", "31-Jan", "46418", "2099-31-01", "1/31/2099 25:00"])
+@pytest.mark.parametrize("heading", ["Sale end date", "sale_ends_at", "special_price_to_date"])
+def test_finds_the_end_of_a_sale_under_its_usual_headings(heading):
+    (product,), _ = read(f"sku,price,sale price,{heading}\nA,10,8,2099-01-31")
+
+    assert product["sale_ends_at"].startswith("2099-02-01")
+
+
+@pytest.mark.parametrize(
+    "text", ["soon", "31-Jan", "2099", "10127", "2099-31-01", "1/31/2099 25:00"]
+)
 def test_refuses_other_dates(text):
     assert sales(f";{text}") == ([], [])
 
