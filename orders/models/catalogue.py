@@ -81,6 +81,9 @@ class Product(models.Model):
             models.CheckConstraint(
                 condition=Q(unit_amount__gte=0), name="product_prices_are_not_negative"
             ),
+            models.CheckConstraint(
+                condition=Q(sale_amount__gte=0), name="sale_prices_are_not_negative"
+            ),
         ]
         indexes = [
             # Every sale adds to the index's pending list, and every search reads all of that.

@@ -29,6 +29,7 @@ VIOLATIONS = [
         ("one_sku_per_feed_id", FeedId, {"times": 2}),
         ("one_product_per_sku", Product, {"times": 2}),
         ("product_prices_are_not_negative", Product, {"unit_amount": -1}),
+        ("sale_prices_are_not_negative", Product, {"sale_amount": -1}),
         ("shipping_amounts_are_not_negative", ShippingOption, {"amount": -1}),
         ("shipping_amounts_are_not_negative", ShippingOption, {"free_from": -1}),
         ("one_tax_rate_per_region", TaxRate, {"times": 2}),
