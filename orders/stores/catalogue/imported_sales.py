@@ -11,9 +11,20 @@ from orders.stores.catalogue.price_changes import NO_SALE, new_price
 from orders.stores.catalogue.questions import MAX_DETAILS, Questions
 from orders.stores.catalogue.row_notes import RowNotes
 from orders.stores.catalogue.row_values import ENDED_SALE, IGNORED_SALE
-from orders.stores.catalogue.sales import SALE_FIELDS, SALE_TIMES, current_price, has_sale
+from orders.stores.catalogue.sales import SALE_FIELDS, SALE_TIMES, has_sale, is_running
 
-FREE_SALE = {"ignore": "Sell them at their regular price", "free": "Give them away during the sale"}
+ENDED_BY_FILE = "Products whose sale this file ends"
+# The first choice is the default.
+QUESTIONS = {
+    "free_sale": (
+        "These products have a sale price of 0. Are they free?",
+        {"ignore": "Sell them at their regular price", "free": "Give them away during the sale"},
+    ),
+    "open_sale": (
+        "These products have a sale with no end date, and the file has only their regular price.",
+        {"end": "End their sale", "keep": "Keep their sale"},
+    ),
+}
 
 Values = dict[str, Any]
 
@@ -25,39 +36,49 @@ class ImportedSales:
         self, columns: Collection[str], questions: Questions, notes: RowNotes, now: datetime
     ) -> None:
         self._columns, self._questions, self._notes, self._now = columns, questions, notes, now
-        self._free: list[str] = []
+        self._asked_about: dict[str, list[str]] = {key: [] for key in QUESTIONS}
 
     def complete(self, number: int, values: Values, stored: Values) -> None:
         """Add the resulting sale to a row's `values`, and put all times in the merchant's zone."""
         if "sale_amount" not in values and stored.get("sale_amount") is None:
             return
-        for name in SALE_TIMES:
-            if values.get(name):
-                values[name] = datetime.fromisoformat(values[name]).astimezone(self._now.tzinfo)
-            if stored.get(name):
-                stored[name] = stored[name].astimezone(self._now.tzinfo)
+        self._localise(values, stored)
         before = _prices(stored)
         if "sale_amount" in values:
             values |= self._sale(number, values, before)
         elif "sale_price" in self._columns:
             if "unit_amount" in values or "price" not in self._columns:
                 values |= NO_SALE
+        elif "unit_amount" in values and self._keeps_sale(values, before):
+            self._notes.add("Products whose sale continues, as their price is unchanged", number)
         elif "unit_amount" in values:
             values |= new_price(before, values["unit_amount"], self._now)
         if values.get("sale_amount", 0) is None and has_sale(before, self._now):
-            self._notes.add("Products whose sale this file ends", number)
+            self._notes.add(ENDED_BY_FILE, number)
+
+    def _localise(self, values: Values, stored: Values) -> None:
+        for name in SALE_TIMES:
+            if values.get(name):
+                values[name] = datetime.fromisoformat(values[name]).astimezone(self._now.tzinfo)
+            if stored.get(name):
+                stored[name] = stored[name].astimezone(self._now.tzinfo)
 
     def _sale(self, number: int, values: Values, before: Product) -> Values:
         """A file without date columns keeps a sale's dates, so that the sale still ends."""
         now, amount = self._now, values["sale_amount"]
         is_same_sale = has_sale(before, now) or amount == before.sale_amount
         after = _prices(vars(before) | ({} if is_same_sale else NO_SALE) | values)
+        starts, ends = after.sale_starts_at, after.sale_ends_at
+        if starts and ends and ends <= starts:  # the stored date is from another sale
+            after = _prices(vars(before) | NO_SALE | values)
         if amount >= (after.unit_amount or 0) or not (amount or self._may_be_free(values, before)):
             self._notes.add(IGNORED_SALE, number)
             return NO_SALE
         if not has_sale(after, now):
             subject = ENDED_SALE
-        elif current_price(after, now) != amount:
+        elif not is_running(after, now):
+            if is_running(before, now):
+                self._notes.add(ENDED_BY_FILE, number)
             subject = "Products whose sale starts later"
         elif after.sale_ends_at:
             subject = "Products at their sale price until its end date"
@@ -69,11 +90,19 @@ class ImportedSales:
     def _may_be_free(self, values: Values, before: Product) -> bool:
         if before.unit_amount == 0 or (before.sale_amount == 0 and has_sale(before, self._now)):
             return True
-        if len(self._free) < MAX_DETAILS:
-            self._free.append(values["sku"])  # the question keeps this list
-        text = "These products have a sale price of 0. Are they free?"
-        ask = self._questions.ask
-        return ask("free_sale", text, FREE_SALE, default="ignore", details=self._free) == "free"
+        return self._ask("free_sale", values["sku"]) == "free"
+
+    def _keeps_sale(self, values: Values, before: Product) -> bool:
+        """An unchanged price leaves a dated sale alone. It may be meant to end any other."""
+        if values["unit_amount"] != before.unit_amount or not is_running(before, self._now):
+            return False
+        return bool(before.sale_ends_at) or self._ask("open_sale", values["sku"]) == "keep"
+
+    def _ask(self, key: str, sku: str) -> str:
+        (text, choices), skus = QUESTIONS[key], self._asked_about[key]
+        if len(skus) < MAX_DETAILS:
+            skus.append(sku)  # the question keeps this list
+        return self._questions.ask(key, text, choices, default=next(iter(choices)), details=skus)
 
 
 def _prices(values: Values) -> Product:

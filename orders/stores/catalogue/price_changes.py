@@ -63,6 +63,7 @@ def _is_written_back(product: Product, changes: Mapping[str, Any], now: datetime
             current_price(product, now),
             product.sale_amount,
             changes.get("sale_amount"),
+            changes["regular_amount"],  # read before the sale started
         }
     if "sale_amount" in changes:
         return changes["sale_amount"] is not None and price == product.sale_amount

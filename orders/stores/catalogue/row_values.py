@@ -58,6 +58,8 @@ class RowReader:
                 f"Descriptions shortened to {MAX_DESCRIPTION_LENGTH:,} characters", number
             )
         if not texts.get("sale_price"):
+            if "sale_price" not in texts and (texts.get("sale_starts") or texts.get("sale_ends")):
+                self._notes.add("Rows whose sale dates are ignored without a sale price", number)
             texts["sale_starts"] = texts["sale_ends"] = ""
         for column, text in texts.items():
             if text and column in self._readers:

@@ -21,19 +21,21 @@ def has_sale(product: Product, now: datetime) -> bool:
     )
 
 
+def is_running(product: Product, now: datetime) -> bool:
+    return has_sale(product, now) and (product.sale_starts_at or now) <= now
+
+
 def current_price(product: Product, now: datetime) -> int:
     """Return the price that a buyer pays. `Product.unit_amount` is the regular price."""
     sale = product.sale_amount
-    if sale is not None and has_sale(product, now) and (product.sale_starts_at or now) <= now:
-        return sale
-    return product.unit_amount
+    return sale if sale is not None and is_running(product, now) else product.unit_amount
 
 
 def current_price_sql(now: datetime) -> Case:
     """Return `current_price` as an expression for a query on products."""
-    is_running = (
+    running = (
         Q(sale_amount__lt=F("unit_amount"))
         & (Q(sale_starts_at=None) | Q(sale_starts_at__lte=now))
         & (Q(sale_ends_at=None) | Q(sale_ends_at__gt=now))
     )
-    return Case(When(is_running, then="sale_amount"), default="unit_amount")
+    return Case(When(running, then="sale_amount"), default="unit_amount")

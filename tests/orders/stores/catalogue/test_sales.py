@@ -52,7 +52,9 @@ def test_a_later_file_keeps_changes_or_ends_the_sale(load, merchant):
         "sku,price\nMUG,8": [800, 800],
         "sku,stock\nMUG,3": [800, 1000],
         "sku,price,sale_price,stock\nMUG,,,4": [800, 1000],
-        "sku,price\nMUG,10": [1000, 1000],
+        "sku,price\nMUG,10": [800, 1000],
+        "sku,price\nMUG,12": [1200, 1200],
+        "sku,sale_price,sale_starts\nMUG,7,2099-02-01": [1000, 700],
         "sku,sale_price\nMUG,7": [700, 1000],
         "sku,sale_price\nMUG,11": [1000, 1000],
         f"{MUG},,": [1000, 1000],
@@ -62,6 +64,27 @@ def test_a_later_file_keeps_changes_or_ends_the_sale(load, merchant):
 
         assert not load(text).errors
         assert prices(merchant, START, END) == expected, text
+
+
+def test_an_unchanged_price_ends_an_open_ended_sale_unless_it_is_kept(load, merchant):
+    load(f"{MUG}8,,")
+
+    assert load("sku,price\nMUG,10", open_sale="keep").unchanged == 1
+    (question,) = load("sku,price\nMUG,10").questions
+    assert (question.details, prices(merchant, START)) == (["MUG"], [1000])
+
+
+@pytest.mark.parametrize(
+    ("text", "note"),
+    [
+        ("sku,stock,sale_ends\nMUG,1,2099-01-15", "dates are ignored"),
+        (f"{MUG}7,2099-06-01,", "file ends"),
+    ],
+)
+def test_the_preview_says_what_happens_to_a_running_sale(load, text, note):
+    load(EXPORT)
+
+    assert note in " ".join(load(text).notes)
 
 
 def test_a_sale_price_of_0_is_free_only_once_the_merchant_says_so(load, merchant):
@@ -107,6 +130,7 @@ def changed(changes, now):
         (START, {"unit_amount": 1000, "sale_amount": 800}, 800, 1000),
         (START, {"unit_amount": 800, "sale_amount": None}, 800, 800),
         (START, READ | {"unit_amount": 900}, 900, 900),
+        (START, READ | {"unit_amount": 1000}, 800, 1000),
         (START, READ | {"regular_amount": 1200}, 800, 1200),
         (START, READ | {"sale_amount": 700}, 700, 1000),
         (START, READ | {"sale_amount": None}, 1000, 1000),
