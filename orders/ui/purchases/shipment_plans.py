@@ -149,12 +149,21 @@ def _item_warnings(order: Order, rows: Rows, items: list[ItemQuantity]) -> Itera
         if row.quantity is None and sum(counts[index] for index in indexes) > 1:
             yield f"Row {row.number} has no quantity, so all of {row.sku} would ship."
         if len(indexes) > 1 and any(counts[index] < left.get(index, 0) for index in indexes):
-            yield f"Several lines have the SKU {row.sku}. Check the items."
+            yield _ambiguous_sku(order, row.sku, {index: counts[index] for index in indexes})
     # Only a tracking number tells a new parcel from one that is listed again.
     for parcel in parcels_of(order):
         is_tracked = parcel["tracking_number"] and rows[0].tracking_number
         if not is_tracked and any(counts[item["index"]] for item in parcel["line_items"]):
             yield "An earlier parcel has some of these items. Check that this is a new parcel."
+
+
+def _ambiguous_sku(order: Order, sku: str, counts: Mapping[int, int]) -> str:
+    lines = [(order.line_items[index], count) for index, count in counts.items()]
+    if len({item.get("sku") for item, _ in lines}) == 1:
+        return f"Several lines have the SKU {sku}. Check the items."
+    choices = " or ".join(str(item.get("sku") or item.get("name")) for item, _ in lines)
+    shipped = ", ".join(f"{count} of {item.get('name')}" for item, count in lines if count)
+    return f"Several items have the SKU {sku}. Enter {choices}. “Ship anyway” ships {shipped}."
 
 
 def _boxes(rows: Rows, known: set[str]) -> Iterator[PlannedParcel]:

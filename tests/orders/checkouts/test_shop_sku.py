@@ -42,5 +42,10 @@ def test_staff_pick_and_ship_two_sizes_by_the_sku_that_they_share(acme):
     assert _items(order.line_items)["item_shop_skus"] == "CL-7; CL-7"
     assert "CL-7" in _item_terms(order.line_items)
     assert warnings("cl-7", 2) == warnings("clog:39", 1) == []
-    assert warnings("CL-7", 1) == ["Several lines have the SKU CL-7. Check the items."]
+    assert warnings("CL-7", 1) == [
+        (
+            "Several items have the SKU CL-7. Enter clog:38 or clog:39."
+            " “Ship anyway” ships 1 of Clog - 38."
+        )
+    ]
     assert "shop_sku" not in order.checkout.pricing["quote"]["lines"][0]
