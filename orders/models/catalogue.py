@@ -68,7 +68,7 @@ class Product(models.Model):
     gtin = models.CharField(max_length=14, blank=True, default="", db_default="")
     # The SKU in the merchant's own shop, if several variants have shared it. Staff pick by it.
     shop_sku = models.CharField(max_length=100, blank=True, default="", db_default="")
-    # Identifies such a variant in the shop's later exports.
+    # Identifies the variant in the shop's later exports.
     shop_variant = models.CharField(max_length=100, blank=True, default="", db_default="")
     # The shop sells it whatever its count, so an inventory export leaves unlimited stock alone.
     always_in_stock = models.BooleanField(default=False, db_default=False)

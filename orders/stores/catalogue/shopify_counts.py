@@ -9,7 +9,7 @@ from typing import Any
 from orders.stores.catalogue.columns import excerpt
 from orders.stores.catalogue.fields import MAX_STOCK
 from orders.stores.catalogue.shopify_inventory import Counted
-from orders.stores.catalogue.variants import Stored, best_matches, variant_key
+from orders.stores.catalogue.variants import Stored, best_matches, is_other_product, stored_key
 
 UNKNOWN = "Variants skipped as they match no product (import the product export first)"
 UNCOUNTED = "Products that stay unlimited, as the shop does not track them or sells on backorder"
@@ -64,13 +64,18 @@ class CountMatcher:
         yield self._by_key.get(key)
         if key and product["shop_sku"]:
             return
-        names = self._by_sku.get(sku.lstrip("0"), [])
+        names = [
+            name
+            for name in self._by_sku.get(sku.lstrip("0"), [])
+            if not (variant := self._variants[name]["variant"])["path"]
+            or not (key and variant["name"] and is_other_product(product, variant))
+        ]
         exact = [name for name in names if self._variants[name]["variant"]["sku"] == sku]
         yield exact[0] if len(exact) == 1 else None
         best = best_matches(product, (self._variants[name]["variant"] for name in exact or names))
         yield self._by_key.get(best[0]) if len(best) == 1 else None
         yield self._by_key.get(sku)
-        yield self._by_key.get(variant_key(product["group"], product["options"]))
+        yield self._by_key.get(stored_key(product))
 
     def _skip(self, subject: str, counted: Counted) -> None:
         self._skipped[subject] += 1

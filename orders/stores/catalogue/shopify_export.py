@@ -46,6 +46,7 @@ HEADINGS = {
 } | {column: column for pair in OPTIONS for column in pair}
 # A plain file can have a "Handle" column too, but has none of these.
 _TYPICAL = frozenset({"urlhandle", "option1value", "variantprice", "variantsku", "bodyhtml"})
+_NO_OPTION = frozenset({"", "Default Title"})
 _INHERITED = ("name", "description", "brand", "category", "type", "active", "status", "image_url")
 
 
@@ -73,7 +74,9 @@ class ShopifyExport(Layout):
         return texts
 
     def survey(self, texts: Texts) -> None:
-        self.shared.count(_own_sku(texts))
+        parts = [texts["handle"], *(texts.get(value, "") for _, value in OPTIONS)]
+        key = ":".join([part for part in parts if part not in _NO_OPTION])
+        self.shared.count(_own_sku(texts), key if "option1_value" in texts else "")
         self.add_parent(texts)
 
     def add_parent(self, texts: Texts) -> None:
@@ -112,7 +115,7 @@ class ShopifyExport(Layout):
             group=identifier(handle) if options else "",
             options=options,
             is_for_sale=flag_word(self._active(texts, parent)) not in FALSE,
-            path=_path(handle),
+            path=handle and _path(handle),
             image_url=texts.get("variant_image") or parent["image_url"],
         )
 
@@ -129,6 +132,8 @@ class ShopifyExport(Layout):
             texts["url"] = self.shop_url + _path(handle)
             if (variant_id := texts.get("variant_id", "")).isdecimal() and variant_id.isascii():
                 texts["url"] += f"?variant={variant_id}"
+        if parent["name"] and "option1_value" in texts:
+            texts["shop_variant"] = variant_key(handle, options)
         if self.shared:
             shared = self.shared_texts(number, self._key(handle or title, options))
             sku = shared.get("sku", sku)
@@ -191,7 +196,7 @@ def _options(texts: Texts, parent: Texts) -> dict[str, str]:
     return {
         parent[name] or f"Option {position}": texts[value]
         for position, (name, value) in enumerate(OPTIONS, start=1)
-        if texts.get(value, "") not in {"", "Default Title"}
+        if texts.get(value, "") not in _NO_OPTION
     }
 
 

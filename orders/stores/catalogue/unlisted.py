@@ -12,6 +12,7 @@ from orders.stores.catalogue.questions import MAX_DETAILS, Questions
 from orders.stores.catalogue.row_notes import RowNotes
 from orders.stores.catalogue.spool import SpooledDict
 from orders.stores.catalogue.stored_products import stored_products
+from orders.stores.catalogue.variants import stored_key
 
 SAME_PRODUCT = {
     "merge": "Merge: update the stored products, and keep their SKUs",
@@ -19,6 +20,7 @@ SAME_PRODUCT = {
     "keep": "Keep both: they are different products",
 }
 MISSING = {"keep": "Keep them on sale", "withdraw": "Withdraw them from sale"}
+_FIELDS = ("name", "group", "options", "shop_variant", "is_active")
 _FROM_IDENTITY = frozenset({"shop_variant", "group", "url"})
 _NUMBER = re.compile(r"'?\+?([0-9]+)(?:[.,]([0-9]+))?")
 
@@ -29,11 +31,15 @@ def resolve_unlisted(merchant: Merchant, file: ProductFile, questions: Questions
     """Apply the answers to `file`: merged rows get the stored SKU, and withdrawn SKUs are added."""
     products: SpooledDict[Values] = SpooledDict()
     new, groups, notes = set(file.rows), set(), RowNotes()
-    for product in stored_products(merchant, ("name", "group", "is_active")):
+    inactive = set()
+    for product in stored_products(merchant, _FIELDS):
         if (sku := product["sku"]) in new:
             new.remove(sku)
             groups.add(product["group"])
-            if not product["is_active"] and "is_active" not in file.rows[sku][1]:
+            if product["is_active"]:
+                continue
+            inactive.add(sku)
+            if "is_active" not in file.rows[sku][1]:
                 subject = "Inactive products that stay so, as the file gives no status"
                 notes.add(subject, file.rows[sku][0])
         elif sku not in file.replaced and sku not in file.invalid_skus:
@@ -49,6 +55,7 @@ def resolve_unlisted(merchant: Merchant, file: ProductFile, questions: Questions
     file.notes += notes.sentences()
     if products and file.rows:
         unlisted = _Unlisted(file, questions, products)
+        new -= unlisted.ask_about_same_variants(new | inactive)
         unlisted.ask_about_other_skus(new)
         unlisted.ask_about_missing(groups - {""})
 
@@ -60,29 +67,51 @@ class _Unlisted:
         self, file: ProductFile, questions: Questions, products: SpooledDict[Values]
     ) -> None:
         self._file, self._questions, self._products = file, questions, products
+        self._rewritten: dict[str, str] = {}
+
+    def ask_about_same_variants(self, skus: set[str]) -> set[str]:
+        """Return those of `skus` whose variant is on sale under another SKU."""
+        rows, products = self._file.rows, self._products
+        pairs = _pairs(
+            ((stored_key(each), sku) for sku, each in products.items() if each["is_active"]),
+            ((rows[sku][1].get("shop_variant", ""), sku) for sku in skus),
+        )
+        changed = {old: sku for old, sku in pairs.items() if (_number(old) or old) != _number(sku)}
+        self._rewritten = {old: sku for old, sku in pairs.items() if old not in changed}
+        subject = "Variants on sale that have another SKU in the file"
+        default = "withdraw" if "sku" in self._file.labels else "merge"
+        self._ask_about_pairs("changed_sku", subject, changed, default=default)
+        return set(pairs.values())
 
     def ask_about_other_skus(self, new: set[str]) -> None:
         rows, products = self._file.rows, self._products
         by_number = _pairs(
-            ((_number(sku), sku) for sku in products), ((_number(sku), sku) for sku in new)
+            ((_number(sku), sku) for sku in products if sku not in self._rewritten),
+            ((_number(sku), sku) for sku in new),
         )
         rewritten = {
             old: sku
             for old, sku in by_number.items()
             if rows[sku][1].get("name") in {None, products[old]["name"]}
-        }
+        } | self._rewritten
         by_name = _pairs(
             (
                 (_name(product), sku)
                 for sku, product in products.items()
-                if product["is_active"] and sku not in by_number
+                if product["is_active"] and sku not in by_number and sku not in rewritten
             ),
             ((_name(rows[sku][1]), sku) for sku in new.difference(by_number.values())),
         )
         has_names = all("name" in rows[sku][1] for sku in rewritten.values())
         subject = "SKUs that differ only as a spreadsheet rewrites numbers"
         self._ask_about_pairs("rewritten", subject, rewritten, default="merge" if has_names else "")
-        renamed = {old: sku for old, sku in (by_number | by_name).items() if old not in rewritten}
+        renamed = by_name | {
+            old: sku
+            for old, sku in by_number.items()
+            # With another name and another key, it is another variant.
+            if old not in rewritten
+            and not (products[old]["shop_variant"] and "shop_variant" in rows[sku][1])
+        }
         unidentified = self._file.unidentified_rows
         named = {
             old: renamed.pop(old) for old, sku in by_name.items() if rows[sku][0] in unidentified

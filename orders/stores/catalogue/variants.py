@@ -45,6 +45,19 @@ def variant_key(base: str, options: Mapping[str, str]) -> str:
     return base and identifier(":".join([base, *(options[name] for name in sorted(options))]))
 
 
+def stored_key(product: Stored) -> str:
+    """Return the key of the variant that a product was imported from, or "" if it is unknown."""
+    return product["shop_variant"] or variant_key(product["group"], product["options"])
+
+
+def is_other_product(product: Stored, variant: Variant) -> bool:
+    """Whether Shopify's handle, the name and the image all differ. A draft copy keeps the image."""
+    handles = {key.partition(":")[0] for key in (stored_key(product), variant["key"])}
+    if not variant["is_for_sale"]:
+        variant = variant | {"image_url": ""}
+    return len(handles - {""}) > 1 and not any(_likeness(product, variant))
+
+
 def best_matches(product: Stored, variants: Iterable[Variant]) -> list[str]:
     """Return the sorted keys of the variants that are most like the product, if any is like it."""
     scores = {variant["key"]: _likeness(product, variant) for variant in variants}

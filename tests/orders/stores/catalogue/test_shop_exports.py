@@ -126,6 +126,7 @@ class TestShopify:
 
         assert list(products) == ["jug:Blue:1 l", "jug:Red:2 l", "jug:Blue:2 l"]
         assert products["jug:Red:2 l"] == {
+            "shop_variant": "jug:Red:2 l",
             "sku": "jug:Red:2 l",
             "name": "Jug - 2 l / Red",
             "unit_amount": 5500,
