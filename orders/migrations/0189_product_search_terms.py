@@ -2,6 +2,7 @@
 
 Unicode normalisation takes about a microsecond for each character of a text that is not all ASCII.
 A description's words are therefore made distinct, and only those that need it are normalised.
+Loops replace subqueries, which take longer to start than a short text takes to process.
 """
 
 from importlib import import_module
@@ -17,12 +18,13 @@ FUNCTIONS = rf"""
 CREATE OR REPLACE FUNCTION search_split(t text) RETURNS text
 LANGUAGE plpgsql IMMUTABLE STRICT AS $$
 BEGIN
-    t := replace(replace(t, ', ', ' '), '. ', ' ');
+    t := rtrim(replace(replace(replace(t, ', ', ' '), '. ', ' '), ' - ', ' '), '.');
+    IF t !~ '[^a-z0-9 ]' THEN
+        RETURN t;
+    END IF;
     t := regexp_replace(regexp_replace(t, '[{SPACE}]', ' ', 'g'), '[{PUNCTUATION}]+', '-', 'g');
     IF t ~ '[^ ]-[^ ]' THEN
-        t := t || ' ' || replace(array_to_string(ARRAY(
-            SELECT piece FROM unnest(string_to_array(t, ' ')) piece WHERE piece LIKE '%_-_%'
-        ), ' '), '-', '');
+        t := t || ' ' || replace(regexp_replace(' ' || t || ' ', ' [^-]* ', ' ', 'g'), '-', '');
     END IF;
     t := replace(t, '-', ' ');
     IF octet_length(t) > length(t) AND t ~ '[{CJK}]' THEN
@@ -62,11 +64,13 @@ DECLARE
     words text[] := search_word_list(search_unaccented(search_split(
         regexp_replace(t, '[''\u2019]s\M', '', 'g')
     )));
+    word text;
+    stems text[] := '{{}}';
 BEGIN
-    RETURN ARRAY(
-        SELECT mark || coalesce((ts_lexize('pg_catalog.english_stem', word))[1], word)
-        FROM (SELECT unnest(words)) list(word)
-    );
+    FOREACH word IN ARRAY words LOOP
+        stems := stems || (mark || coalesce((ts_lexize('pg_catalog.english_stem', word))[1], word));
+    END LOOP;
+    RETURN stems;
 END $$;
 
 CREATE OR REPLACE FUNCTION search_spellings(t text) RETURNS text[]
@@ -89,17 +93,24 @@ END $$;
 -- "2,5 mg" is #, #2.5 and #2.5mg.
 CREATE FUNCTION search_quantities(mark text, t text) RETURNS text[]
 LANGUAGE plpgsql IMMUTABLE STRICT AS $$
+DECLARE
+    quantity text;
+    digits text;
+    terms text[] := ARRAY[mark || '#'];
 BEGIN
     IF t !~ '[0-9]' THEN
         RETURN '{{}}';
     END IF;
-    RETURN (mark || '#') || ARRAY(
-        SELECT mark || '#' || left(unnest(ARRAY[part[1], part[1] || part[2]]), 60)
-        FROM regexp_matches(
-            replace(t, ',', '.'),
-            '([0-9]+(?:\.[0-9]+)?)[ \xa0\u202f-]?([a-z\xdf-\xf6\xf8-\u045f]*)', 'g'
-        ) part
-    );
+    FOREACH quantity IN ARRAY (string_to_array(regexp_replace(
+        replace(replace(t, ',', '.'), '|', '/'),
+        '[0-9]+(?:\.[0-9]+)?[ \xa0\u202f-]?[a-z\xdf-\xf6\xf8-\u045f]*', '|\&|', 'g'
+    ), '|')) LOOP
+        CONTINUE WHEN ascii(quantity) NOT BETWEEN ascii('0') AND ascii('9');
+        quantity := left(translate(quantity, U&' \00A0\202F-', ''), 60);
+        digits := left(quantity, length(quantity) - length(ltrim(quantity, '0123456789.')));
+        terms := terms || ARRAY[mark || '#' || digits, mark || '#' || quantity];
+    END LOOP;
+    RETURN terms;
 END $$;
 
 CREATE FUNCTION search_name_terms(codes text[], title text, labels text) RETURNS text[]
@@ -116,6 +127,9 @@ BEGIN
         terms := terms || ('s:' || code);
         labels := labels || ' , ' || code;
     END LOOP;
+    IF octet_length(labels) = length(labels) AND strpos(labels, '''') = 0 THEN
+        labels := search_split(labels);  -- once, instead of in both functions
+    END IF;
     RETURN terms || search_spellings(title || ' , ' || labels) || search_stems('l:', labels)
         -- "X-Large" is not large.
         || search_stems(
