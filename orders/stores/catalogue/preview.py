@@ -169,6 +169,7 @@ def _compare(
             values = stored.get(file.predecessors.get(sku, ""), {}) | values
             file.missing_counts.complete(number, values, stored.get(sku, {}), questions, notes)
             if sku in stored:
+                values |= _lost_options(file, values)
                 if differing := _add_existing(report, values, stored[sku], merchant.currency):
                     writes.append({"sku": sku} | differing)
                 empty_cells.update(_kept_columns(file, values, stored[sku]))
@@ -190,6 +191,12 @@ def _compare(
         for column, count in empty_cells.items()
     ]
     return report
+
+
+def _lost_options(file: ProductFile, values: dict[str, Any]) -> dict[str, Any]:
+    """The key of a Shopify product without options is its handle alone."""
+    is_single = "handle" in file.labels and ":" not in values.get("shop_variant", ":")
+    return {"group": "", "options": {}} if is_single and "options" not in values else {}
 
 
 def _price_notes(product: dict[str, Any], rated: set[str]) -> Iterator[str]:

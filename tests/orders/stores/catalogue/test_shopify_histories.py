@@ -115,3 +115,11 @@ def test_a_shared_sku_keeps_the_zeros_that_a_spreadsheet_drops():
         catalogue.load(PRODUCTS, listed(clog(38, sku)), listed(clog(39, sku)))
 
     assert {product["shop_sku"] for product in catalogue.values()} == {"00417"}
+
+
+def test_a_product_that_loses_its_sizes_keeps_no_options(merchant):
+    run(merchant, PRODUCTS, listed(clog(38), 1))
+
+    run(merchant, PRODUCTS, listed(single("clog", "CL-7"), 1))
+
+    assert merchant.products.values_list("group", "options").get() == ("", {})
