@@ -73,6 +73,7 @@ ALIASES: dict[str, str] = {
     "orders.api.mcp.checkouts:payment_handlers": "orders.retired:payment_handlers",
     "orders.api.mcp.completion:TOTAL": "orders.retired:TOTAL",
     "orders.api.mcp.jsonrpc": "orders.api.mcp_server.jsonrpc",
+    "orders.api.mcp.lookups:find_products": "orders.api.mcp.products:find_products",
     "orders.api.mcp.servers": "orders.api.mcp_server.servers",
     "orders.api.mcp.tools:INSTRUCTIONS": "orders.retired:INSTRUCTIONS",
     "orders.api.mcp.tools:NULLABLE": "orders.retired:NULLABLE",
