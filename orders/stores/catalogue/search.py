@@ -41,8 +41,9 @@ SELECT id, spaces, sku FROM (
 ) matches WHERE %s OR (spaces, sku) > (%s, %s) ORDER BY spaces, sku LIMIT %s
 """
 ANY_MATCH = """
-SELECT 1 FROM ({products}) products WHERE search @@ %s::tsquery AND NOT is_hidden LIMIT 1
+SELECT 1 FROM orders_product WHERE search @@ %s::tsquery AND is_active AND NOT is_hidden LIMIT 1
 """
+ACTIVE_PRODUCTS = "SELECT * FROM orders_product WHERE is_active"
 
 Position = tuple[int, int, str]  # rank, spaces in the name, SKU
 START: Position = (-1, 0, "")
@@ -115,9 +116,16 @@ class _Selection:
     """A merchant's active products that meet a condition."""
 
     def __init__(self, merchant: Merchant, condition: Q) -> None:
-        self._merchant = merchant
-        products = Product.objects.filter(condition, is_active=True)
-        self._sql = sql_of(products.values("id", "sku", "name", "search", "is_hidden"))
+        self._merchant, self._sql = merchant, ACTIVE_PRODUCTS
+        self._has_match: dict[str, bool] = {}
+        if condition:
+            products = Product.objects.filter(condition, is_active=True)
+            self._sql = sql_of(products.values("id", "sku", "name", "search", "is_hidden"))
+
+    def has_unfiltered_match(self, words: str) -> bool:
+        if words not in self._has_match:
+            self._has_match[words] = bool(self.read(ANY_MATCH, words))
+        return self._has_match[words]
 
     def read(self, statement: str, words: str, *parameters: int | str) -> list[Any]:
         with connection.cursor() as cursor:
@@ -140,7 +148,7 @@ def _best_matches(
             if (found := _ranked(products, exact, start, count)) or start != START:
                 return found
             # A shirt that costs too much is no reason to offer a skirt.
-            if wanted and _Selection(merchant, Q()).read(ANY_MATCH, exact[max(exact)]):
+            if wanted and products.has_unfiltered_match(exact[max(exact)]):
                 return {}
         return _ranked(products, queries.near(), start, count)
 
@@ -154,7 +162,7 @@ def _ranked(
     for rank, words in ranks.items():
         # The remaining ranks are slow, so first ask whether any of them has a match.
         is_slow = rank == Rank.PREFIX and Rank.NAME_AND_DESCRIPTION in ranks
-        if is_slow and not found and not products.read(ANY_MATCH, ranks[max(ranks)]):
+        if is_slow and not found and not products.has_unfiltered_match(ranks[max(ranks)]):
             break
         if rank >= first_rank and len(found) < count:
             # Excluding a rank costs as much as reading it, and is needless while all were empty.
