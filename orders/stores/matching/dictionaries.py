@@ -19,7 +19,7 @@ COMPOUNDING_LANGUAGES = frozenset(
     {"danish", "dutch", "finnish", "german", "hungarian", "norwegian", "swedish"}
 )
 # Articles that PostgreSQL's stop words lack.
-MORE_STOP_WORDS = {"unas": "spanish", "umas": "portuguese", "uns": "portuguese"}
+MORE_STOP_WORDS = {"bir": "turkish", "unas": "spanish", "umas": "portuguese", "uns": "portuguese"}
 MIN_STOP_WORDS = 3
 MAX_SAMPLE_WORDS = 400
 

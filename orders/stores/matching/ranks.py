@@ -24,6 +24,7 @@ from orders.stores.matching.dictionaries import (
     COMMON_LANGUAGES,
     COMPOUNDING_LANGUAGES,
     look_up,
+    unaccented,
 )
 from orders.stores.matching.related_words import (
     ENGLISH,
@@ -36,11 +37,12 @@ from orders.stores.matching.terms import SIZE_WORDS, Reading, Term
 
 MAX_EXPANDED_WORDS = 8
 MAX_READINGS = 200
-# PostgreSQL's stop words that reverse a query's meaning.
+# Stop words and short words that reverse a query's meaning.
 NEGATIONS = frozenset(
-    """geen ikke inte kein keine nao nelkul nem nicht niet no non not ohne pas sem sin uten utan
-    zonder без не""".split()  # noqa: SIM905
+    """bez ei ej geen ikke inte kein keine nao nelkul nem nicht nie niet no non not nu ohne pas sem
+    sin uten utan zonder без не""".split()  # noqa: SIM905
 )
+_SHORT_WORD = re.compile(r"[a-\u04ff]{1,3}")  # Latin, Greek or Cyrillic
 _STEMS = """
 SELECT left(search_folded(%s), 200), ARRAY(SELECT search_stem(word) FROM unnest(%s::text[]) word)
 """
@@ -59,7 +61,7 @@ class Rank(IntEnum):
     NAME_AND_DESCRIPTION = 5  # Also in the description, with at least one in the name.
     DESCRIPTION = 6
     NEAR = 7  # With typos, or by the rules of another language than the shop's.
-    DISTANT = 8  # Also in the description, or with only part of a word or number.
+    DISTANT = 8  # Also in the description, with part of a word or number, or lacking a short one.
 
     @property
     def is_near(self) -> bool:
@@ -122,24 +124,39 @@ class RankQueries:
 
     def near(self) -> dict[Rank, str]:
         near, distant = [], []
-        for term in self._required:
-            if self._stop_word_in(term) - ENGLISH:
-                continue
+        terms = [term for term in self._required if not self._stop_word_in(term) - ENGLISH]
+        for term in terms:
             close, loose = self._near_readings(term)
             # A prefix reads all the entries of its words, so use the shop's words where possible.
             is_listed = term in self._expanded or term.is_size
             prefixes = ["" if is_listed else search_words.query(term.text), *self._described(term)]
             near.append(_has(close, "nl"))
-            distant.append(any_of([_has(close | loose, "nld"), *prefixes]))
+            if not self._may_be_missing(term, terms):
+                distant.append(any_of([_has(close | loose, "nld"), *prefixes]))
         return self._stemmed({Rank.NEAR: all_of(near), Rank.DISTANT: all_of(distant)})[1]
 
     def _stop_word_in(self, term: Term) -> set[str]:
+        return self._words[term.word].stop_word_in if self._may_be_stop_word(term) else set()
+
+    def _may_be_stop_word(self, term: Term) -> bool:
         """An article or preposition never ends a query. The D of "vitamine D bio" is neither."""
         if not term.word or term is self._query.terms[-1]:
-            return set()
-        word = self._words[term.word]
-        is_meant = word.plain in NEGATIONS or re.fullmatch("[b-df-hj-np-tv-xz]", word.plain)
-        return set() if is_meant else word.stop_word_in
+            return False
+        plain = self._words[term.word].plain
+        return not (plain in NEGATIONS or re.fullmatch("[b-df-hj-np-tv-xz]", plain))
+
+    def _may_be_missing(self, term: Term, terms: list[Term]) -> bool:
+        """Guess by its length, as PostgreSQL has no stop words for Romanian, Polish and others."""
+        if not (_SHORT_WORD.fullmatch(term.word) and self._may_be_stop_word(term)):
+            return False
+        nouns = sum(len(other.word) > MIN_PART and not other.is_option for other in terms)
+        if len(term.word) < MIN_PART:
+            return nouns > 0
+        # Three letters may name the product itself: "sac noir".
+        plain = self._words[term.word].plain
+        if nouns < 2 or term.is_option:
+            return False
+        return plain not in map(unaccented, self._vocabulary({f"__{plain}__"}))
 
     def _add_relatives(self, term: Term) -> None:
         word = self._words[term.word]
@@ -170,6 +187,7 @@ class RankQueries:
             close |= _readings(found.compounds)
         loose = _readings(found.containing)
         if self._languages & COMPOUNDING_LANGUAGES:
+            loose |= _readings(found.compounds)
             loose |= {(last,) for first, last in found.splits if min(len(first), len(last)) > 3}
         # A word that the shop uses, or once used, is less likely to be a typo.
         is_known = word.plain in found.inflections

@@ -47,7 +47,8 @@ def relatives(word: Word, vocabulary: Vocabulary, languages: frozenset[str] | No
     found = Relatives()
     # A text that must be an inflection of the word, the shop's word, and the word's first part.
     trials: list[tuple[str, str, str]] = []
-    for other in vocabulary(roots | {f"__{tail}" for tail in tails.values()}):
+    others = list(vocabulary(roots | {f"__{tail}" for tail in tails.values()}))
+    for other in others:
         plain = unaccented(other)
         spelling = other if len(other) == len(plain) else plain
         for text in roots:
@@ -64,16 +65,30 @@ def relatives(word: Word, vocabulary: Vocabulary, languages: frozenset[str] | No
             if plain.startswith(tail) and len(plain) <= len(tail) + MIN_PART
         ]
     entries = look_up(text for text, _, _ in trials)
+    known = set(map(unaccented, others))
     for text, plain, head in trials:
-        if not stems & entries[text].stems_in(languages):
+        if not (shared := stems & entries[text].stems_in(languages)):
             continue
         if head:
             # Without the letters that link the parts: Arbeit-s-hose, Sonne-n-brille.
             heads = {head.removesuffix(link) for link in ("", "s", "n", "e", "en")}
             found.splits |= {(first, plain) for first in heads if len(first) >= MIN_PART}
+        elif len(text) == len(plain):
+            found.inflections.add(plain)
         else:
-            (found.inflections if len(text) == len(plain) else found.compounds).add(plain)
+            is_short = min(map(len, shared)) <= MIN_PART
+            is_doubtful = is_short and _ends_by_chance(plain, len(text), known)
+            (found.containing if is_doubtful else found.compounds).add(plain)
     return found
+
+
+def _ends_by_chance(compound: str, length: int, known: set[str]) -> bool:
+    """Whether the last part probably starts a letter earlier: Basmati-reis, Vollkorn-brot.
+
+    Few words end in b, and many start with bl or br.
+    """
+    longer = compound[-length - 1 :]
+    return longer in known or longer.startswith(("bl", "br"))
 
 
 def respellings(word: Word, vocabulary: Vocabulary) -> set[str]:
