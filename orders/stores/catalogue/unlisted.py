@@ -21,6 +21,7 @@ SAME_PRODUCT = {
 }
 MISSING = {"keep": "Keep them on sale", "withdraw": "Withdraw them from sale"}
 _FIELDS = ("name", "group", "options", "shop_variant", "is_active")
+_SAME_ITEM = ("shop_sku", "image_url", "options")
 _FROM_IDENTITY = frozenset({"shop_variant", "group", "url"})
 _NUMBER = re.compile(r"'?\+?([0-9]+)(?:[.,]([0-9]+))?")
 
@@ -32,7 +33,8 @@ def resolve_unlisted(merchant: Merchant, file: ProductFile, questions: Questions
     products: SpooledDict[Values] = SpooledDict()
     new, groups, notes = set(file.rows), set(), RowNotes()
     inactive = set()
-    for product in stored_products(merchant, _FIELDS):
+    fields = (*_FIELDS, "shop_sku", "image_url") if "handle" in file.labels else _FIELDS
+    for product in stored_products(merchant, fields):
         if (sku := product["sku"]) in new:
             new.remove(sku)
             groups.add(product["group"])
@@ -120,6 +122,13 @@ class _Unlisted:
         self._ask_about_pairs("named", subject, named, default="merge")
         if named:
             self._skip_namesakes(new.difference(named.values(), renamed.values()))
+        moved = {
+            old: renamed.pop(old)
+            for old, sku in by_name.items()
+            if old in renamed and _has_moved(products[old], rows[sku][1])
+        }
+        subject = "Variants that have another handle in the file"
+        self._ask_about_pairs("changed_handle", subject, moved, default="merge")
         subject = "Products that may be in the file under another SKU"
         self._ask_about_pairs("renamed", subject, renamed, default="keep")
 
@@ -183,6 +192,12 @@ class _Unlisted:
 
     def _label(self, sku: str) -> str:
         return f"{sku} ({self._products[sku]['name']})"
+
+
+def _has_moved(product: Values, row: Values) -> bool:
+    """Whether namesakes are one Shopify variant with a shared SKU. A draft may be a copy."""
+    is_same = all((product.get(name) or "") == (row.get(name) or "") for name in _SAME_ITEM)
+    return bool(is_same and product.get("shop_sku") and row.get("is_active", True))
 
 
 def _number(sku: str) -> str:

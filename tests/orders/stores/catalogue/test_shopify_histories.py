@@ -123,3 +123,25 @@ def test_a_product_that_loses_its_sizes_keeps_no_options(merchant):
     run(merchant, PRODUCTS, listed(single("clog", "CL-7"), 1))
 
     assert merchant.products.values_list("group", "options").get() == ("", {})
+
+
+@pytest.mark.parametrize(
+    ("sku", "status", "image", "stock"),
+    [
+        ("A", "active", "a", 2),
+        ("B", "active", "a", 1),
+        ("A", "draft", "a", 1),
+        ("A", "active", "b", 1),
+    ],
+)
+def test_variants_that_share_a_sku_follow_a_new_handle(merchant, sku, status, image, stock):
+    row = "{},Clog,Size,{},{},10,{},shopify,deny,{},https://example.com/{}.png".format
+    header, sizes = f"{PRODUCTS},Image Src", (38, 39)
+    run(merchant, header, *(row("clog", size, "A", "active", 1, "a") for size in sizes))
+
+    for _ in range(2):
+        run(merchant, header, *(row("mule", size, sku, status, 2, image) for size in sizes))
+
+    on_sale = dict(merchant.products.filter(is_active=True).values_list("sku", "stock"))
+    assert on_sale["clog:38"] == on_sale["clog:39"] == stock
+    assert merchant.products.count() == (2 if stock == 2 else 4)
