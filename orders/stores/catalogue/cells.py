@@ -55,6 +55,10 @@ _NEGATIVE = re.compile(r"\D*[-−(]\D*[0-9].*|.*[0-9]-")
 _DASH = re.compile(r"(?<=[0-9]) ?(?P<mark>[.,:/]) ?[-‐‑–—−=]{1,2}(?=\D*$)")
 # A comma separates options only before another name, because values such as 1,5 have one too.
 _OPTION_SEPARATOR = re.compile(r"[;|\n]|,(?=[^,;|\n:=]+[:=])")
+# Not among the currencies' symbols, or an order search would read RS1001 as an amount.
+_LOCAL_NAMES = {"eur": "euros?", "idr": r"rp\.?"} | dict.fromkeys(
+    ("inr", "lkr", "mur", "npr", "pkr"), r"rs\.?"
+)
 MAX_NUMBER_LENGTH = 40
 
 
@@ -91,6 +95,8 @@ def read_sku(text: str) -> str:
 def read_price(text: str, *, currency: str, mark: str) -> int:
     """Return minor units. `mark` is the file's `decimal_mark`."""
     decimals = currencies.row_of(currency).decimals
+    if name := _LOCAL_NAMES.get(currency):
+        text = re.sub(name, currency, text, flags=re.IGNORECASE)
     if len(text) <= MAX_NUMBER_LENGTH and (dash := _DASH.search(text)):
         whole = text[: dash.start()]
         if grouped := _AMBIGUOUS.fullmatch(whole):

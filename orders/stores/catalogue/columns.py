@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from orders import currencies
 from orders.base.spreadsheet import Row, UnreadableFile, column_letter
 
+SALE_PERIOD = "sale_price_effective_date"
 # The documented heading of each column, and its synonyms.
 SYNONYMS = {
     "sku": (
@@ -35,6 +36,7 @@ SYNONYMS = {
         "date sale price ends, sale end, sale end date, sale ends at, sale until, sale to,"
         " sale price end date, special price to date"
     ),
+    SALE_PERIOD: "sale effective date",
     "requires_shipping": "needs shipping",
     "taxable": "charge tax",
     "tax_class": "vat class, steuerklasse, classe de tva",

@@ -36,8 +36,11 @@ class FileDates:
     def __init__(self) -> None:
         self._orders = set(ORDERS)
 
-    def survey(self, text: str) -> None:
-        if len(text) <= MAX_LENGTH:
+    def survey(self, text: str, *, is_period: bool = False) -> None:
+        if is_period:
+            for part in split_period(text):
+                self.survey(part)
+        elif len(text) <= MAX_LENGTH:
             days, _, is_evidence = _parse(text)
             if days and is_evidence:
                 self._orders.intersection_update(days)
@@ -60,6 +63,13 @@ class FileDates:
             order: datetime.combine(days[order] + extra, clock or time(), zone)
             for order in orders or days
         }
+
+
+def split_period(text: str) -> list[str]:
+    """Return both dates of `start/end`, which can have slashes of their own, or else none."""
+    parts = text.split("/")
+    half, is_odd = divmod(len(parts), 2)
+    return [] if is_odd else ["/".join(side).strip() for side in (parts[:half], parts[half:])]
 
 
 def sale_time_text(moment: datetime, *, is_end: bool) -> str:

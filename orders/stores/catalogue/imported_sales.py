@@ -2,19 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
 from datetime import datetime
 from typing import Any
 
 from orders.models import Product
 from orders.stores.catalogue.price_changes import NO_SALE, new_price
+from orders.stores.catalogue.product_file import ProductFile
 from orders.stores.catalogue.questions import MAX_DETAILS, Questions
 from orders.stores.catalogue.row_notes import RowNotes
 from orders.stores.catalogue.row_values import ENDED_SALE, IGNORED_SALE
 from orders.stores.catalogue.sales import SALE_FIELDS, SALE_TIMES, has_sale, is_running
 
 ENDED_BY_FILE = "Products whose sale this file ends"
-# The first choice is the default.
 QUESTIONS = {
     "free_sale": (
         "These products have a sale price of 0. Are they free?",
@@ -30,12 +29,13 @@ Values = dict[str, Any]
 
 
 class ImportedSales:
-    """`columns` are the file's, and `now` is in the merchant's time zone."""
+    """`now` is in the merchant's time zone."""
 
     def __init__(
-        self, columns: Collection[str], questions: Questions, notes: RowNotes, now: datetime
+        self, file: ProductFile, questions: Questions, notes: RowNotes, now: datetime
     ) -> None:
-        self._columns, self._questions, self._notes, self._now = columns, questions, notes, now
+        self._columns, self._questions, self._notes, self._now = file.labels, questions, notes, now
+        self._open_sale_default = "keep" if file.has_regular_prices else "end"
         self._asked_about: dict[str, list[str]] = {key: [] for key in QUESTIONS}
 
     def complete(self, number: int, values: Values, stored: Values) -> None:
@@ -90,19 +90,21 @@ class ImportedSales:
     def _may_be_free(self, values: Values, before: Product) -> bool:
         if before.unit_amount == 0 or (before.sale_amount == 0 and has_sale(before, self._now)):
             return True
-        return self._ask("free_sale", values["sku"]) == "free"
+        return self._ask("free_sale", values["sku"], "ignore") == "free"
 
     def _keeps_sale(self, values: Values, before: Product) -> bool:
         """An unchanged price leaves a dated sale alone. It may be meant to end any other."""
         if values["unit_amount"] != before.unit_amount or not is_running(before, self._now):
             return False
-        return bool(before.sale_ends_at) or self._ask("open_sale", values["sku"]) == "keep"
+        if before.sale_ends_at:
+            return True
+        return self._ask("open_sale", values["sku"], self._open_sale_default) == "keep"
 
-    def _ask(self, key: str, sku: str) -> str:
+    def _ask(self, key: str, sku: str, default: str) -> str:
         (text, choices), skus = QUESTIONS[key], self._asked_about[key]
         if len(skus) < MAX_DETAILS:
             skus.append(sku)  # the question keeps this list
-        return self._questions.ask(key, text, choices, default=next(iter(choices)), details=skus)
+        return self._questions.ask(key, text, choices, default=default, details=skus)
 
 
 def _prices(values: Values) -> Product:

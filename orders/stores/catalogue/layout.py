@@ -45,6 +45,7 @@ class Layout:
 
     is_export = False
     lacks_attributes = False
+    has_regular_prices = False  # whether the price column stays the same during a sale
 
     def __init__(self, columns: dict[str, int], *, shop_url: str = "") -> None:
         self.columns = columns

@@ -154,7 +154,7 @@ def _compare(
     )
     rated = set(merchant.tax_rates.values_list("tax_class", flat=True))
     empty_cells: Counter[str] = Counter()
-    sales = ImportedSales(file.labels, questions, notes, now)
+    sales = ImportedSales(file, questions, notes, now)
     for start in range(0, len(skus), BATCH_SIZE):
         batch = skus[start : start + BATCH_SIZE]
         predecessors = [file.predecessors[sku] for sku in batch if sku in file.predecessors]

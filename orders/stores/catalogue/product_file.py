@@ -13,7 +13,7 @@ from django.utils import timezone
 from orders.base.spreadsheet import Problem, Row, Table, UnreadableFile, open_table
 from orders.base.workbook import is_workbook
 from orders.stores.catalogue import cells
-from orders.stores.catalogue.columns import column_label, excerpt, heading_key
+from orders.stores.catalogue.columns import SALE_PERIOD, column_label, excerpt, heading_key
 from orders.stores.catalogue.dates import FileDates
 from orders.stores.catalogue.layout import MAX_PRODUCTS, Layout, Texts
 from orders.stores.catalogue.missing_counts import MissingCounts
@@ -56,6 +56,7 @@ class ProductFile:
     missing_counts: MissingCounts = field(default_factory=MissingCounts)
     is_inventory: bool = False
     lacks_attributes: bool = False
+    has_regular_prices: bool = False
     optional_rows: set[int] = field(default_factory=set)
     unidentified_rows: set[int] = field(default_factory=set)
 
@@ -119,6 +120,8 @@ def read_products(
     rows = ((number, layout.texts(row)) for number, row in _body(table))
     layout.plan(rows, capacity=MAX_PRODUCTS - survey.products, mark=survey.mark)
     labels = {column: column_label(headings, index) for column, index in layout.columns.items()}
+    if SALE_PERIOD in labels:
+        labels = dict.fromkeys(("sale_starts", "sale_ends"), labels[SALE_PERIOD]) | labels
     file = ProductFile(labels=labels, notes=[], missing_counts=layout.missing_counts)
     reader = RowReader(
         layout, currency=currency, mark=survey.mark, now=now or timezone.now(), dates=survey.dates
@@ -147,6 +150,7 @@ def read_products(
     file.replaced = {sku for sku in layout.replaced if sku not in file.rows}
     file.optional_rows, file.unidentified_rows = layout.optional_rows, layout.unidentified_rows
     file.lacks_attributes = layout.lacks_attributes
+    file.has_regular_prices = layout.has_regular_prices
     progress("Reading", done, done)
     file.notes += [*table.notes, *layout.notes.sentences()]
     file.notes += _file_notes(headings, layout, survey)
@@ -173,13 +177,13 @@ def _survey(table: Table, layout: Layout) -> _Survey:
     """Read the file once without validating it, so that one above the limit is refused quickly."""
     survey, prices = _Survey(), set()
     number, texts = 0, Texts()
-    dated = layout.columns.keys() & {"sale_starts", "sale_ends"}
+    dated = layout.columns.keys() & {"sale_starts", "sale_ends", SALE_PERIOD}
     for number, row in _body(table):  # noqa: B007 (the last row may be a total)
         texts = layout.texts(row)
         layout.survey(texts)
         for column in dated:
             if text := texts[column]:
-                survey.dates.survey(text)
+                survey.dates.survey(text, is_period=column == SALE_PERIOD)
         if layout.is_product(texts):
             survey.products += 1
             for column in ("price", "sale_price"):

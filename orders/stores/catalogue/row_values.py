@@ -10,8 +10,8 @@ from typing import Any
 
 from orders.base.spreadsheet import SAVE_AS_CSV, UNDECODABLE
 from orders.stores.catalogue import cells
-from orders.stores.catalogue.columns import DETAILS, excerpt, is_currency_name
-from orders.stores.catalogue.dates import ADVICE, ORDERS, FileDates, sale_time_text
+from orders.stores.catalogue.columns import DETAILS, SALE_PERIOD, excerpt, is_currency_name
+from orders.stores.catalogue.dates import ADVICE, ORDERS, FileDates, sale_time_text, split_period
 from orders.stores.catalogue.fields import MAX_DESCRIPTION_LENGTH, clean
 from orders.stores.catalogue.layout import Layout, Texts, shortened
 from orders.stores.catalogue.sales import SALE_FIELDS
@@ -51,7 +51,8 @@ class RowReader:
 
     def read(self, number: int, texts: Texts) -> tuple[dict[str, Any], dict[str, str]]:
         """Return the values of the cells that are not empty, and the errors by column."""
-        values, errors = {}, {}
+        values = {}
+        errors = _spread_period(texts) if SALE_PERIOD in texts and texts.get("sale_price") else {}
         if self._is_export and len(texts["description"]) > MAX_DESCRIPTION_LENGTH:
             texts["description"] = shortened(texts["description"], MAX_DESCRIPTION_LENGTH)
             self._notes.add(
@@ -130,6 +131,16 @@ class RowReader:
         if moment := readings.get(self._questions.ask("date_order", question, choices)):
             return moment
         raise ValueError(f"{excerpt(text)} has more than one reading. {ADVICE}")
+
+
+def _spread_period(texts: Texts) -> dict[str, str]:
+    """Fill the empty sale dates from the cell that has both, and return any error."""
+    period = texts[SALE_PERIOD]
+    if not (dates := split_period(period or "/")):
+        return {SALE_PERIOD: f"{excerpt(period)} is not valid. Write it as 2027-01-01/2027-01-31."}
+    for column, text in zip(("sale_starts", "sale_ends"), dates, strict=True):
+        texts[column] = texts.get(column) or text
+    return {}
 
 
 def _readers(

@@ -60,6 +60,7 @@ class WooCommerceExport(Layout):
     """Each product and variation has a row. A variation names its parent by SKU or as `id:12`."""
 
     is_export = True
+    has_regular_prices = True
 
     def __init__(self, columns: dict[str, int], *, shop_url: str = "") -> None:
         super().__init__(columns, shop_url=shop_url)

@@ -113,3 +113,28 @@ def test_asks_only_about_two_readings_that_matter(periods, start, is_asked):
 
     assert (products[0].get("sale_starts_at") or "")[:10] == start
     assert asked == ["date_order"] * is_asked
+
+
+@pytest.mark.parametrize(
+    ("text", "currency", "amount"),
+    [("Rp 25.000,-", "idr", 2_500_000), ("Rs. 1,299/-", "inr", 129_900), ("25 Euro", "eur", 2500)],
+)
+def test_reads_a_local_name_only_for_its_currency(text, currency, amount):
+    assert cells.read_price(text, currency=currency, mark="") == amount
+    assert read(f"sku;price\nA;{text}") == ([], [])
+
+
+@pytest.mark.parametrize(
+    ("period", "days"),
+    [
+        ("2099-01-02T13:00-0800/2099-01-31T15:30-0800", [("2099-01-02", "2099-01-31")]),
+        ("2099-01-02 / 2099-01-31", [("2099-01-02", "2099-02-01")]),
+        ("2/1/2099/31/1/2099", [("2099-01-02", "2099-02-01")]),
+        ("2099-01-31", []),
+        ("2099-01-02/soon", []),
+    ],
+)
+def test_reads_both_sale_dates_from_one_column(period, days):
+    products, _ = read(f"sku,price,sale_price,sale_price_effective_date\nA,10,8,{period}")
+
+    assert [(each["sale_starts_at"][:10], each["sale_ends_at"][:10]) for each in products] == days

@@ -160,3 +160,11 @@ def test_tells_a_new_price_from_one_that_is_written_back(now, changes, during, a
 def test_refuses_an_unclear_change(now, changes, message):
     with pytest.raises(InvalidPrice, match=message):
         changed(changes, now)
+
+
+def test_an_export_of_unchanged_regular_prices_keeps_an_open_ended_sale(load, merchant):
+    load(f"{MUG}8,,")
+
+    assert load("ID,SKU,Regular price\n7,MUG,10").unchanged == 1
+    load("ID,SKU,Regular price\n7,MUG,10", open_sale="end")
+    assert prices(merchant, START) == [1000]
