@@ -101,8 +101,9 @@ def measure(stack: Stack, web: Server, size: Size) -> Searches:
         for row in _products(count):
             copy.write_row(row)
     goods.vacuum()
+    # The API refuses an empty `q`.
     paths = {
-        query: f"/merchants/{MERCHANT}/products?q={quote_plus(query, safe='&=')}"
+        query: f"/merchants/{MERCHANT}/products?q={quote_plus(query, safe='&=')}".replace("q=&", "")
         for queries in KINDS.values()
         for query in queries
     }
