@@ -205,13 +205,15 @@ CREATE OR REPLACE FUNCTION products_are_searchable() RETURNS trigger LANGUAGE pl
 DECLARE
     option_names text;
     option_values text;
+    part int := CASE WHEN NEW.name LIKE '% % %' THEN 2 + NEW.id / 32 % 16 ELSE 1 END;
 BEGIN
     IF jsonb_typeof(NEW.options) = 'object' AND NEW.options <> '{{}}' THEN
         SELECT string_agg(key, ' , '), string_agg(value, ' , ') INTO option_names, option_values
         FROM jsonb_each_text(NEW.options);
     END IF;
     NEW.search := array_to_tsvector(
-        ('=' || NEW.merchant_id) || search_description_terms(NEW.description) || search_name_terms(
+        ARRAY['=' || NEW.merchant_id, '/' || part]
+        || search_description_terms(NEW.description) || search_name_terms(
             ARRAY[NEW.sku COLLATE "default", NEW.shop_sku, NEW.gtin],
             concat_ws(' , ', NEW.name, option_values),
             concat_ws(' , ', option_names, NEW.brand, NEW.category)

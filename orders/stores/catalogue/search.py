@@ -1,9 +1,12 @@
 """Search and list the built-in catalogue's products.
 
-A trigger keeps `Product.search`: `=merchant`, and the terms of `orders.stores.matching.ranks`.
+A trigger keeps `Product.search`: `=merchant`, `/part` and the terms of `matching.ranks`.
 
 Each rank is a query of its own that the index answers alone. `ts_rank` would read the vector of
 every match, and a common word matches half of a catalogue.
+
+A rank with many matches is sorted one part at a time. Part 1 has the names of one or two words.
+The other products are spread over the rest in runs of ids, which share disk pages.
 """
 
 from __future__ import annotations
@@ -26,27 +29,28 @@ from orders.search.text_matches import HasWords
 from orders.stores.base import NO_FILTER, ProductFilter
 from orders.stores.catalogue.sales import current_price, current_price_sql
 from orders.stores.catalogue.vocabulary import catalogue_languages, of_merchant, words_like
-from orders.stores.matching.ranks import Rank, RankQueries, all_of, any_of
+from orders.stores.matching.ranks import Rank, RankQueries, all_of, any_of, quoted
 from orders.stores.quotes import ListedProduct, ProductPage
 from orders.stores.search_terms import MAX_QUERY_LENGTH as MAX_QUERY_LENGTH
 from orders.stores.search_terms import Query
 
 FEW_MATCHES = 500
+WHOLE, LAST_PART = 0, 17
 # Within a rank, a shorter name comes first: "Blue mug" before "Blue mug cleaning brush".
 # The ORM would take longer to build this for each rank than PostgreSQL takes for an empty one.
 RANK_PAGE = """
-SELECT id, spaces, sku FROM (
+SELECT id, spaces, sku, count(*) OVER () FROM (
     SELECT id, sku, octet_length(name) - octet_length(replace(name, ' ', '')) AS spaces
-    FROM ({products}) products WHERE search @@ %s::tsquery AND (%s OR NOT is_hidden)
-) matches WHERE %s OR (spaces, sku) > (%s, %s) ORDER BY spaces, sku LIMIT %s
+    FROM ({products}) products WHERE search @@ %s::tsquery AND (%s OR NOT is_hidden) LIMIT %s
+) matches WHERE (spaces, sku) > (%s, %s) ORDER BY spaces, sku LIMIT %s
 """
 ANY_MATCH = """
 SELECT 1 FROM orders_product WHERE search @@ %s::tsquery AND is_active AND NOT is_hidden LIMIT 1
 """
 ACTIVE_PRODUCTS = "SELECT * FROM orders_product WHERE is_active"
 
-Position = tuple[int, int, str]  # rank, spaces in the name, SKU
-START: Position = (-1, 0, "")
+Position = tuple[int, int, str, int]  # rank, spaces in the name, SKU, part
+START: Position = (-1, 0, "", WHOLE)
 
 
 def search_products(merchant: Merchant, query: str = "") -> QuerySet[Product]:
@@ -87,7 +91,7 @@ def find_products(
         by_id = Product.objects.defer("search").in_bulk(ids)
         products = [by_id[pk] for pk in ids if pk in by_id and by_id[pk].merchant_id == merchant.id]
         last = [str(part) for part in found[ids[-1]]] if len(found) > limit else None
-        near = any(Rank(rank).is_near for rank, _, _ in found.values())
+        near = any(Rank(rank).is_near for rank, *_ in found.values())
     else:
         rows = search_products(merchant, query).filter(
             Q(sku=sku) if sku else Q(is_hidden=False), is_active=True
@@ -127,7 +131,23 @@ class _Selection:
             self._has_match[words] = bool(self.read(ANY_MATCH, words))
         return self._has_match[words]
 
-    def read(self, statement: str, words: str, *parameters: int | str) -> list[Any]:
+    def page(self, rank: Rank, words: str, start: Position, count: int) -> dict[int, Position]:
+        """Return a rank's first matches after `start`, by product id."""
+        _, spaces, sku, part = start if rank == start[0] else START
+        found: dict[int, Position] = {}
+        while part <= LAST_PART and len(found) < count:
+            query = words if part == WHOLE else all_of([words, quoted(f"/{part}")])
+            most = FEW_MATCHES if part == WHOLE and not sku else None
+            with_hidden = rank == Rank.IDENTIFIER
+            rows = self.read(RANK_PAGE, query, with_hidden, most, spaces, sku, count - len(found))
+            if not any(matches == most for *_, matches in rows):
+                found |= {pk: (int(rank), length, code, part) for pk, length, code, _ in rows}
+                if part == WHOLE:
+                    break
+            spaces, sku, part = 0, "", part + 1
+        return found
+
+    def read(self, statement: str, words: str, *parameters: int | str | None) -> list[Any]:
         with connection.cursor() as cursor:
             query = of_merchant(self._merchant, words)
             cursor.execute(statement.format(products=self._sql), [query, *parameters])
@@ -156,7 +176,6 @@ def _best_matches(
 def _ranked(
     products: _Selection, ranks: dict[Rank, str], start: Position, count: int
 ) -> dict[int, Position]:
-    first_rank, spaces, sku = start
     found: dict[int, Position] = {}
     better: list[str] = []
     for rank, words in ranks.items():
@@ -164,16 +183,14 @@ def _ranked(
         is_slow = rank == Rank.PREFIX and Rank.NAME_AND_DESCRIPTION in ranks
         if is_slow and not found and not products.has_unfiltered_match(ranks[max(ranks)]):
             break
-        if rank >= first_rank and len(found) < count:
+        if rank >= start[0] and len(found) < count:
             # Excluding a rank costs as much as reading it, and is needless while all were empty.
             excluded = better if found or start != START else []
             only = all_of([words, *(f"!({other})" for other in excluded)])
-            with_hidden, from_start = rank == Rank.IDENTIFIER, rank > first_rank
-            page = products.read(
-                RANK_PAGE, only, with_hidden, from_start, spaces, sku, count - len(found)
-            )
-            for product_id, name_spaces, product_sku in page:
-                found.setdefault(product_id, (int(rank), name_spaces, product_sku))
+            for product_id, position in products.page(
+                rank, only, start, count - len(found)
+            ).items():
+                found.setdefault(product_id, position)
         is_partial = rank == Rank.NAME_AND_DESCRIPTION
         better = [*(better if is_partial else better[:1]), words]
     return found
@@ -181,10 +198,10 @@ def _ranked(
 
 def _position(after: list[str]) -> Position:
     with paging.own_cursors_only():
-        rank, spaces, sku = after
-        if not re.fullmatch("[0-9]{1,3}", spaces) or "\0" in sku:
+        rank, spaces, sku, part = [*after, str(WHOLE)] if len(after) == 3 else after  # 3 in 0.4.0
+        if not re.fullmatch("[0-9]{1,3} [0-9]{1,2}", f"{spaces} {part}") or "\0" in sku:
             raise ValueError("Not a position among matches.")
-        return Rank(int(rank)), int(spaces), sku
+        return Rank(int(rank)), int(spaces), sku, int(part)
 
 
 def _rank_queries(merchant: Merchant, query: Query) -> RankQueries:

@@ -170,6 +170,23 @@ class TestNearResults:
             transaction.set_rollback(True)
 
 
+def test_pages_through_a_common_word_with_the_shortest_names_first(merchant):
+    names = [*(f"Blue mug {number}" for number in range(600)), "Red mug", "Mug", "Mugwort"]
+    Product.objects.bulk_create(
+        Product(merchant=merchant, sku=f"P{number}", name=name, unit_amount=1)
+        for number, name in enumerate(names)
+    )
+
+    listed, cursor = [], ""
+    while cursor is not None:
+        page = Catalogue(merchant).find_products(query="mug", cursor=cursor, limit=50)
+        listed += [product.name for product in page.products]
+        cursor = page.next_cursor
+
+    assert sorted(listed) == sorted(names)
+    assert [*listed[:2], listed[-1]] == ["Mug", "Red mug", "Mugwort"]
+
+
 class TestFilters:
     def test_apply_before_paging(self, merchant, add):
         for sku, price, stock in (("A", 2001, 1), ("B", 900, 0), ("C", 2000, None), ("D", 5, 1)):
