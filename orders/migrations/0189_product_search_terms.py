@@ -212,7 +212,7 @@ BEGIN
         FROM jsonb_each_text(NEW.options);
     END IF;
     NEW.search := array_to_tsvector(
-        ARRAY['=' || NEW.merchant_id, '/' || part]
+        ARRAY['=' || NEW.merchant_id, '/' || part, 's:' || NEW.gtin]  -- even if empty, as in 0.4.0
         || search_description_terms(NEW.description) || search_name_terms(
             ARRAY[NEW.sku COLLATE "default", NEW.shop_sku, NEW.gtin],
             concat_ws(' , ', NEW.name, option_values),
