@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 from zoneinfo import ZoneInfo
 
 from orders.models import Merchant
-from orders.stores.catalogue.sales import SALE_FIELDS, current_price, has_sale
+from orders.stores.catalogue.sales import SALE_FIELDS, has_sale, is_running
 
 # Both formats need both ends of a period. A feed expires long before this one does.
 OPEN_ENDED = timedelta(days=365)
@@ -34,14 +34,14 @@ def sales_of(merchant: Merchant, skus: list[str], *, now: datetime) -> dict[str,
         start, end = product.sale_starts_at or today, product.sale_ends_at
         if not product.sale_amount or not has_sale(product, now) or start > now + OPEN_ENDED:
             continue
-        is_running, period = current_price(product, now) == product.sale_amount, None
-        if end or not is_running:
+        has_started, period = is_running(product, now), None
+        if end or not has_started:
             last = (end or start + OPEN_ENDED) - timedelta(seconds=1)
             period = start.astimezone(zone), last.astimezone(zone)
         sales[product.sku] = Sale(
             regular_amount=product.unit_amount,
             amount=product.sale_amount,
-            is_running=is_running,
+            is_running=has_started,
             period=period,
         )
     return sales
