@@ -74,10 +74,10 @@ def test_an_export_allows_backorders_in_any_language(text):
     ],
 )
 def test_reads_the_end_of_january(text):
-    (product,), asked = sales(f";{text}")
+    (product,), reported = sales(f";{text}")
 
     assert datetime.fromisoformat(product["sale_ends_at"]) == datetime(2099, 2, 1, tzinfo=UTC)
-    assert not asked
+    assert not reported
 
 
 @pytest.mark.parametrize("heading", ["Sale end date", "sale_ends_at", "special_price_to_date"])
@@ -109,10 +109,10 @@ def test_refuses_other_dates(text):
     ],
 )
 def test_asks_only_about_two_readings_that_matter(periods, start, is_asked):
-    products, asked = sales(*periods, date_order="dmy")
+    products, reported = sales(*periods, date_order="dmy")
 
     assert (products[0].get("sale_starts_at") or "")[:10] == start
-    assert asked == ["date_order"] * is_asked
+    assert reported == ["date_order"] * is_asked
 
 
 @pytest.mark.parametrize(

@@ -38,9 +38,9 @@ def on_sale(merchant):
 def test_a_sku_that_a_spreadsheet_rewrote_updates_its_product(run, merchant, stored, listed):
     run(f"sku;name;price;stock\n{stored};Vase;10;3")
 
-    asked = run(f"sku;name;price\n{listed};Vase;12")
+    reported = run(f"sku;name;price\n{listed};Vase;12")
 
-    assert asked == {"rewritten": [f"{stored} (Vase) is {listed} in row 2"]}
+    assert reported == {"rewritten": [f"{stored} (Vase) is {listed} in row 2"]}
     assert on_sale(merchant) == [(stored, 1200, 3)]
 
 
