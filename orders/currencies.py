@@ -9,8 +9,12 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
+from decimal import Decimal
 
+from babel.numbers import format_currency
 from iso4217 import Currency as Iso
+
+from orders.base.locales import active_formats
 
 # The default maximum, in minor units: Stripe accepts it for every payment method.
 MOST = 99_999_999
@@ -129,6 +133,20 @@ def decimal_text(amount: int, currency: str) -> str:
 def format_amount(amount: int, currency: str) -> str:
     """Format minor units for display: 1234567 usd is `12,345.67 USD`."""
     return f"{_decimals(amount, currency, grouping=',')} {currency.upper()}"
+
+
+def local_amount(amount: int, currency: str) -> str:
+    """Format minor units for a buyer: `12.345,67 €` in German, and `format_amount` in English."""
+    formats = active_formats()
+    if formats is None:
+        return format_amount(amount, currency)
+    # Babel's own number of decimals would round some currencies.
+    number = decimal_text(amount, currency)
+    digits = f"0.{'0' * len(number.partition('.')[2])}".rstrip(".")
+    pattern = formats.currency_formats["standard"].pattern.replace("0.00", digits)
+    return format_currency(
+        Decimal(number), currency.upper(), pattern, formats, currency_digits=False
+    )
 
 
 def _decimals(amount: int, currency: str, *, grouping: str) -> str:

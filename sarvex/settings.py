@@ -483,7 +483,18 @@ SILENCED_SYSTEM_CHECKS += ["oauth2_provider.W008", "oauth2_provider.E001"]
 
 LANGUAGE_CODE = "en-us"
 TIME_ZONE = "UTC"
-USE_I18N = False
+# Only buyers' pages and emails activate another language (`orders.base.locales`).
+USE_I18N = True
+LANGUAGES = [
+    ("en", "English"),
+    ("nl", "Dutch"),
+    ("fr", "French"),
+    ("de", "German"),
+    ("it", "Italian"),
+    ("es", "Spanish"),
+]
+# Listed so that Sarvex's translations take precedence over those of other apps.
+LOCALE_PATHS = [IMPORT_ROOT / "orders" / "locale"]
 USE_TZ = True
 STATIC_URL = "static/"
 STATICFILES_DIRS = [

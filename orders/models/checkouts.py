@@ -85,6 +85,8 @@ class CheckoutSession(QuickTransitions, QuickInit):
     pricing = models.JSONField(null=True)
     # Request fields that Sarvex does not use, kept so that responses can repeat them.
     client_data = models.JSONField(null=True)
+    # The buyer's language tag, such as `de-AT`; "" if it is not known.
+    locale = models.CharField(max_length=35, blank=True, default="", db_default="")
     # Counts the changes to a store-priced checkout.
     version = models.IntegerField(default=0, db_default=0)
     # The number of declined charges and the time of the latest

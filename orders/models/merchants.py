@@ -113,6 +113,8 @@ class Merchant(models.Model):
     )
     # The time zone that defines days for the merchant's users. The API uses UTC.
     time_zone = models.CharField(max_length=64, default="UTC", validators=[known_time_zone])
+    # The locale of buyers whose checkout and browser name none that has a translation.
+    locale = models.CharField(max_length=35, default="en", db_default="en")
     # The amount that support can refund per order without approval: currency → minor units. The
     # limit for an unlisted currency is zero.
     support_refund_limits = models.JSONField(default=dict, db_default={}, blank=True)

@@ -24,6 +24,17 @@ class AgentSettings(models.Model):
     accepts_guests = models.BooleanField(default=False, db_default=False)
     # Whether the MCP server has the tool `complete_checkout`.
     offers_completion = models.BooleanField(default=True, db_default=True)
+    # Topic → the merchant's plain text, from which assistants answer buyers' questions.
+    texts = models.JSONField(default=dict, db_default={})
+    logo_url = models.CharField(max_length=2000, blank=True, default="", db_default="")
+    # The colour of buttons, as `#rrggbb`.
+    colour = models.CharField(max_length=7, blank=True, default="", db_default="")
+    # The handler that takes cards on the buyer's page, if several can.
+    card_handler = models.CharField(max_length=64, blank=True, default="", db_default="")
+    # Whether buyers get the EU's notices and withdrawal function. Null decides for each purchase.
+    sells_to_eu = models.BooleanField(null=True)
+    # The token with which ChatGPT's directory verifies the merchant's hosts.
+    openai_challenge = models.CharField(max_length=500, blank=True, default="", db_default="")
 
     class Meta:
         constraints = [

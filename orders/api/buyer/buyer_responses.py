@@ -10,11 +10,12 @@ from django.template.loader import render_to_string
 
 from orders.api.problems import response_for
 from orders.api.protocols.shops import shop_of
+from orders.base.legal_links import LINK_NAMES as LINK_NAMES
+from orders.base.legal_links import labelled_links
 from orders.models import Merchant
 
 Policy = Mapping[str, Sequence[str]]
 
-LINK_NAMES = {"terms": "Terms", "privacy": "Privacy policy", "returns": "Returns"}
 BASE_POLICY: Policy = {
     "default-src": (),
     "style-src": ("'self'",),
@@ -64,9 +65,7 @@ def redirect(url: str) -> HttpResponse:
 
 def shop_context(merchant: Merchant) -> dict[str, Any]:
     """Return the context of a page's header and footer."""
-    links = shop_of(merchant.id).links
-    labelled = [(label, links[name]) for name, label in LINK_NAMES.items() if name in links]
-    return {"merchant": merchant, "links": labelled}
+    return {"merchant": merchant, "links": labelled_links(shop_of(merchant.id).links)}
 
 
 def failure_page(error: Exception, request: HttpRequest) -> HttpResponse:

@@ -19,7 +19,7 @@ from orders.platforms.payment_settings import PaymentSettings, payment_forms_of,
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Shop:
-    """`links` has any of `terms`, `privacy` and `returns`; `handlers` has the offered ones."""
+    """`links` and `texts` have what the merchant entered; `handlers` has the offered ones."""
 
     id: str
     name: str
@@ -34,6 +34,14 @@ class Shop:
     offers_completion: bool = True  # Sarvex's MCP server has `complete_checkout`
     refuses_repeats: bool = False
     modes: Mapping[str, bool | None] = field(default_factory=dict)  # `livemode` of each offered one
+    locale: str = "en"
+    support_email: str = ""
+    texts: Mapping[str, str] = field(default_factory=dict)
+    logo_url: str = ""
+    colour: str = ""
+    card_handler: str = ""
+    sells_to_eu: bool | None = None
+    openai_challenge: str = ""
 
 
 _shops: ExpiringCache[str, Shop] = ExpiringCache()
@@ -93,6 +101,14 @@ def _read_shop(merchant_id: str) -> Shop:
         offers_completion=stored.offers_completion,
         refuses_repeats=merchant.refuses_repeats,
         modes={name: provider_mode(name, merchant) for name in offered},
+        locale=merchant.locale,
+        support_email=merchant.support_email,
+        texts=stored.texts,
+        logo_url=stored.logo_url,
+        colour=stored.colour,
+        card_handler=stored.card_handler,
+        sells_to_eu=stored.sells_to_eu,
+        openai_challenge=stored.openai_challenge,
     )
 
 

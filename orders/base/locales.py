@@ -1,0 +1,59 @@
+"""The locales in which buyers read pages and emails. Merchants' pages and the API stay English."""
+
+from __future__ import annotations
+
+import re
+from contextlib import AbstractContextManager
+from datetime import date, datetime
+from functools import lru_cache
+
+from babel import Locale, localedata
+from babel.dates import format_date, format_time
+from django.conf import settings
+from django.utils import translation
+
+_TAG = re.compile(r"([a-z]{2})(?:-[a-z]{4})?(?:-([a-z]{2}|\d{3}))?(?:[-.@].*)?")
+
+
+@lru_cache(maxsize=512)
+def supported_locale(tag: str) -> str:
+    """Normalise a language tag: `de_at` is `de-AT`. Return "" if it has no translation."""
+    match = _TAG.fullmatch(tag.strip().lower().replace("_", "-"))
+    if match is None or match[1] not in dict(settings.LANGUAGES):
+        return ""
+    language, region = match[1], (match[2] or "").upper()
+    has_formats = region and localedata.exists(f"{language}_{region}")
+    return f"{language}-{region}" if has_formats else language
+
+
+def first_locale(*tags: str | None) -> str:
+    """Return the first tag that has a translation, or else English."""
+    return next(filter(None, (supported_locale(tag) for tag in tags if tag)), "en")
+
+
+def use_locale(*tags: str | None) -> AbstractContextManager[None]:
+    """Activate `first_locale(*tags)` within a `with` block."""
+    return translation.override(first_locale(*tags).lower())
+
+
+def active_locale() -> str:
+    return first_locale(translation.get_language())
+
+
+def active_formats() -> Locale | None:
+    """Return None for English, which uses the same formats as merchants' pages."""
+    language, _, region = active_locale().partition("-")
+    return None if language == "en" else Locale(language, region or None)
+
+
+def local_date(day: date) -> str:
+    """Format a date, such as `1. März 2027`. Convert a time to the reader's zone first."""
+    formats = active_formats()
+    return format_date(day, "long", formats) if formats else f"{day:%-d %B %Y}"
+
+
+def local_time(moment: datetime) -> str:
+    """Format a date and time with its zone, such as `1. März 2027, 14:05 MEZ`."""
+    formats = active_formats()
+    time = format_time(moment, "HH:mm z", locale=formats) if formats else f"{moment:%H:%M %Z}"
+    return f"{local_date(moment)}, {time}"
