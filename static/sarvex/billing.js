@@ -29,7 +29,7 @@ function show(name, isShown) {
  */
 function setOptions(name, options) {
   const choices = options.map(([value, label]) => new Option(label, value));
-  control(name).replaceChildren(new Option("Choose", ""), ...choices);
+  control(name).replaceChildren(new Option(document.getElementById("words")?.dataset.choose, ""), ...choices);
 }
 
 /** @param {Country | undefined} country */

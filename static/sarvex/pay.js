@@ -7,15 +7,12 @@ const LOAD_MS = 30_000;
 const STEP_MS = 45_000;
 const ATTEMPT_MS = 100_000;
 
-const NOT_SENT =
-  "The card check did not respond, so this payment was not sent. Turn off any content blocker and reload the page, or pay another way.";
-const WAITING = "Still waiting for the card check. If your bank is not asking you to confirm, reload the page.";
-const NOT_LOADED = "The card fields did not load. Reload the page, or pay another way.";
-const UNKNOWN = "We could not confirm your payment. It may have gone through, so check it first.";
-
 const byId = (/** @type {string} */ id) => /** @type {HTMLElement} */ (document.getElementById(id));
 const input = (/** @type {string} */ id) => /** @type {HTMLInputElement | null} */ (byId(id));
 const json = (/** @type {string} */ id) => JSON.parse(byId(id).textContent ?? "");
+
+const words = /** @type {Record<string, string>} */ (byId("words").dataset);
+const { notSent: NOT_SENT, waiting: WAITING, notLoaded: NOT_LOADED, unknown: UNKNOWN } = words;
 
 function showError(message = "") {
   Object.assign(byId("error"), { textContent: message, hidden: !message });
@@ -104,12 +101,13 @@ async function pay(form, fields, billing) {
   const default_address = Boolean(input("default-address")?.checked);
   let token;
   try {
+    // Await nothing before this: a wallet's sheet opens only during the buyer's click.
     token = await warnIfSlow(fields?.tokenize({ email, save, billing, inTime }), ATTEMPT_MS, WAITING);
   } catch (thrown) {
     const error = /** @type {Error | undefined} */ (thrown);
     // The provider's library may still be busy with this attempt, so it cannot start another.
     const isStuck = error?.name === "TimeoutError";
-    showError(isStuck ? NOT_SENT : error?.message || "Check your card details.");
+    showError(isStuck ? NOT_SENT : error?.message || words.checkCard);
     byId("submit-payment").hidden = isStuck;
     return !isStuck;
   }
@@ -134,7 +132,7 @@ async function start(form) {
   const fields = module ? await warnIfSlow(mountFields(module), LOAD_MS, NOT_LOADED) : null;
   form.addEventListener("submit", async () => {
     if (button.disabled) return;
-    Object.assign(button, { disabled: true, textContent: "Processing…" });
+    Object.assign(button, { disabled: true, textContent: words.processing });
     document.getElementById("notice")?.remove();
     showError();
     if (await pay(form, fields, readBilling?.())) Object.assign(button, { disabled: false, textContent: label });
