@@ -16,6 +16,7 @@ from orders.api.buyer.delivery import AddressForm
 from orders.api.buyer.error_messages import message_for, problem_text
 from orders.api.buyer.guest_accounts import account_context
 from orders.api.buyer.open_purchases import OpenPurchase
+from orders.api.buyer.order_terms import terms_context
 from orders.api.buyer.pictures import pictures_of
 from orders.api.buyer.prices import option_prices, price_context
 from orders.api.buyer.saved_addresses import address_context
@@ -65,6 +66,7 @@ def payment_page(
         **shop_context(checkout.merchant),
         **_summary(checkout),
         **address_context(purchase),
+        **terms_context(checkout),
         "checkout": checkout,
         "path": ticket.path,
         "notice": notice or purchase.status.last_payment,
