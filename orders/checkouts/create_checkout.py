@@ -13,6 +13,7 @@ from idempotency.claims import answered, first_record, unused_key
 from idempotency.responses import Answer, Claim
 from idempotency.rows import later, run_write
 from idempotency.statements import fetch_row
+from orders.base.locales import supported_locale
 from orders.core import audit_lines
 from orders.core.api_objects.checkout_documents import checkout_document
 from orders.core.checkouts import with_buyer_url
@@ -54,6 +55,7 @@ class Basket:
     expires_in: timedelta = timedelta(seconds=DEFAULT_LIFETIME)
     metadata: dict[str, str] = field(default_factory=dict)
     provider_customers: dict[str, str] = field(default_factory=dict)
+    locale: str | None = None
 
     @property
     def subtotal(self) -> int:
@@ -118,6 +120,7 @@ def _open(claim: Claim, basket: Basket, *, base_url: str, now: datetime) -> Chan
         shipping_address=basket.shipping_address,
         metadata=basket.metadata,
         provider_customers=basket.provider_customers,
+        locale=supported_locale(basket.locale or ""),
         expires_at=now + basket.expires_in,
     )
     return open_checkout(claim, checkout, base_url=base_url, now=now)

@@ -15,6 +15,7 @@ from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
 from idempotency.statements import fetch_row
 from orders.base.actor_names import is_guest
+from orders.base.locales import supported_locale
 from orders.checkouts import pricing
 from orders.checkouts.chargeable_totals import total_message
 from orders.checkouts.contact_details import check_contact
@@ -97,6 +98,7 @@ def create_store_checkout(
             provider_customers=fields.get("provider_customers", {}),
             expires_at=now + timedelta(seconds=fields.get("expires_in", DEFAULT_LIFETIME)),
             client_data=fields.get("client_data"),
+            locale=supported_locale(fields.get("locale") or ""),
             version=1,
         )
         if merchant.store_id and checkout.merchant_order_id:
@@ -155,9 +157,10 @@ def update_checkout(
         if not checkout.pricing["agent"]:  # the merchant created it, so all its agents can read it
             checkout.pricing["is_shared"] = True
         note_email_source(checkout, previous=email, is_typed=by_buyer)
+        checkout.locale = supported_locale(changes.get("locale", checkout.locale) or "")
         if by_buyer:
             _forget_replaced_contacts(checkout, changes)
-        elif changes:  # an earlier request's data may describe what was just replaced
+        elif changes.keys() - {"locale"}:  # earlier data may describe what was just replaced
             checkout.client_data = changes.get("client_data")
         rows: Rows = [checkout]
         if _terms(checkout) != before:

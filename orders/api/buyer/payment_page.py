@@ -7,6 +7,7 @@ from typing import Any
 
 from django.db import connection
 from django.http import HttpRequest, HttpResponse
+from django.utils.translation import gettext as _
 
 from orders.api.buyer.budget_box import budget_context
 from orders.api.buyer.buy_again import repeat_context
@@ -26,7 +27,7 @@ from orders.base.client_address import client_address
 from orders.checkouts.chargeable_totals import NOT_CHARGEABLE
 from orders.checkouts.delivery import EMAIL_REQUIRED, is_parcel, lacks_recipient
 from orders.core.wording import address_lines
-from orders.currencies import format_amount
+from orders.currencies import local_amount
 from orders.errors import ServiceUnavailable
 from orders.handlers.modes import provider_mode
 from orders.handlers.payment_forms import CardFields, CardForm, FormUnavailable
@@ -113,7 +114,7 @@ def _summary(checkout: CheckoutSession) -> dict[str, Any]:
 def _payment(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> dict[str, Any]:
     checkout, forms = purchase.checkout, purchase.forms
     if not checkout.amount_total:
-        return {"button": "Place order"}
+        return {"button": _("Place order")}
     chosen = request.GET.get("method", "")
     handler = chosen if chosen in forms else next(iter(forms))
     form = forms[handler]
@@ -123,7 +124,7 @@ def _payment(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> di
         "is_test": provider_mode(handler, checkout.merchant) is False,
     }
     if not isinstance(form, CardForm):
-        return context | {"button": f"Continue to {label_of(handler)}"}
+        return context | {"button": _("Continue to %(provider)s") % {"provider": label_of(handler)}}
     visit = replace(purchase.visit(ticket), ip_address=client_address(request) or "")
     connection.close()
     try:
@@ -134,9 +135,9 @@ def _payment(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> di
             fields = form.fields(visit)
     except (FormUnavailable, ServiceUnavailable) as error:
         return context | {"notice": message_for(error)}
-    total = format_amount(checkout.amount_total, checkout.currency)
+    total = local_amount(checkout.amount_total, checkout.currency)
     context |= fields_context(fields, checkout.shipping_address or {})
-    return context | {"button": f"Pay {total}"}
+    return context | {"button": _("Pay %(total)s") % {"total": total}}
 
 
 def _method_labels(purchase: OpenPurchase) -> dict[str, str]:

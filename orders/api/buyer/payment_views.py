@@ -20,12 +20,14 @@ from orders.api.buyer.buyer_responses import HEADERS, failure_page, page, redire
 from orders.api.buyer.delivery import AddressForm, change_purchase
 from orders.api.buyer.error_messages import EXPECTED_ERRORS, EXPIRED, UNAVAILABLE, message_for
 from orders.api.buyer.guest_accounts import join_before_paying, with_session
+from orders.api.buyer.languages import choose_language
 from orders.api.buyer.open_purchases import OpenPurchase, read_open_purchase
 from orders.api.buyer.payment_page import payment_page
 from orders.api.buyer.tickets import Ticket, read_ticket, remembered_link
 from orders.api.capacity import slow_request
 from orders.api.protocols import guest_limits
 from orders.api.validation.inputs import validated
+from orders.base.locales import active_locale
 from orders.buyers.saved_methods import activate_pending
 from orders.checkouts.cancel_checkout import cancel_checkout
 from orders.checkouts.guest_carts import current_link
@@ -35,6 +37,7 @@ from orders.core.rate_counters import REFUSED, Limit, RateCounter
 from orders.core.rules.checkout_rules import AmountChanged, CheckoutNotReady, OutOfStock
 from orders.errors import Refusal, ServiceUnavailable
 from orders.handlers.payment_forms import RedirectForm
+from orders.models import CheckoutSession
 
 # For one checkout. Each request can reach a provider or the store.
 REQUEST_LIMIT = Limit(120, 60)
@@ -63,6 +66,7 @@ def _while_open(view: View) -> Callable[..., HttpResponse]:
             purchase = read_open_purchase(ticket.link, now=timezone.now())
             if purchase is None:
                 return _leave(request, ticket.link.path)
+            choose_language(request, purchase.checkout.merchant, purchase.checkout)
             if page_requests.take(checkout_id, REQUEST_LIMIT):
                 REFUSED.labels(page_requests.name).inc()
                 return page("unavailable", status=429)
@@ -99,6 +103,7 @@ def submit(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> Http
     """Take an attempt from the page's script, and respond with a `Next` as JSON."""
     try:
         attempt = validated(attempts.AttemptInput, read_body(request))
+        _keep_locale(purchase.checkout)
         purchase, ticket = join_before_paying(request, purchase, ticket, attempt)
         form = purchase.forms.get(attempt.get("handler", ""))
         if isinstance(form, RedirectForm):
@@ -130,6 +135,13 @@ def cancel(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> Http
         with suppress(Refusal):  # a payment has begun, and the next page shows it
             cancel_checkout(claim=purchase.claim(request, "cancel_checkout"), now=timezone.now())
     return redirect(ticket.link.path)
+
+
+def _keep_locale(checkout: CheckoutSession) -> None:
+    """Store the page's locale before the payment, whose emails may be written at once."""
+    if not checkout.locale:
+        unpaid = CheckoutSession.objects.filter(id=checkout.id, status=CheckoutSession.Status.OPEN)
+        unpaid.filter(locale="").update(locale=active_locale())
 
 
 def _complete(

@@ -9,6 +9,7 @@ from orders.api.buyer.address_confirmation import address_confirmation
 from orders.api.buyer.buyer_page import buyer_page, buyer_receipt
 from orders.api.buyer.challenges import end_challenge
 from orders.api.buyer.disconnected_links import unless_disconnected
+from orders.api.buyer.languages import translated
 from orders.api.buyer.request_view import send_request
 
 VISIT = r"^buyer/pay/(?P<checkout_id>\w+)/visit_secret_(?P<secret>[0-9a-f]+)"
@@ -16,19 +17,22 @@ CHECK = r"^buyer/check/run_secret_(?P<secret>[0-9a-f]+)"
 CHECK_STEP = rf"{CHECK}/(?P<step>[0-9a-f]+)"
 
 urlpatterns = [
-    re_path(f"{VISIT}$", payment_views.review),
-    re_path(f"{VISIT}/attempts$", payment_views.submit),
-    re_path(f"{VISIT}/return$", payment_views.returned),
-    re_path(f"{VISIT}/cancel$", payment_views.cancel),
+    re_path(f"{VISIT}$", translated(payment_views.review)),
+    re_path(f"{VISIT}/attempts$", translated(payment_views.submit)),
+    re_path(f"{VISIT}/return$", translated(payment_views.returned)),
+    re_path(f"{VISIT}/cancel$", translated(payment_views.cancel)),
     re_path(f"{CHECK}$", provider_check.show_step),
     re_path(f"{CHECK_STEP}/card$", provider_check.submit_card),
     re_path(f"{CHECK_STEP}/return$", provider_check.returned),
     re_path(f"{CHECK_STEP}/skip$", provider_check.skip),
     re_path(
-        r"^buyer/address/(?P<request_id>\w+)_secret_(?P<secret>[0-9a-f]+)$", address_confirmation
+        r"^buyer/address/(?P<request_id>\w+)_secret_(?P<secret>[0-9a-f]+)$",
+        translated(address_confirmation),
     ),
-    re_path(r"^buyer/(?P<link>\w+)/requests$", unless_disconnected(send_request)),
-    re_path(r"^buyer/(?P<link>\w+)/end-authentication$", unless_disconnected(end_challenge)),
-    re_path(r"^buyer/(?P<link>\w+)/receipt$", unless_disconnected(buyer_receipt)),
-    re_path(r"^buyer(?:/(?P<link>[\s\S]*))?$", unless_disconnected(buyer_page)),
+    re_path(r"^buyer/(?P<link>\w+)/requests$", translated(unless_disconnected(send_request))),
+    re_path(
+        r"^buyer/(?P<link>\w+)/end-authentication$", translated(unless_disconnected(end_challenge))
+    ),
+    re_path(r"^buyer/(?P<link>\w+)/receipt$", translated(unless_disconnected(buyer_receipt))),
+    re_path(r"^buyer(?:/(?P<link>[\s\S]*))?$", translated(unless_disconnected(buyer_page))),
 ]

@@ -6,7 +6,13 @@ from typing import Any
 
 from rest_framework import serializers
 
-from orders.api.validation.checkout_inputs import Address, Buyer, ProviderCustomers, address_part
+from orders.api.validation.checkout_inputs import (
+    Address,
+    Buyer,
+    ProviderCustomers,
+    address_part,
+    locale_field,
+)
 from orders.api.validation.inputs import (
     OF_LISTS,
     Choice,
@@ -62,6 +68,7 @@ class CheckoutUpdateInput(Members):
     discount_codes = serializers.ListField(
         child=Text(max_length=100), required=False, max_length=10, error_messages=OF_LISTS
     )
+    locale = locale_field()
 
 
 class StoreCheckoutInput(CheckoutUpdateInput):

@@ -148,6 +148,16 @@ class LineItem(Members):
         return super().to_internal_value(data)
 
 
+def locale_field() -> Text:
+    return Text(
+        required=False,
+        allow_blank=True,
+        allow_null=True,
+        help_text="The language of the buyer's pages and emails, as a BCP 47 tag such as `de-AT`."
+        " A tag without a translation counts as none.",
+    )
+
+
 class CheckoutInput(Members):
     """Parameters for creating a checkout session."""
 
@@ -166,6 +176,7 @@ class CheckoutInput(Members):
     )
     metadata = Metadata(required=False, default=dict)
     provider_customers = ProviderCustomers(required=False)
+    locale = locale_field()
 
 
 class PaymentInput(Members):

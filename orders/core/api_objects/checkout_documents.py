@@ -98,6 +98,9 @@ class CheckoutSessionDocument(Document):
     provider_customers: Annotated[
         dict[str, str], "Present only if set. Not returned to agents."
     ] = OPTIONAL
+    locale: Annotated[
+        str, "The language of the buyer's pages and emails. Present only if it is known."
+    ] = OPTIONAL
     complete_attempts: Annotated[
         list[CompleteAttemptDocument], "Oldest first. Not returned to agents."
     ] = OPTIONAL
@@ -130,6 +133,8 @@ def checkout_document(
     )
     if for_merchant and checkout.provider_customers:
         document["provider_customers"] = checkout.provider_customers
+    if checkout.locale:
+        document["locale"] = checkout.locale
     if checkout.pricing is not None:
         quote, pickups = checkout.pricing["quote"], checkout.pricing.get("pickup_options", ())
         document |= {
