@@ -8,6 +8,7 @@ from typing import Any
 
 from django.db import connection as database
 from django.db import transaction
+from django.utils.translation import gettext, gettext_noop
 
 from audit.record import record
 from idempotency.rows import write
@@ -41,7 +42,7 @@ from orders.mandates.create_mandate import write_mandate
 from orders.models import CheckoutSession, Connection, Consent, Mandate, Merchant
 from orders.models.mandates import new_mandate_id
 
-WORDING = (
+WORDING = gettext_noop(
     "Save this payment method, and let {assistant} charge it for orders from {merchant} without"
     " asking me, up to {limit} each calendar month. I can lower, pause or cancel this at any time"
     " on my account page."
@@ -49,7 +50,7 @@ WORDING = (
 
 
 def wording_of(connection: Connection, merchant: Merchant, limit: str) -> str:
-    return WORDING.format(assistant=connection.label, merchant=merchant.name, limit=limit)
+    return gettext(WORDING).format(assistant=connection.label, merchant=merchant.name, limit=limit)
 
 
 def vault_of(handler: str, merchant: Merchant) -> Vault:
@@ -69,9 +70,12 @@ def record_consent(
     limit: int,
     browser: Browser,
     replaces: str = "",
+    wording: str = "",
     now: datetime,
 ) -> Consent:
     """Return the consent of one attempt to pay, with its own customer at the provider.
+
+    `wording` is the text that the buyer was shown.
 
     Raises:
         VaultUnavailable
@@ -89,7 +93,8 @@ def record_consent(
         "currency": checkout.currency,
         "max_per_month": limit,
         "replaces": replaces,
-        "wording": wording_of(connection, merchant, format_amount(limit, checkout.currency)),
+        "wording": wording
+        or wording_of(connection, merchant, format_amount(limit, checkout.currency)),
         "ip_address": browser.ip_address,
         "user_agent": browser.user_agent,
         "handler": handler,

@@ -15,7 +15,7 @@ from rest_framework import serializers
 
 from idempotency.claims import read_key
 from idempotency.responses import Answer, Claim
-from orders.api.buyer.budget_box import is_signed_in, read_limit
+from orders.api.buyer.budget_box import is_signed_in, read_consent
 from orders.api.buyer.buy_again import confirm_repeat
 from orders.api.buyer.mandate_fallback import falls_back_to_mandate
 from orders.api.buyer.open_purchases import OpenPurchase
@@ -58,7 +58,7 @@ class AttemptInput(Members):
     token = Text(required=False, max_length=8192)
     risk = serializers.DictField(required=False)
     repeat_of = Text(required=False, max_length=100)  # from a page whose button said "Buy again"
-    form_token = Text(required=False, max_length=120)
+    form_token = Text(required=False, max_length=8192)
     default_address = Truth(required=False)
     budget = Text(required=False, max_length=30, allow_blank=True)  # a monthly limit, as typed
     replaces = Text(required=False, max_length=40)  # as in `Consent.replaces`
@@ -182,13 +182,15 @@ def _approval(
     approval = {"signed_in": signed_in, "default_address": is_default}
     if "budget" not in attempt or purchase.connection is None:
         return approval | {"consent": ""}
+    limit, wording = read_consent(purchase, purchase.connection, attempt)
     with slow_request(purchase.checkout.merchant_id):
         consent = record_consent(
             purchase.connection,
             purchase.checkout,
             attempt_key=key,
             handler=attempt.get("handler", ""),
-            limit=read_limit(purchase, attempt),
+            limit=limit,
+            wording=wording,
             replaces=attempt.get("replaces", ""),
             browser=_browser(request, purchase),
             now=timezone.now(),

@@ -8,22 +8,30 @@ from __future__ import annotations
 from itertools import count
 from typing import Any
 
+from django.core import signing
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
 from orders.api.buyer.account import sessions
+from orders.api.buyer.budget_limits import agreed_limit, limit_text, read_monthly_limit
 from orders.api.buyer.budget_summaries import summaries_of
 from orders.api.buyer.open_purchases import OpenPurchase
 from orders.api.buyer.tickets import Ticket
+from orders.base.locales import active_locale, use_locale
 from orders.buyers.budgets import owned_by
 from orders.buyers.consents import wording_of
 from orders.buyers.inherited_limits import inherited_limits, used_up_limits
 from orders.buyers.succession import KEEP_OTHERS, Succession
 from orders.clock import database_now
 from orders.core.mandate_usage import used_this_month
-from orders.currencies import AmountUnreadable, decimal_text, format_amount, read_amount
+from orders.currencies import AmountUnreadable, local_amount
 from orders.handlers.registry import handler_for, label_of
 from orders.models import CheckoutSession, Connection, Consent, Operation
 
 MAX_LIMIT = 10**12
-SIGN_IN_AGAIN = "You are no longer signed in. Reload the page. Your payment was not sent."
+SIGN_IN_AGAIN = gettext_noop(
+    "You are no longer signed in. Reload the page. Your payment was not sent."
+)
 
 
 class BudgetInvalid(Exception):
@@ -41,11 +49,12 @@ def budget_context(purchase: OpenPurchase, ticket: Ticket, handler: str) -> dict
     # On a guest's link, the token also names the assistant: the buyer may connect another.
     token_suffix = connection.id if purchase.offered else ""
     # NUL marks the position of the limit's field, because no name can contain it.
-    before, _, after = wording_of(connection, checkout.merchant, "\0").partition("\0")
+    wording = wording_of(connection, checkout.merchant, "\0")
+    shown = _signer(connection).sign_object([active_locale(), wording], compress=True)
     return context | {
         "account_email": connection.buyer.email,
-        "form_token": sessions.form_token(connection.buyer) + token_suffix,
-        "wording": (before, after),
+        "form_token": f"{sessions.form_token(connection.buyer)}{token_suffix}:{shown}",
+        "wording": wording.split("\0"),
         **_choices(connection, checkout),
     }
 
@@ -56,7 +65,7 @@ def is_signed_in(purchase: OpenPurchase, attempt: dict[str, Any]) -> bool:
     Raises:
         BudgetInvalid: the attempt needs a session that it does not have.
     """
-    connection, token = purchase.connection, attempt.get("form_token", "")
+    connection, token = purchase.connection, attempt.get("form_token", "").partition(":")[0]
     if not (token or "budget" in attempt):
         return False
     if not (
@@ -64,7 +73,7 @@ def is_signed_in(purchase: OpenPurchase, attempt: dict[str, Any]) -> bool:
         and connection.buyer == purchase.buyer
         and sessions.is_form_token(connection.buyer, token.removesuffix(connection.id))
     ):
-        raise BudgetInvalid(SIGN_IN_AGAIN)
+        raise BudgetInvalid(_(SIGN_IN_AGAIN))
     return True
 
 
@@ -72,14 +81,43 @@ def read_limit(purchase: OpenPurchase, attempt: dict[str, Any]) -> int:
     """Return the monthly limit that the buyer typed. Raises `BudgetInvalid`."""
     handler = attempt.get("handler", "")
     if not _can_save(purchase, handler):
-        raise BudgetInvalid(f"{label_of(handler)} cannot save this payment method.")
+        raise BudgetInvalid(
+            _("%(provider)s cannot save this payment method.") % {"provider": label_of(handler)}
+        )
     try:
-        limit = read_amount(attempt["budget"], purchase.checkout.currency)
+        limit = read_monthly_limit(attempt["budget"], purchase.checkout.currency)
     except AmountUnreadable as error:
-        raise BudgetInvalid(f"Check the monthly limit. {error}") from error
-    if not 0 < limit <= MAX_LIMIT:
-        raise BudgetInvalid(f"The monthly limit is too {'high' if limit else 'low'}.")
+        advice = _("Check the monthly limit.")
+        raise BudgetInvalid(f"{advice} {error}") from error
+    if limit < 1:
+        raise BudgetInvalid(_("The monthly limit is too low."))
+    if limit > MAX_LIMIT:
+        raise BudgetInvalid(_("The monthly limit is too high."))
     return limit
+
+
+def read_consent(
+    purchase: OpenPurchase, connection: Connection, attempt: dict[str, Any]
+) -> tuple[int, str]:
+    """Return the limit and the wording, both in the locale that the page had.
+
+    The form token carries the wording, because the language or a name may have changed since.
+    Raises `BudgetInvalid`.
+    """
+    checkout, shown = purchase.checkout, attempt["form_token"].partition(":")[2]
+    try:
+        # The pages of earlier releases send no wording, and were in English.
+        locale, wording = _signer(connection).unsign_object(shown) if shown else ("en", "")
+    except signing.BadSignature as error:
+        raise BudgetInvalid(_(SIGN_IN_AGAIN)) from error
+    with use_locale(locale):
+        limit = read_limit(purchase, attempt)
+        wording = wording or wording_of(connection, checkout.merchant, "\0")
+        return limit, wording.replace("\0", agreed_limit(limit, checkout.currency))
+
+
+def _signer(connection: Connection) -> signing.Signer:
+    return signing.Signer(salt=f"sarvex.consent-wording:{connection.id}")
 
 
 def _choices(connection: Connection, checkout: CheckoutSession) -> dict[str, Any]:
@@ -96,11 +134,11 @@ def _choices(connection: Connection, checkout: CheckoutSession) -> dict[str, Any
     used = used_this_month(counted, time_zone, now=now)
     used_up = used_up_limits(inherited_limits(succession, replaced, now=now))
     return {
-        "limit": decimal_text(limit or _suggested(checkout.amount_total), currency),
-        "current_limit": current and format_amount(current.max_per_month or 0, currency),
+        "limit": limit_text(limit or _suggested(checkout.amount_total), currency),
+        "current_limit": current and local_amount(current.max_per_month or 0, currency),
         "is_ticked": last is not None,
         "stays_paused": bool(used_up or succession.paused_by_merchant(replaced)),
-        "already_used": used and format_amount(used, currency),
+        "already_used": used and local_amount(used, currency),
         "other_budgets": summaries_of(connection.buyer, succession.others),
         "replaces": replaced.id if replaced else KEEP_OTHERS,
     }

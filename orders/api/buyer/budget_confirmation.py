@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from django.utils.translation import gettext as _
+
 from orders.base.actor_names import connection_id_of, is_guest
-from orders.currencies import format_amount
+from orders.currencies import local_amount
 from orders.models import Consent, Mandate, Order
 
 
@@ -15,17 +17,19 @@ def budget_confirmation(order: Order) -> str:
     consent = next((row for row in consents if row.charges().filter(order=order).exists()), None)
     if consent is None:
         return ""
-    limit = format_amount(consent.max_per_month, consent.currency)
-    return f"You gave {consent.connection.label} a budget of {limit} a month. {_status(consent)}"
+    limit = local_amount(consent.max_per_month, consent.currency)
+    values = {"assistant": consent.connection.label, "limit": limit}
+    granted = _("You gave %(assistant)s a budget of %(limit)s a month.") % values
+    return f"{granted} {_status(consent)}"
 
 
 def _status(consent: Consent) -> str:
     if consent.is_pending:
-        return "It starts once your payment method is saved."
+        return _("It starts once your payment method is saved.")
     if consent.mandate is None:
-        return "It did not start. You can set it again when you next pay."
+        return _("It did not start. You can set it again when you next pay.")
     if consent.ended_at:
-        return "It has since been replaced or cancelled."
+        return _("It has since been replaced or cancelled.")
     if consent.mandate.status == Mandate.Status.SUSPENDED:
-        return "It is paused."
-    return "This order does not count towards it."
+        return _("It is paused.")
+    return _("This order does not count towards it.")

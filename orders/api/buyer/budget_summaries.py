@@ -6,9 +6,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from zoneinfo import ZoneInfo
 
+from orders.base.locales import local_date
 from orders.clock import database_now
 from orders.core.mandate_usage import read_usages
-from orders.currencies import format_amount
+from orders.currencies import local_amount
 from orders.models import Buyer, Mandate
 
 
@@ -33,9 +34,9 @@ def summaries_of(buyer: Buyer, budgets: Sequence[Mandate]) -> list[BudgetSummary
         BudgetSummary(
             id=budget.id,
             assistant=labels[budget.agent],
-            granted_on=f"{budget.created_at.astimezone(ZoneInfo(budget.time_zone)):%-d %B %Y}",
-            limit=format_amount(budget.max_per_month or 0, budget.currency),
-            used=format_amount(sum(usages[budget.id].month), budget.currency),
+            granted_on=local_date(budget.created_at.astimezone(ZoneInfo(budget.time_zone))),
+            limit=local_amount(budget.max_per_month or 0, budget.currency),
+            used=local_amount(sum(usages[budget.id].month), budget.currency),
             is_paused=budget.status == Mandate.Status.SUSPENDED,
         )
         for budget in budgets

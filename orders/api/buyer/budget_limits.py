@@ -1,0 +1,48 @@
+"""Read and write a budget's monthly limit in the buyer's locale."""
+
+from __future__ import annotations
+
+import re
+
+from babel.numbers import get_decimal_symbol, get_group_symbol
+from django.utils.translation import gettext as _
+
+from orders.base.locales import active_formats
+from orders.currencies import AmountUnreadable, decimal_text, format_amount, read_amount, row_of
+
+_NO_CENTS = re.compile(r"(?<=\d)[.,][-–—]{1,2}(?!\d)")  # as in "100,-"
+_ONE_SEPARATOR = re.compile(r"\D*[1-9]\d{0,2}([.,])\d{3}\D*")
+
+
+def limit_text(amount: int, currency: str) -> str:
+    """Return a field's value, such as `1000,50` in German."""
+    return decimal_text(amount, currency).translate(_separators())
+
+
+def agreed_limit(amount: int, currency: str) -> str:
+    """Return the limit with the currency code that follows its field, such as `1.000,50 EUR`."""
+    return format_amount(amount, currency).translate(_separators())
+
+
+def read_monthly_limit(text: str, currency: str) -> int:
+    """Parse a typed limit into minor units. Raises `AmountUnreadable` with a translated message."""
+    row, text = row_of(currency), _NO_CENTS.sub("", text)
+    example = limit_text(1234 * 10**row.exponent, currency)
+    unreadable = AmountUnreadable(
+        _("Write the amount in %(currency)s in digits, such as %(example)s.")
+        % {"currency": currency.upper(), "example": example}
+    )
+    if match := _ONE_SEPARATOR.fullmatch(text):
+        if match[1] != _separators()[ord(".")]:
+            text = text[: match.start(1)] + text[match.end(1) :]
+        elif match[1] == "," and row.decimals != 3:
+            raise unreadable  # one zero too many in "100,000" must not grant a thousand times more
+    try:
+        return read_amount(text, currency)
+    except AmountUnreadable as error:
+        raise unreadable from error
+
+
+def _separators() -> dict[int, str]:
+    formats = active_formats() or "en"
+    return {ord("."): get_decimal_symbol(formats), ord(","): get_group_symbol(formats)}
