@@ -20,6 +20,7 @@ from orders.base.countries import (
     state_code,
     states,
 )
+from orders.base.locales import active_formats
 from orders.base.regions import Region, find_region
 from orders.base.territories import TERRITORIES, territory_at
 
@@ -112,7 +113,7 @@ def wrong_fields(address: Mapping[str, str]) -> list[str]:
 
 
 def address_lines(address: Mapping[str, str] | None) -> list[str]:
-    """Return the postal fields in the country's layout, ending with the country's name."""
+    """Return the postal fields in the country's layout, and its name in the active language."""
     fields = _filled(address or {})
     code = fields.get("country", "")
     country = countries().get(country_code(code) or "")
@@ -126,7 +127,8 @@ def address_lines(address: Mapping[str, str] | None) -> list[str]:
     for letter, value in values.items():
         if f"%{letter}" not in layout and fold(value) not in printed:
             lines.append(value)
-    lines.append(country.name if country else code)
+    names = formats.territories if (formats := active_formats()) else {}
+    lines.append(names.get(country_code(code) or "", country.name) if country else code)
     return [line for line in "\n".join(lines).split("\n") if line]
 
 

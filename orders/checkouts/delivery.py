@@ -7,6 +7,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
+from django.utils.translation import gettext_noop
+
 from orders.base.addresses import (
     POSTAL_FIELDS,
     missing_fields,
@@ -75,16 +77,16 @@ def delivery_method(quote: Quote) -> str:
 def destinations(
     pricing: Mapping[str, Any] | None, address: Mapping[str, str] | None
 ) -> dict[str, list[str]]:
-    """Return the lines to show for a checkout's `pricing` and address, by their heading."""
+    """Return the lines to show for a checkout's `pricing` and address, by English heading."""
     quote = Quote.load(pricing["quote"]) if pricing else None
     if quote is None or is_parcel(quote):
-        sections = {"Ship to": address_lines(address)}
+        sections = {gettext_noop("Ship to"): address_lines(address)}
     else:
         chosen = [rate for rate in quote.shipping_options if rate.id == quote.shipping_option]
         pickup = [text for rate in chosen for text in (rate.name, rate.description) if text]
         sections = {
-            "Pickup": pickup if quote.is_pickup else [],
-            "Buyer's address": address_lines(address),
+            gettext_noop("Pickup"): pickup if quote.is_pickup else [],
+            gettext_noop("Buyer's address"): address_lines(address),
         }
     return {heading: lines for heading, lines in sections.items() if lines}
 

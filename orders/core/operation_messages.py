@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+from django.utils.translation import gettext as _
+
 from orders.base.decline_codes import CONFIDENTIAL_CODES, GENERIC_MESSAGE
 from orders.handlers.base import (
     ADDRESS_INVALID,
@@ -82,13 +84,31 @@ def pending_message(waiting_for: str) -> str:
 
 def payment_method_name(method: dict[str, Any], *, before_digits: str = "••••") -> str:
     """Return a name such as "Visa •••• 4242, Apple Pay" or "Link"; "" if none is known."""
-    brand = method.get("brand") or method.get("type") or ""
-    name = BRANDS.get(brand, brand.replace("_", " ").capitalize())
+    name = _brand_name(method)
     card = f"{name} {before_digits} {method['last4']}" if method.get("last4") else name
-    wallet = (method.get("wallet") or "").replace("_", " ").title()
-    return f"{card}, {wallet}" if wallet and wallet != name else card
+    return _with_wallet(card, method)
+
+
+def local_method_name(method: dict[str, Any]) -> str:
+    """Return a name such as "Visa ending in 4242" in the active language; "" if none is known."""
+    name = _brand_name(method)
+    if name in ("Card", "Unknown"):
+        name = _("Card")
+    if method.get("last4"):
+        name = _("%(brand)s ending in %(digits)s") % {"brand": name, "digits": method["last4"]}
+    return _with_wallet(name, method)
 
 
 def saved_method_name(method: dict[str, Any]) -> str:
     """Return what a buyer reads for a saved method, such as "Visa ending in 4242" or "PayPal"."""
-    return payment_method_name(method, before_digits="ending in") or "Saved payment method"
+    return local_method_name(method) or _("Saved payment method")
+
+
+def _brand_name(method: dict[str, Any]) -> str:
+    brand = method.get("brand") or method.get("type") or ""
+    return BRANDS.get(brand, brand.replace("_", " ").capitalize())
+
+
+def _with_wallet(name: str, method: dict[str, Any]) -> str:
+    wallet = (method.get("wallet") or "").replace("_", " ").title()
+    return f"{name}, {wallet}" if wallet and wallet != _brand_name(method) else name

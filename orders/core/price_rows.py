@@ -5,13 +5,31 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import Any
 
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
 from orders import currencies
 from orders.core.fees import charged, credited, fees_of, option_tax
 from orders.core.line_items import line_name, line_subtotal
 from orders.core.paid_amounts import Paid, PaidAmounts, paid_amounts
 from orders.core.shipments import paid_option
-from orders.currencies import format_amount
+from orders.currencies import local_amount
 from orders.models import CheckoutSession
+
+# Any other label is the merchant's own text.
+_LABELS = {
+    gettext_noop("Adjustment"),
+    gettext_noop("Discount"),
+    gettext_noop("Fee"),
+    gettext_noop("Includes discount before tax"),
+    gettext_noop("Includes tax"),
+    gettext_noop("Pickup"),
+    gettext_noop("Reduction"),
+    gettext_noop("Rounding"),
+    gettext_noop("Shipping"),
+    gettext_noop("Tax"),
+    gettext_noop("Total"),
+}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -39,7 +57,9 @@ class PriceSum:
 
     @property
     def title(self) -> str:
-        return f"{self.label} ({self.note})" if self.note else self.label
+        """The label in the active language, with its note."""
+        label = _(self.label) if self.label in _LABELS else self.label
+        return f"{label} ({self.note})" if self.note else label
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -74,7 +94,7 @@ def price_rows(checkout: CheckoutSession) -> PriceRows:
     codes = ", ".join(discount["code"] for discount in quote.get("discounts", ()))
 
     def row(label: str, amount: int, note: str = "") -> PriceSum:
-        text = format_amount(amount, checkout.currency)
+        text = local_amount(amount, checkout.currency)
         return PriceSum(label=label, note=note, text=text, amount=amount)
 
     amounts = [line_subtotal(item) for item in checkout.line_items]
@@ -123,13 +143,14 @@ def price_line(item: dict[str, Any], amount: int, currency: str) -> PriceLine:
     quantity, step = item["quantity"], currencies.row_of(currency).step
     is_exact = not amount % quantity
     unit = amount // quantity if is_exact else -(-amount // (quantity * step)) * step
+    price = local_amount(unit, currency)
     return PriceLine(
         name=line_name(item),
         sku=item.get("sku") or "",
         shop_sku=item.get("shop_sku", ""),
         quantity=quantity,
-        unit_price=("" if is_exact else "about ") + format_amount(unit, currency),
-        total=format_amount(amount, currency),
+        unit_price=price if is_exact else _("about %(amount)s") % {"amount": price},
+        total=local_amount(amount, currency),
         amount=amount,
     )
 

@@ -12,6 +12,7 @@ from django.db import transaction
 
 from idempotency.models import URGENT, OutboxEvent
 from idempotency.rows import Rows, write
+from orders.base.locales import use_locale
 from orders.core import locks, mail_events
 from orders.core.address_confirmations import confirmation_email
 from orders.mails import budget_notices, card_notices, order_notices, payment_notices
@@ -22,7 +23,7 @@ from orders.mails.credential_notices import credentials_failed
 from orders.mails.held_payments import held_payment
 from orders.mails.notices import manager_emails
 from orders.mails.order_facts import awaits_number
-from orders.mails.write import ACTOR, Letter, write_mail
+from orders.mails.write import ACTOR, Letter, buyer_language, write_mail
 from orders.models import Buyer, Consent, ExternalMovement, Mail, Operation, Order
 from orders.payments.movements.card_status import lock_card
 
@@ -69,7 +70,8 @@ def _order_mail(event: OutboxEvent, order: Order, *, skips_written: bool = True)
         content, cause = buyer_mail(event.payload, order) or (None, "")
         recipients = [confirmation_email(order) if needs_buyer else order.buyer.get("email", "")]
     else:
-        content, cause = _notice(event.payload, order), event.event_id
+        with use_locale("en"):
+            content, cause = _notice(event.payload, order), event.event_id
         recipients = manager_emails(order.merchant_id)
         if kind in (Kind.NEW_ORDER, Kind.ORDER_REQUEST):
             cause = f"{kind}:{event.payload.get('request_id', order.id)}"
@@ -101,10 +103,12 @@ def _write_budget_notice(event: OutboxEvent) -> None:
     consent = Consent.objects.get(id=consent_id)
     if event.payload["kind"] == Mail.Kind.BUDGET_PURCHASE:
         order = locks.order(event.payload["order_id"])
-        content = budget_notices.purchase(order, consent)
+        with buyer_language(order):
+            content = budget_notices.purchase(order, consent)
         checkout_id, cause = order.checkout_id, order.id
     else:
-        content = budget_notices.granted(consent)
+        with use_locale(consent.checkout.locale, buyer.merchant.locale):
+            content = budget_notices.granted(consent)
         checkout_id, cause = consent.checkout_id, consent.id
     rows = write_mail(
         content,

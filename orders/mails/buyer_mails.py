@@ -11,6 +11,7 @@ from django.utils import timezone
 from django.utils.module_loading import import_string
 
 from orders.base.order_items import BOUNCED, ItemRefund, Parcel
+from orders.checkouts.delivery import destinations
 from orders.core.buyer_links import buyer_url
 from orders.core.order_units import parcels_of
 from orders.core.rules import request_rules
@@ -18,7 +19,7 @@ from orders.core.shipments import shipments_of
 from orders.mails import order_updates, request_updates
 from orders.mails.order_facts import store_kind
 from orders.mails.receipts import receipt
-from orders.mails.write import Letter, link, was_written
+from orders.mails.write import Letter, buyer_language, link, was_written
 from orders.models import ExternalMovement, Mail, Operation, Order, StoreOrder
 
 Kind = Mail.Kind
@@ -31,12 +32,16 @@ def buyer_mail(payload: dict[str, Any], order: Order) -> Due | None:
     """Return the email that is due for a locked order, if there is one."""
     if not order.buyer.get("email"):  # erased since the event
         return None
-    due = _due(payload, order)
-    if due is None:
-        return None
-    content, cause = due
-    url = link(buyer_url(order.checkout_id, actor=order.actor, base_url=""))
-    return replace(content, context={**content.context, "order_url": url}), cause
+    with buyer_language(order):
+        due = _due(payload, order)
+        if due is None:
+            return None
+        content, cause = due
+        url = link(buyer_url(order.checkout_id, actor=order.actor, base_url=""))
+        context = {**content.context, "order_url": url}
+        if "destinations" not in context:
+            context["destinations"] = destinations(order.checkout.pricing, order.shipping_address)
+    return replace(content, context=context), cause
 
 
 def awaits_store(payload: dict[str, Any], order: Order) -> bool:

@@ -11,7 +11,8 @@ from django.db.models import OuterRef, QuerySet, Subquery, TextField
 from django.db.models.expressions import RawSQL
 from django.db.models.functions import Cast, Now
 
-from orders.models import CheckoutSession, Merchant, Operation, Order, StoreOrder
+from orders.mails.shop_profile import merchants_with_profiles
+from orders.models import CheckoutSession, Operation, Order, StoreOrder
 from orders.models.compiled import all_rows, next_object
 
 # An email names the order, so it waits this long for a store to number it.
@@ -40,7 +41,7 @@ def lock_orders(ids: list[str]) -> dict[str, Order]:
         vars(order).update(zip(_annotations(), values, strict=False))
         order.checkout = next_object(CheckoutSession, values)
         orders[order.id] = order
-    merchants = Merchant.objects.in_bulk({order.merchant_id for order in orders.values()})
+    merchants = merchants_with_profiles().in_bulk({order.merchant_id for order in orders.values()})
     for order in orders.values():
         order.merchant = order.checkout.merchant = merchants[order.merchant_id]
     return orders

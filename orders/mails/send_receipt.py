@@ -14,7 +14,7 @@ from orders.core import audit_lines
 from orders.core.responses import done
 from orders.errors import Invalid, Refusal
 from orders.mails.receipts import receipt
-from orders.mails.write import write_mail
+from orders.mails.write import buyer_language, write_mail
 from orders.models import Mail, Order
 from orders.payments.modify import order_of
 from orders.payments.retries import keys
@@ -57,8 +57,10 @@ def send_receipt(*, recipient: str, claim: Claim, now: datetime) -> Answer:
         order = order_of(claim)
         if reason := why_no_receipt(order):
             raise NothingPaid(reason) if settings.SENDS_MAIL else Invalid(reason)
+        with buyer_language(order):
+            content = receipt(order)
         rows = write_mail(
-            receipt(order),
+            content,
             recipients=[recipient],
             merchant=order.merchant,
             checkout_id=order.checkout_id,

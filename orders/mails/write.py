@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from hashlib import sha256
 from typing import Any
@@ -9,10 +10,13 @@ from urllib.parse import urljoin, urlsplit
 
 from django.conf import settings
 from django.template import Context, Engine
+from django.utils.translation import gettext as _
 
 from idempotency.models import URGENT, OutboxEvent, new_event_id
 from idempotency.rows import Rows, later
-from orders.models import Mail, Merchant
+from orders.base.locales import active_locale, use_locale
+from orders.mails.shop_profile import shop_profile
+from orders.models import Mail, Merchant, Order
 from orders.models.mails import new_mail_id
 
 MAIL_QUEUED = "mail.queued"
@@ -29,6 +33,12 @@ class Letter:
     context: dict[str, Any] = field(default_factory=dict)
     is_test: bool = False  # it is about a test order
     is_urgent: bool = False  # although its kind is not in `Mail.AWAITED`
+    locale: str = field(default_factory=active_locale)  # only buyers' emails use it
+
+
+def buyer_language(order: Order) -> AbstractContextManager[None]:
+    """Activate the checkout's locale, or else the shop's, within a `with` block."""
+    return use_locale(order.checkout.locale, order.merchant.locale)
 
 
 def write_mail(
@@ -50,18 +60,8 @@ def write_mail(
     """
     if not settings.SENDS_MAIL:
         return []
-    # A line break would begin another header.
-    subject = " ".join(letter.subject.split())
-    subject = (f"[Test] {subject}" if letter.is_test else subject)[:200]
-    context = {
-        **letter.context,
-        "subject": subject,
-        "merchant": merchant,
-        "is_test": letter.is_test,
-    }
-    engine, values = Engine.get_default(), Context(context, use_l10n=False)
-    text = engine.get_template(f"mails/{letter.template}.txt").render(values)
-    html = engine.get_template(f"mails/{letter.template}.html").render(values)
+    with use_locale(letter.locale if letter.kind in Mail.TO_BUYERS else "en"):
+        subject, text, html = _render(letter, merchant)
     rows: Rows = []
     for recipient in recipients:
         mail_id = _derived_id(once_for, recipient) if once_for else new_mail_id()
@@ -81,6 +81,28 @@ def write_mail(
         is_urgent = letter.is_urgent or letter.kind in Mail.AWAITED
         rows += [mail, _event(mail, is_urgent=is_urgent, traceparent=traceparent)]
     return rows
+
+
+def _render(letter: Letter, merchant: Merchant | None) -> tuple[str, str, str]:
+    """Return the subject, text and HTML. A buyer's email ends with the shop's contact."""
+    # A line break would begin another header.
+    subject = " ".join(letter.subject.split())
+    subject = (_("[Test] %(subject)s") % {"subject": subject} if letter.is_test else subject)[:200]
+    profile = shop_profile(merchant) if merchant and letter.kind in Mail.TO_BUYERS else None
+    context = {
+        **letter.context,
+        "subject": subject,
+        "merchant": merchant,
+        "profile": profile,
+        "locale": active_locale(),
+        "is_test": letter.is_test,
+        "is_about_order": "destinations" in letter.context,
+    }
+    engine, values = Engine.get_default(), Context(context, use_l10n=False)
+    text = engine.get_template(f"mails/{letter.template}.txt").render(values)
+    if profile:
+        text = f"{text.strip()}\n\n{engine.get_template('mails/contact.txt').render(values)}"
+    return subject, text, engine.get_template(f"mails/{letter.template}.html").render(values)
 
 
 def was_written(cause: str, recipient: str) -> bool:

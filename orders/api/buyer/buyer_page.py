@@ -14,12 +14,12 @@ from orders.api.buyer.buyer_responses import LINK_NAMES as LINK_NAMES
 from orders.api.buyer.buyer_responses import failure_page, page, shop_context
 from orders.api.buyer.challenges import follow_challenge
 from orders.api.buyer.error_messages import problem_text
+from orders.api.buyer.languages import choose_language, translated
 from orders.api.buyer.open_purchases import read_open_purchase
 from orders.api.buyer.prices import price_context
 from orders.api.buyer.request_forms import FORM_POLICY, requests_context
 from orders.api.buyer.tickets import begin_visit
 from orders.base.actor_names import connection_id_of
-from orders.checkouts.delivery import destinations
 from orders.core.buyer_links import BuyerLink, account_path, read_link
 from orders.core.shipments import removed_names
 from orders.erasure.abandoned_carts import may_be_pruned
@@ -35,6 +35,7 @@ CHALLENGE_POLICY = dict.fromkeys(("script-src", "connect-src", "form-action"), (
 
 
 @require_safe
+@translated
 def buyer_page(request: HttpRequest, link: str = "") -> HttpResponse:
     """Show the purchase, or redirect to its payment. Only a challenge is looked up first."""
     verified = read_link(link)
@@ -45,12 +46,13 @@ def buyer_page(request: HttpRequest, link: str = "") -> HttpResponse:
         if read_open_purchase(verified, now=timezone.now()):
             return begin_visit(request, verified, now=timezone.now())
         with one_moment():
-            return _purchase_page(verified)
+            return _purchase_page(request, verified)
     except Exception as error:  # noqa: BLE001 (logged; a buyer must not get a problem document)
         return failure_page(error, request)
 
 
 @require_safe
+@translated
 def buyer_receipt(request: HttpRequest, link: str) -> HttpResponse:
     """Show the printable receipt of the link's own order."""
     verified = read_link(link)
@@ -58,7 +60,7 @@ def buyer_receipt(request: HttpRequest, link: str) -> HttpResponse:
         return page("not_found", status=404)
     try:
         with one_moment():
-            return _receipt_page(verified)
+            return _receipt_page(request, verified)
     except Exception as error:  # noqa: BLE001 (as above)
         return failure_page(error, request)
 
@@ -70,10 +72,11 @@ def _missing_page(link: BuyerLink) -> HttpResponse:
     return page("unavailable", status=503)
 
 
-def _receipt_page(link: BuyerLink) -> HttpResponse:
+def _receipt_page(request: HttpRequest, link: BuyerLink) -> HttpResponse:
     checkout = CheckoutSession.objects.filter(id=link.checkout_id).first()
     if checkout is None:
         return _missing_page(link)
+    choose_language(request, checkout.merchant, checkout)
     order = buyer_status(checkout, link, now=timezone.now()).order
     if order is None:
         return page("not_found", status=404)
@@ -81,11 +84,12 @@ def _receipt_page(link: BuyerLink) -> HttpResponse:
     return page("receipt", context, policies=[{"script-src": ("'self'",)}])
 
 
-def _purchase_page(link: BuyerLink) -> HttpResponse:
+def _purchase_page(request: HttpRequest, link: BuyerLink) -> HttpResponse:
     checkouts = CheckoutSession.objects.select_related("merchant")
     checkout = checkouts.filter(id=link.checkout_id).first()
     if checkout is None:
         return _missing_page(link)
+    choose_language(request, checkout.merchant, checkout)
     status = buyer_status(checkout, link, now=timezone.now())
     messages = checkout.pricing["messages"] if checkout.pricing and status.is_open else []
     context = {
@@ -106,13 +110,11 @@ def _purchase_page(link: BuyerLink) -> HttpResponse:
 
 
 def _order_details(order: Order, link: BuyerLink) -> dict[str, Any]:
-    addresses = destinations(order.checkout.pricing, order.shipping_address)
     account = account_path(order.merchant_id) if connection_id_of(order.actor) else ""
     dates = Dates.of(order)
     return {
         **receipt(order).context,
         "granted_budget": budget_confirmation(order),
-        "destinations": addresses,
         "parcels": parcel_rows(order, dates),
         "removed": removed_names(order),
         "refunds": refund_rows(order, dates),

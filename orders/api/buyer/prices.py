@@ -5,9 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from django.utils.translation import gettext as _
+
 from orders.core.charged_prices import charged_prices
 from orders.core.price_rows import PriceRows, price_rows
-from orders.currencies import format_amount
+from orders.currencies import local_amount
 from orders.models import CheckoutSession, Order
 from orders.stores.quotes import Quote, ShippingRate
 
@@ -29,13 +31,15 @@ def option_prices(quote: Quote, prices: PriceRows) -> list[tuple[ShippingRate, s
 
     def price(rate: ShippingRate) -> str:
         if not rate.amount:
-            return "Free"
+            return _("Free")
         if not prices.includes_tax:
-            return format_amount(rate.amount, quote.currency)
+            return local_amount(rate.amount, quote.currency)
         if rate.id == quote.shipping_option and rate.amount == quote.shipping_option_amount:
-            return format_amount(prices.shipping_amount, quote.currency)
+            return local_amount(prices.shipping_amount, quote.currency)
         if rate.amount_with_tax is None:
-            return f"{format_amount(rate.amount, quote.currency)} before tax"
-        return format_amount(rate.amount_with_tax, quote.currency)
+            return _("%(amount)s before tax") % {
+                "amount": local_amount(rate.amount, quote.currency)
+            }
+        return local_amount(rate.amount_with_tax, quote.currency)
 
     return [(rate, price(rate)) for rate in quote.shipping_options]

@@ -1,0 +1,34 @@
+"""The logo, colour, contact and legal links of a shop, for buyers' emails and documents."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django.db.models import OuterRef, QuerySet, Subquery
+from django.db.models.functions import JSONObject
+
+from orders.base.legal_links import labelled_links
+from orders.models import AgentSettings, Merchant
+
+_FIELDS = ("logo_url", "colour", "links", "texts__contact")
+
+
+def merchants_with_profiles() -> QuerySet[Merchant]:
+    """Return merchants for which `shop_profile` makes no query."""
+    stored = AgentSettings.objects.filter(merchant=OuterRef("pk"))
+    values = stored.values(profile=JSONObject(**{name: name for name in _FIELDS}))
+    return Merchant.objects.annotate(stored_profile=Subquery(values[:1]))
+
+
+def shop_profile(merchant: Merchant) -> dict[str, Any]:
+    """Return the templates' `profile`, with its labels in the active language."""
+    if "stored_profile" not in vars(merchant):
+        merchant = merchants_with_profiles().get(id=merchant.id)
+    stored = vars(merchant)["stored_profile"] or {}
+    colour = stored.get("colour", "")
+    return {
+        "logo_url": stored.get("logo_url", ""),
+        "colour": colour,
+        "contact": stored.get("texts__contact") or "",
+        "links": labelled_links(stored.get("links", {})),
+    }
