@@ -32,6 +32,10 @@ class OAuthClient(toolkit.AbstractApplication):  # type: ignore[misc]
             self.client_secret = checksum(self.client_secret)
         super().save(*args, **kwargs)
 
+    def get_allowed_schemes(self) -> list[str]:
+        """Allow its own. `is_allowed_redirect` checks each URI at registration and at each use."""
+        return [uri.partition(":")[0] for uri in self.redirect_uris.split()]
+
 
 class OAuthCode(toolkit.AbstractGrant):  # type: ignore[misc]
     user = models.ForeignKey(Connection, models.CASCADE, related_name="+", db_index=False)

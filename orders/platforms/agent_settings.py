@@ -1,4 +1,4 @@
-"""Change a merchant's legal links, public payment settings, hosts and MCP access."""
+"""Change a merchant's legal links, profile, public payment settings, hosts and MCP access."""
 
 from __future__ import annotations
 
@@ -7,12 +7,9 @@ from collections.abc import Iterable, Mapping
 from datetime import datetime
 from ipaddress import ip_address
 from typing import Any
-from urllib.parse import urlsplit, urlunsplit
 
-from django.core.exceptions import ValidationError
-from django.core.validators import URLValidator
 from django.db import transaction
-from django.utils.encoding import iri_to_uri, punycode
+from django.utils.encoding import punycode
 
 from audit.record import record
 from orders.core.audit_lines import noted
@@ -22,8 +19,21 @@ from orders.merchants.lookup import find_merchant
 from orders.merchants.providers import modes_of
 from orders.models import AgentSettings, Merchant, MerchantHost
 from orders.platforms.payment_settings import FIELDS
+from orders.platforms.shop_profile import (
+    PROFILE,
+    clean_link,
+    clean_setting,
+    profile_of,
+    write_profile,
+)
 
-LINKS = {"terms": "Terms of service", "privacy": "Privacy policy", "returns": "Return policy"}
+LINKS = {
+    "terms": "Terms of service",
+    "privacy": "Privacy policy",
+    "returns": "Return policy",
+    "withdrawal": "Withdrawal notice",
+    "imprint": "Imprint",
+}
 SWITCHES = {
     "guests": "let assistants search and build carts without credentials",
     "buyers": "let buyers sign in, connect assistants and give them budgets",
@@ -48,7 +58,7 @@ def set_agent_settings(
 ) -> None:
     """Apply all changes or none. Only an operator may change hosts.
 
-    `values` has names from `LINKS`, or `HANDLER.SETTING`. An empty value removes the setting.
+    `values` has names from `LINKS` or `PROFILE`, or `HANDLER.SETTING`. An empty value removes one.
     `switches` has names from `SWITCHES`.
 
     Raises:
@@ -64,7 +74,7 @@ def set_agent_settings(
         for name, facts in changes.items()
     )
     changed = changes.get("set_agent_settings", {}).get("after", {})
-    if names := [name for name in changed if name not in LINKS]:
+    if names := [name for name in changed if "." in name]:
         change = f"changed the public payment settings ({', '.join(names)})"
         notify_managers(merchant_id, change, actor=actor, now=now)
     for name, is_on in changes.get("set_agent_access", {}).get("after", {}).items():
@@ -97,7 +107,7 @@ def switches_of(merchant: Merchant) -> dict[str, bool]:
 
 def setting_names() -> list[str]:
     payment = (f"{handler}.{field.name}" for handler in FIELDS for field in FIELDS[handler])
-    return [*LINKS, *payment]
+    return [*LINKS, *payment, *PROFILE]
 
 
 def _cleaned(merchant: Merchant, values: Mapping[str, str]) -> dict[str, str]:
@@ -106,31 +116,14 @@ def _cleaned(merchant: Merchant, values: Mapping[str, str]) -> dict[str, str]:
         if name not in setting_names():  # not quoted: it could be a pasted secret
             raise Invalid(f"Unknown setting. The settings are: {', '.join(setting_names())}.")
         try:
-            cleaned[name] = _link(value) if name in LINKS else _payment_value(merchant, name, value)
+            clean = clean_setting if name in PROFILE else _payment_value
+            cleaned[name] = clean_link(value) if name in LINKS else clean(merchant, name, value)
         except ValueError as error:
             errors[name] = [str(error)]
     if errors:
         detail = " ".join(f"{name}: {message}" for name, (message,) in errors.items())
         raise Invalid(detail, errors=errors)
     return cleaned
-
-
-def _link(value: str) -> str:
-    """Return the URL in ASCII, as the protocols' schemas require."""
-    if not (url := value.strip()):
-        return ""
-    try:
-        URLValidator(schemes=["https", "http"])(url)
-        parts = urlsplit(url)
-        is_valid = url.isprintable() and "@" not in parts.netloc
-        url = iri_to_uri(urlunsplit(parts._replace(netloc=punycode(parts.netloc))))
-    except (ValidationError, ValueError):
-        is_valid = False
-    if not is_valid:
-        raise ValueError(
-            "Must be a full URL such as https://example.com/terms, without a password."
-        )
-    return url
 
 
 def _payment_value(merchant: Merchant, name: str, value: str) -> str:
@@ -146,15 +139,16 @@ def _payment_value(merchant: Merchant, name: str, value: str) -> str:
 
 def _set_values(merchant: Merchant, values: Mapping[str, str]) -> Changes:
     stored = AgentSettings.of(merchant.id)
-    before = flat_values(stored)
+    before = flat_values(stored) | profile_of(merchant)
     changed = {name: value for name, value in values.items() if value != before.get(name, "")}
     if not changed:
         return {}
     stored.links, stored.payment = {}, {}
     for name, value in (before | changed).items():
         handler, _, setting = name.rpartition(".")
-        if value:
+        if value and name not in PROFILE:
             (stored.payment.setdefault(handler, {}) if handler else stored.links)[setting] = value
+    write_profile(stored, before | changed)
     stored.save()
     previous = {name: before.get(name, "") for name in changed}
     return {"set_agent_settings": {"before": previous, "after": changed}}

@@ -8,6 +8,7 @@ from typing import Any
 from django.http import HttpRequest, HttpResponse
 from django.template.loader import render_to_string
 
+from orders.api.buyer.branding import Branding
 from orders.api.problems import response_for
 from orders.api.protocols.shops import shop_of
 from orders.base.legal_links import LINK_NAMES as LINK_NAMES
@@ -55,6 +56,9 @@ def page(
 ) -> HttpResponse:
     """Render a page. `policies` add sources to its content security policy."""
     body = render_to_string(f"buyer/{template}.html", context)
+    if branding := (context or {}).get("branding"):
+        is_inline = any("'unsafe-inline'" in policy.get("style-src", ()) for policy in policies)
+        policies = [*policies, branding.policy(allows_inline_styles=is_inline)]
     headers = HEADERS | {"Content-Security-Policy": _policy_header(*policies)}
     return HttpResponse(body, status=status, headers=headers)
 
@@ -65,7 +69,9 @@ def redirect(url: str) -> HttpResponse:
 
 def shop_context(merchant: Merchant) -> dict[str, Any]:
     """Return the context of a page's header and footer."""
-    return {"merchant": merchant, "links": labelled_links(shop_of(merchant.id).links)}
+    shop = shop_of(merchant.id)
+    branding = Branding(shop.logo_url, shop.colour)
+    return {"merchant": merchant, "links": labelled_links(shop.links), "branding": branding}
 
 
 def failure_page(error: Exception, request: HttpRequest) -> HttpResponse:

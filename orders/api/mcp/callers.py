@@ -32,6 +32,7 @@ COMPLETE, REQUEST_STATUS = "complete_checkout", "get_request_status"
 GUEST_TOOLS = frozenset(
     {
         "find_products",
+        "get_shop_info",
         "create_checkout",
         "update_checkout",
         "get_checkout",

@@ -28,11 +28,15 @@ def _text(description: str = "", **keywords: Any) -> Schema:
 
 
 def _object(properties: dict[str, Schema], *required: str, **keywords: Any) -> Schema:
-    """An optional property allows null, because OpenAI's strict mode makes it required."""
+    """An optional property allows null, because OpenAI's strict mode makes it required.
+
+    Google's SDK fails on `additionalProperties: false`. OpenAI's adds it itself, but only to an
+    object that has a property.
+    """
     fields = {
         name: field if name in required else _nullable(field) for name, field in properties.items()
     }
-    schema = {"type": "object", "properties": fields, "additionalProperties": False}
+    schema = {"type": "object", "properties": fields}
     return schema | ({"required": list(required)} if required else {}) | keywords
 
 
@@ -41,8 +45,8 @@ def _array(items: Schema, **keywords: Any) -> Schema:
 
 
 def _nullable(schema: Schema) -> Schema:
-    choices = {"enum": [*schema["enum"], None]} if "enum" in schema else {}
-    return schema | {"type": [schema["type"], "null"]} | choices
+    """Not for an `enum`: strict mode would need null among its values, and Gemini only text."""
+    return schema | {"type": [schema["type"], "null"]}
 
 
 def _fields(document: type[Document]) -> dict[str, Schema]:
@@ -65,21 +69,20 @@ def _result(fields: dict[str, Schema]) -> Schema:
     return {"type": "object", "properties": fields | common}
 
 
-CHECKOUT_ID = _text("The `checkout_id` that create_checkout returned.")
-CURSOR = _text("The `next_cursor` of the previous page.")
+CHECKOUT_ID = _text()
+CURSOR = _text("The last `next_cursor`.")
 LIMIT = {"type": "integer", "minimum": 1, "maximum": MOST}
-KEY = _text("Optional. A unique value for this request. Reuse it when you retry.", maxLength=255)
+KEY = _text("Unique; reuse it to retry.")
 BUYER = _object({"email": _text(), "name": _text(), "phone": _text()})
 ADDRESS_FIELDS = {
-    **{name: _text() for name in ("name", "line1", "line2", "city", "postal_code", "phone")},
-    "state": _text("The region's name or code, such as CA."),
-    "country": _text("The country's name or ISO 3166-1 code, such as US."),
+    **{name: _text() for name in ("name", "line1", "line2", "city", "state", "postal_code")},
+    "phone": _text(),
+    "country": _text("Name or ISO code."),
 }
 ADDRESS = _object(
     ADDRESS_FIELDS,
     "country",
-    description="A part of the address is enough for an estimate of shipping and tax. It replaces"
-    " the whole earlier address.",
+    description="Replaces the whole earlier address. A part is enough for an estimate.",
 )
 ITEM = _object(
     {"sku": _text("From find_products."), "quantity": {"type": "integer", "minimum": 1}},
@@ -90,14 +93,14 @@ CART = {
     "line_items": _array(ITEM, minItems=1, maxItems=MAX_ITEMS),
     "buyer": BUYER,
     "shipping_address": ADDRESS,
-    "shipping_option": _text("The `id` of one of the checkout's `shipping_options`."),
+    "shipping_option": _text("An `id` from `shipping_options`."),
     "discount_codes": _array(_text(), maxItems=10),
 }
 PAYMENT = _object(
     {
         "handler": _text("One of the checkout's `payment_handlers`, such as stripe or saved."),
         "token": _text("The provider's token, unless the handler is saved. Never a card number."),
-        "method": _text("The kind of token, if it is not a card's.", enum=list(PAYMENT_METHODS)),
+        "method": _text(f"The kind of token, if not a card's: {', '.join(PAYMENT_METHODS)}."),
         "return_url": _text("Where the buyer lands after an approval. Default: the order's page."),
     },
     "handler",
@@ -107,7 +110,7 @@ PAYMENT = _object(
 FIND_PRODUCTS = _object(
     {
         "q": _text("Words to search for, never a price. Omit it to list all."),
-        "sku": _text("An exact SKU."),
+        "sku": _text(),
         "min_price": {"type": "integer"},
         "max_price": {"type": "integer", "description": "Minor units: under $20 is 2000."},
         "in_stock": {"type": "boolean"},
@@ -158,12 +161,12 @@ NAMED_ORDER = {"order_id": _text("The order's id or number."), "email": _text("O
 GET_ORDER = _object(NAMED_ORDER, "order_id")
 REQUEST = {
     **NAMED_ORDER,
-    "reason": _text("The buyer's reason, for the merchant.", maxLength=500),
+    "reason": _text(maxLength=500),
     "idempotency_key": KEY,
 }
 RETURNED_ITEM = _object(
     {
-        "index": {"type": "integer", "minimum": 0, "description": "From the order's `line_items`."},
+        "index": {"type": "integer", "minimum": 0, "description": "From get_order."},
         "quantity": {"type": "integer", "minimum": 1},
     },
     "index",
@@ -178,9 +181,9 @@ REQUEST_ADDRESS_CHANGE = _object(
     {**REQUEST, "shipping_address": NEW_ADDRESS}, "order_id", "shipping_address"
 )
 GET_MANDATE = _object({"mandate_id": _text("Omit it to list your mandates."), "cursor": CURSOR})
-GET_REQUEST_STATUS = _object(
-    {"idempotency_key": _text("The key exactly as you sent it.")}, "idempotency_key"
-)
+GET_REQUEST_STATUS = _object({"idempotency_key": _text()}, "idempotency_key")
+GET_SHOP_INFO = _object({"topic": _text("returns, shipping or contact. Omit it for all.")})
+SIGN_IN = _object({"reason": _text()})  # unused; see `_object`
 
 ACTION_URL = _text("The page where the buyer approves the payment.")
 ORDER_STATUS = {
@@ -245,6 +248,15 @@ ORDERS = _result(
 )
 MANDATES = _result(
     {**_fields(MandateDocument), "data": _array({"type": "object"}), "next_cursor": NEXT_CURSOR}
+)
+SHOP_INFO = _result(
+    {
+        "name": _text(),
+        "support_email": _nullable(_text()),
+        "address": _nullable(_text("The seller's legal address, which may not take returns.")),
+        "texts": {"type": "object"},
+        "links": {"type": "object"},
+    }
 )
 REQUEST_STATUS = _result(
     {

@@ -10,7 +10,7 @@ from typing import Any
 from django.conf import settings
 from django.http import HttpRequest
 
-from orders.api.mcp import sign_ins
+from orders.api.mcp import schemas, sign_ins
 from orders.api.mcp.authentication import authenticate
 from orders.api.mcp.callers import GUEST_TOOLS, is_offered, run_tool
 from orders.api.mcp.instructions import instructions_for
@@ -28,7 +28,7 @@ SIGN_IN = Tool(
     description="Ask the buyer to sign in and connect you to their account, for their order history"
     " and for a budget with which you can buy again. Buying works without it. It is best called"
     " before create_checkout, because a guest's cart does not join the account.",
-    input_schema={"type": "object", "properties": {}, "additionalProperties": False},
+    input_schema=schemas.SIGN_IN,
     output_schema={
         "type": "object",
         "properties": {

@@ -13,6 +13,7 @@ from orders.api.mcp import (
     order_requests,
     products,
     schemas,
+    shop_info,
 )
 from orders.api.mcp.callers import Action, run_tool
 from orders.api.mcp_server.servers import Tool
@@ -35,8 +36,8 @@ TOOLS = (
     _tool(
         products.find_products,
         "Find products",
-        "Search or list the merchant's products, with their prices and stock. Start here, then"
-        " pass a product's `sku` to create_checkout. Amounts are in minor units (cents).",
+        "Search or list products, with prices and stock. Start here, then pass a `sku` to"
+        " create_checkout. Amounts are in minor units (cents).",
         schemas.FIND_PRODUCTS,
         schemas.PRODUCTS,
         read_only=True,
@@ -44,10 +45,9 @@ TOOLS = (
     _tool(
         checkouts.create_checkout,
         "Create a checkout",
-        "Start a purchase and get its total, shipping options and payment handlers. The merchant"
-        " sets the prices, and nothing is charged yet. `next_step` says whether you can pay, or the"
-        " buyer pays at `buyer_url`. Create one checkout per purchase, and never another to retry a"
-        " payment.",
+        "Start a purchase and get its total and shipping options. Nothing is charged yet."
+        " `next_step` says whether you can pay, or the buyer pays at `buyer_url`. Create one"
+        " checkout per purchase, and never another to retry a payment.",
         schemas.CREATE_CHECKOUT,
         schemas.CHECKOUT,
         idempotent=False,
@@ -56,9 +56,8 @@ TOOLS = (
     _tool(
         checkouts.update_checkout,
         "Update a checkout",
-        "Change an open checkout and get its new total. Each field that you send replaces the old"
-        " value, so `line_items` must list every item. Leave out the others, and clear a field by"
-        " listing it in `remove`. Send only `checkout_id` to get the current prices.",
+        "Change an open checkout and get its current total. Each field that you send replaces the"
+        " old value, so `line_items` must list every item. Leave out the others.",
         schemas.UPDATE_CHECKOUT,
         schemas.CHECKOUT,
     ),
@@ -100,9 +99,8 @@ TOOLS = (
     _tool(
         order_list.list_orders,
         "List orders",
-        "List the orders that you placed, newest first, with their number, items, address, status,"
-        " parcels and requests. Start here when the buyer asks where an order is, or wants the same"
-        " again.",
+        "List orders, newest first. Start here when the buyer asks where an order is, or wants"
+        " the same again.",
         schemas.LIST_ORDERS,
         schemas.ORDERS,
         read_only=True,
@@ -110,9 +108,8 @@ TOOLS = (
     _tool(
         lookups.get_order,
         "Get an order",
-        "Read an order that you placed: its status, items, payment, parcels and refunds, and the"
-        " result of each request to change it. If you have only the checkout_id, call"
-        " get_checkout for the order_id.",
+        "Read an order's status, items, payment, parcels, refunds and requests. get_checkout"
+        " gives a checkout's order_id.",
         schemas.GET_ORDER,
         schemas.ORDER,
         read_only=True,
@@ -120,9 +117,8 @@ TOOLS = (
     _tool(
         order_requests.request_cancellation,
         "Ask to cancel an order",
-        "Ask the merchant to cancel the items of an order that have not shipped, when the buyer"
-        " wants that. This moves no money: the merchant accepts or declines later, and get_order"
-        " shows the result in `requests`. It is safe to retry.",
+        "Ask the merchant to cancel an order's unshipped items, when the buyer wants that. This"
+        " moves no money: get_order shows the decision later. It is safe to retry.",
         schemas.REQUEST_CANCELLATION,
         schemas.ORDER_REQUEST,
         destructive=True,
@@ -130,9 +126,8 @@ TOOLS = (
     _tool(
         order_requests.request_return,
         "Ask to return items",
-        "Ask the merchant to take back shipped items and refund them, when the buyer wants that."
-        " Call get_order first for each item's `index`. This moves no money: the merchant accepts"
-        " or declines later, and get_order shows the result in `requests`. It is safe to retry.",
+        "Ask the merchant to take back and refund shipped items, when the buyer wants that. This"
+        " moves no money: get_order shows the decision later. It is safe to retry.",
         schemas.REQUEST_RETURN,
         schemas.ORDER_REQUEST,
         destructive=True,
@@ -140,9 +135,8 @@ TOOLS = (
     _tool(
         order_requests.request_address_change,
         "Ask for another address",
-        "Ask the merchant to send an unshipped order to another address in the same country, when"
-        " the buyer wants that. The buyer must confirm an address not approved before, and the"
-        " merchant decides later: get_order shows the result in `requests`. It is safe to retry.",
+        "Ask the merchant to send an unshipped order elsewhere in the same country, when the"
+        " buyer wants that. get_order shows the decision later. It is safe to retry.",
         schemas.REQUEST_ADDRESS_CHANGE,
         schemas.ORDER_REQUEST,
         destructive=True,
@@ -150,8 +144,7 @@ TOOLS = (
     _tool(
         lookups.get_mandate,
         "Get a spending mandate",
-        "Read a mandate or budget, which limits what you may spend, and how much of it is left."
-        " Without `mandate_id`, it lists yours in `data`.",
+        "Read a mandate or budget: what you may spend, and how much is left.",
         schemas.GET_MANDATE,
         schemas.MANDATES,
         read_only=True,
@@ -159,11 +152,18 @@ TOOLS = (
     _tool(
         lookups.get_request_status,
         "Get a request's status",
-        "Find out what happened to a call whose result you did not get, by the idempotency_key that"
-        " you sent with it. Returns the current status of its purchase, with the checkout and any"
-        " order_id. If you sent no key, call get_checkout instead.",
+        "Find out what happened to a call whose result you did not get, by its idempotency_key."
+        " If you sent no key, call get_checkout instead.",
         schemas.GET_REQUEST_STATUS,
         schemas.REQUEST_STATUS,
+        read_only=True,
+    ),
+    _tool(
+        shop_info.get_shop_info,
+        "Get the shop's policies and contact",
+        "Read the shop's return and shipping policies, contact details, FAQ and legal links.",
+        schemas.GET_SHOP_INFO,
+        schemas.SHOP_INFO,
         read_only=True,
     ),
 )

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from django.urls import re_path
+from django.urls import path, re_path
 
+from orders.api.mcp.directory import openai_challenge
 from orders.api.mcp.server import SERVER
 from orders.api.mcp_server.transport import serve
 from orders.api.path_ids import MerchantId
@@ -12,3 +13,4 @@ urlpatterns = [
     re_path(rf"^{prefix}mcp(?P<subpath>/.*)?$", serve, {"server": SERVER})
     for prefix in ("", f"merchants/(?P<merchant_id>{MerchantId.regex})/")
 ]
+urlpatterns.append(path(".well-known/openai-apps-challenge", openai_challenge))

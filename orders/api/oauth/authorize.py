@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 from typing import Any
-from urllib.parse import urlencode, urlsplit
+from urllib.parse import urlencode
 
 from django.conf import settings
 from django.db import transaction
@@ -24,9 +24,10 @@ from orders.api.buyer.account import sessions
 from orders.api.buyer.budget_summaries import summaries_of
 from orders.api.buyer.buyer_responses import page, redirect, shop_context
 from orders.api.oauth import resources
-from orders.api.oauth.clients import LOOPBACK_HOSTS
+from orders.api.oauth.clients import is_on_device, receiver_of
 from orders.api.oauth.parameters import InvalidParameter, known_parameters, lacks_https
 from orders.api.problems import response_for
+from orders.api.protocols.shops import only_merchant
 from orders.api.protocols.sign_ins import takes_sign_ins
 from orders.api.public_url import optional_public_url
 from orders.buyers.budgets import owned_by
@@ -65,8 +66,8 @@ class Authorization:
 
     @property
     def host(self) -> str:
-        """The host that receives the code."""
-        return urlsplit(self.redirect_uri).hostname or ""
+        """The host or app that receives the code."""
+        return receiver_of(self.redirect_uri)
 
     def error_url(self, error: str, description: str) -> str:
         query = {"error": error, "error_description": description, "iss": self.issuer}
@@ -119,6 +120,8 @@ def _authorize(request: HttpRequest, default_merchant_id: str) -> HttpResponse:
 def _merchant(resource: str, default_id: str, *, issuer: str) -> Merchant | None:
     if resource or not default_id:
         default_id = resources.merchant_of_resource(resource or issuer, issuer=issuer)
+    if not (resource or default_id):
+        default_id = only_merchant() or ""
     return Merchant.objects.filter(id=default_id).first()
 
 
@@ -183,7 +186,7 @@ def _consent_page(
         **shop_context(buyer.merchant),
         "assistant": client.name,
         "host": authorization.host,
-        "is_local": authorization.host in LOOPBACK_HOSTS,
+        "is_local": is_on_device(authorization.host),
         "email": buyer.email,
         "sign_in_url": sign_in_url,
         "form_token": sessions.form_token(buyer),

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import re
 from math import ceil
 from typing import Any
 from unicodedata import normalize
-from urllib.parse import urlsplit
+from urllib.parse import unquote, urlsplit
 
 from django.conf import settings
 from django.db import connection
@@ -20,6 +21,14 @@ from orders.core.rate_counters import REFUSED, Limit, RateCounter
 from orders.outbound import guarded_http
 
 LOOPBACK_HOSTS = ("localhost", "127.0.0.1", "::1")
+# Any other scheme opens a native app (RFC 8252). These run code, read files, or would send the
+# code to another machine while the consent page says that it stays on the device.
+NOT_AN_APP = re.compile(
+    r".?|.*(script|https?|ftps?)|.*\+.*|(ms-|moz-|chrome|googlechrome|microsoft-edge|x-safari).*"
+    r"|about|blob|content|data|file|filesystem|jar|mhtml|res|resource|search-ms|shell|view-source"
+    r"|android-app|brave|edge|firefox|intent|opera|mailto|sms|tel|urn|tg|whatsapp"
+    r"|afp|davs?|feed|git|gopher|ircs?|ldaps?|nfs|rtsp|smb|ssh|telnet|vnc|webcals?|wss?"
+)
 MAX_BYTES = 16 * 1024
 MAX_NAME_LENGTH, MAX_REDIRECT_LENGTH, MAX_REDIRECTS = 60, 500, 20
 TIMEOUT = 5.0  # Claude waits about ten seconds for the whole request
@@ -59,8 +68,22 @@ def is_allowed_redirect(uri: object) -> bool:
         host, _ = url.hostname or "", url.port
     except ValueError:
         return False
+    if not NOT_AN_APP.fullmatch(url.scheme):
+        # Browsers register schemes that open another URL, such as `name:https://example.com`.
+        is_plain = "@" not in url.netloc and ":" not in unquote(url.path + url.query)
+        return is_plain and len(url.scheme) <= 100 and bool(host or url.path.startswith("/"))
     is_private = url.scheme == "https" or (url.scheme == "http" and host in LOOPBACK_HOSTS)
     return is_private and 0 < len(host) <= 253 and "@" not in url.netloc
+
+
+def receiver_of(uri: str) -> str:
+    """Return a redirect's host, or an app's scheme as `cursor://`: an app can claim any host."""
+    url = urlsplit(uri)
+    return (url.hostname or "") if url.scheme in ("http", "https") else f"{url.scheme}://"
+
+
+def is_on_device(receiver: str) -> bool:
+    return receiver in LOOPBACK_HOSTS or receiver.endswith("://")
 
 
 def read_metadata(raw: bytes) -> dict[str, Any]:
@@ -79,8 +102,8 @@ def read_metadata(raw: bytes) -> dict[str, Any]:
     redirect_uris = list(filter(is_allowed_redirect, _list(document.get("redirect_uris"))))
     if not 0 < len(redirect_uris) <= MAX_REDIRECTS:
         raise InvalidRedirect(
-            f"redirect_uris must list 1 to {MAX_REDIRECTS} URLs that use https, or http with a"
-            " loopback address."
+            f"redirect_uris must list 1 to {MAX_REDIRECTS} URLs that use https, http with a"
+            " loopback address, or a native app's own scheme."
         )
     metadata = {
         "client_id": document.get("client_id"),

@@ -81,6 +81,12 @@ def merchant_of_public_url() -> str | None:
     return _merchants_by_host.load(host, _read_merchant_id) or None
 
 
+def only_merchant() -> str | None:
+    """Return the id of the installation's merchant, unless there are several."""
+    ids = list(Merchant.objects.values_list("id", flat=True)[:2])
+    return ids[0] if len(ids) == 1 else None
+
+
 def _read_shop(merchant_id: str) -> Shop:
     merchant, stored = (
         with_credentials(Merchant.objects.get(id=merchant_id)),

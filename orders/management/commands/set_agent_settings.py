@@ -21,13 +21,14 @@ from orders.platforms.agent_settings import (
     switches_of,
 )
 from orders.platforms.registration import summary_of
+from orders.platforms.shop_profile import PROFILE, profile_of
 
 
 class Command(BaseCommand):
     help = (
-        "Show or change a merchant's hosts, legal links, public payment settings and MCP access."
-        " Also lists its platforms. An empty value removes a setting. Changes apply within 5"
-        " seconds."
+        "Show or change a merchant's hosts, legal links, profile, public payment settings and MCP"
+        " access. Also lists its platforms. An empty value removes a setting. Changes apply within"
+        " 5 seconds."
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
@@ -40,12 +41,18 @@ class Command(BaseCommand):
         parser.add_argument(
             "--complete-checkout", choices=states, help=SWITCHES["complete_checkout"]
         )
-        payment = ", ".join(name for name in setting_names() if name not in LINKS)
+        payment = ", ".join(name for name in setting_names() if "." in name)
         repeatable: dict[str, Any] = {"action": "append", "default": []}
         parser.add_argument(
             "--payment",
             metavar="NAME=VALUE",
             help=f"set a public payment setting; repeatable. NAME is one of {payment}",
+            **repeatable,
+        )
+        parser.add_argument(
+            "--profile",
+            metavar="NAME=VALUE",
+            help=f"set what buyers see; repeatable. NAME is one of {', '.join(PROFILE)}",
             **repeatable,
         )
         parser.add_argument(
@@ -64,11 +71,12 @@ class Command(BaseCommand):
     def handle(self, *args: Any, **options: Any) -> None:
         merchant_id = options["merchant_id"]
         values = {name: options[name] for name in LINKS if options[name] is not None}
-        for pair in options["payment"]:
-            name, equals, value = pair.partition("=")
-            if not equals:
-                raise CommandError("--payment takes NAME=VALUE, such as stripe.account_id=acct_1")
-            values[name.strip()] = value
+        for flag, example in (("payment", "stripe.account_id=acct_1"), ("profile", "locale=de")):
+            for pair in options[flag]:
+                name, equals, value = pair.partition("=")
+                if not equals:
+                    raise CommandError(f"--{flag} takes NAME=VALUE, such as {example}")
+                values[name.strip()] = value
         try:
             set_agent_settings(
                 merchant_id=merchant_id,
@@ -90,9 +98,12 @@ class Command(BaseCommand):
             row.host for row in MerchantHost.objects.filter(merchant=merchant_id).order_by("id")
         ]
         self.stdout.write(f"hosts: {', '.join(hosts) or 'none'}")
-        for name, value in sorted(flat_values(AgentSettings.of(merchant_id)).items()):
-            self.stdout.write(f"{name}: {value}")
-        switches = switches_of(find_merchant(merchant_id))
+        merchant = find_merchant(merchant_id)
+        values = flat_values(AgentSettings.of(merchant_id)) | profile_of(merchant)
+        for name, value in sorted(values.items()):
+            if value and (name, value) != ("locale", "en"):
+                self.stdout.write(f"{name}: {' '.join(value.split())}")
+        switches = switches_of(merchant)
         for name, is_on in switches.items():
             self.stdout.write(f"{name.replace('_', '-')}: {'on' if is_on else 'off'}")
         for platform in Platform.objects.filter(merchant=merchant_id).order_by("name"):

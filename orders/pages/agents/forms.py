@@ -5,9 +5,12 @@ from __future__ import annotations
 from typing import Any
 
 from django import forms
+from django.conf import settings
 
-from orders.models import Platform
+from orders.handlers.registry import label_of
+from orders.models import Merchant, Platform
 from orders.platforms.registration import ANONYMOUS_WARNING
+from orders.platforms.shop_profile import PROFILE, TOPICS, card_handlers
 from orders.ui.forms.step_forms import StepForm
 
 VERBATIM = {"autocomplete": "off", "autocapitalize": "off", "spellcheck": "false"}
@@ -16,6 +19,27 @@ VERBATIM = {"autocomplete": "off", "autocapitalize": "off", "spellcheck": "false
 def text_field(label: str, help_text: str = "", *, required: bool = False) -> forms.CharField:
     widget = forms.TextInput(VERBATIM)
     return forms.CharField(label=label, help_text=help_text, required=required, widget=widget)
+
+
+def profile_choices(merchant: Merchant) -> dict[str, dict[str, str]]:
+    """Return the label of each value, for the profile's settings that have fixed values."""
+    providers = {name: label_of(name) for name in card_handlers(merchant)}
+    return {
+        "locale": {merchant.locale: merchant.locale} | dict(settings.LANGUAGES),
+        "card_handler": {"": "Automatic"} | providers,
+        "sells_to_eu": {"": "For purchases in the EU", "yes": "Always", "no": "Never"},
+    }
+
+
+def profile_fields(merchant: Merchant) -> dict[str, forms.Field]:
+    fields: dict[str, forms.Field] = {
+        name: text_field(setting.label, setting.help) for name, setting in PROFILE.items()
+    }
+    for name, choices in profile_choices(merchant).items():
+        fields[name].widget = forms.Select(choices=list(choices.items()))
+    for name in TOPICS:
+        fields[name].widget = forms.Textarea({"rows": 4})
+    return fields
 
 
 class SettingsForm(StepForm):

@@ -17,11 +17,18 @@ from orders.errors import Invalid, NotFound, first_or_404
 from orders.handlers.registry import label_of
 from orders.merchants.lookup import find_merchant
 from orders.models import AgentSettings, Merchant, Platform
-from orders.pages.agents.forms import AccessForm, PlatformForm, SettingsForm, text_field
+from orders.pages.agents.forms import (
+    AccessForm,
+    PlatformForm,
+    SettingsForm,
+    profile_fields,
+    text_field,
+)
 from orders.payments.retries.keys import Change, respond_once
 from orders.platforms.agent_settings import LINKS, flat_values, set_agent_settings, switches_of
 from orders.platforms.payment_settings import FIELDS
 from orders.platforms.registration import remove_platform, set_platform
+from orders.platforms.shop_profile import profile_of
 from orders.ui.forms.claims import earlier_request, is_intent
 from orders.ui.forms.steps import Step, serve
 from orders.ui.spending.steps import own_merchant
@@ -67,10 +74,21 @@ class SettingsStep(AgentsStep):
 
 class SetLinks(SettingsStep):
     title = "Legal links"
-    effects = ["Platforms show these links to buyers before they pay."]
+    effects = ["Buyers see these links before they pay, and in emails and receipts."]
 
     def fields(self) -> dict[str, forms.Field]:
         return {name: text_field(f"{label} URL") for name, label in LINKS.items()}
+
+
+class SetProfile(SettingsStep):
+    title = "Shop profile"
+    effects = ["Buyers' pages, emails and assistants use these settings. Anyone can read them."]
+
+    def initial(self) -> dict[str, Any]:
+        return profile_of(self.row)
+
+    def fields(self) -> dict[str, forms.Field]:
+        return profile_fields(self.row)
 
 
 class SetPaymentSettings(SettingsStep):
@@ -182,6 +200,10 @@ def access(request: HttpRequest, viewer: Viewer) -> HttpResponse:
 
 def links(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     return serve(request, SetLinks(viewer))
+
+
+def profile(request: HttpRequest, viewer: Viewer) -> HttpResponse:
+    return serve(request, SetProfile(viewer))
 
 
 def payment_settings(request: HttpRequest, viewer: Viewer, handler: str) -> HttpResponse:

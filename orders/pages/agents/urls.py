@@ -14,6 +14,7 @@ AGENTS = [
     path("agents", overview, name="agents"),
     path("agents/assistants", for_viewers(steps.access), name="assistant-access"),
     path("agents/links", for_viewers(steps.links), name="agent-links"),
+    path("agents/profile", for_viewers(steps.profile), name="shop-profile"),
     path(
         "agents/providers/<slug:handler>", for_viewers(steps.payment_settings), name="agent-payment"
     ),

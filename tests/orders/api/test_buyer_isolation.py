@@ -157,6 +157,7 @@ OWN_CALLS = [
     ("list_orders", {}),
     ("get_mandate", {}),
     ("sign_in", {}),
+    ("get_shop_info", {}),
     ("create_checkout", {"line_items": items(MUG=1)}),
 ]
 

@@ -117,7 +117,7 @@ class TestPublicSettings:
         seed_agent_settings(simulates_stripe=True)
         caches.forget()
         assert not shop_of(demo.MERCHANT).accepts_guests
-        assert set(shop_of(demo.MERCHANT).links) == {"terms", "privacy"}
+        assert set(shop_of(demo.MERCHANT).links) == {"terms", "privacy", "withdrawal", "imprint"}
         assert shop_of(demo.MERCHANT).handlers["stripe"].publishable_key == "pk_test_demo"
 
 

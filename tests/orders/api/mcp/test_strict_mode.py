@@ -1,8 +1,10 @@
 """Models that send every property, with null or blank text for the unused ones."""
 
+import json
+
 import pytest
 
-from orders.api.mcp.tools import TOOLS
+from orders.api.mcp.server import SERVER
 from tests.protocols.models import BlankModel, Model, StrictModel
 from tests.protocols.ucp import stock_shop
 from tests.stores import add_product, items
@@ -35,15 +37,23 @@ def cart(acme):
     )
 
 
-def test_schemas_forbid_extra_keys_and_allow_null_for_optional_fields():
-    for tool in TOOLS:
+def test_tools_take_under_12000_characters_of_a_models_context():
+    parts = ("name", "description", "inputSchema")
+    tools = [{part: tool.describe()[part] for part in parts} for tool in SERVER.tools]
+
+    assert len(json.dumps(tools)) < 12_000
+
+
+def test_schemas_suit_both_strict_mode_and_gemini():
+    for tool in SERVER.tools:
         assert tool.input_schema["type"] == "object"
         for schema in objects_in(tool.input_schema):
-            assert schema["additionalProperties"] is False, tool.name
+            assert "additionalProperties" not in schema, tool.name
+            assert schema["properties"], tool.name
             for name, field in schema["properties"].items():
                 if name not in schema.get("required", ()):
                     assert "null" in field["type"], (tool.name, name)
-                    assert None in field.get("enum", [None]), (tool.name, name)
+                    assert "enum" not in field, (tool.name, name)
 
 
 @pytest.mark.parametrize("kind", [StrictModel, BlankModel])

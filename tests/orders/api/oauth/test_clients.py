@@ -170,9 +170,29 @@ class TestRegistration:
             post_form("/oauth/token", form, HTTP_AUTHORIZATION=f"Basic {basic}").status_code == 200
         )
 
+    @pytest.mark.parametrize(
+        ("uri", "shown"),
+        [
+            ("cursor://anysphere.cursor-mcp/oauth/callback", "cursor://"),
+            ("com.example.app:/callback", "com.example.app://"),
+            ("helper://claude.ai?package=shop", "helper://"),
+        ],
+    )
+    def test_native_app_connects_with_pkce_and_is_named_by_its_scheme(self, acme, uri, shown):
+        flow = Flow.registered(acme, redirect_uris=[uri])
+
+        assert f"An app on this device ({shown})" in flow.open().text
+        assert flow.open(code_challenge=None).status_code == 400
+        assert flow.decide().startswith(uri)
+        assert flow.is_accepted(flow.connect())
+        assert flow.buyer.connections.get().client_host == shown
+
     def test_rejects_unsupported_metadata(self, acme):
         redirects = ["http://assistant.example/", "javascript:alert(1)", "https://a@b.example/", 1]
         redirects += [f"{CALLBACK} http://assistant.example/", "https://bücher.example/"]
+        redirects += ["JavaScript://a/%0aalert(1)", "data:/,a", "file:///a", "vbscript:/a", "//a/b"]
+        redirects += ["blob:https://a.example/", "intent://a/", "web+a://b/", "ftp://a.example/"]
+        redirects += ["x-safari-https://a.example/", "app://open?url=https%3A//a.example", "app:"]
         others = [[], "{", {"grant_types": ["password"]}]
         others += [METADATA | {"token_endpoint_auth_method": "private_key_jwt"}]
 

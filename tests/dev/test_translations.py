@@ -1,0 +1,36 @@
+"""Every message for buyers has a usable translation in each language."""
+
+import re
+from gettext import translation
+
+import pytest
+from django.conf import settings
+
+from sarvex.dev import translations
+
+# Placeholders, percent signs and markup, which a translation must keep.
+KEPT = re.compile(r"%\(\w+\)[sd]|%%|\{\w+\}|<[^>]+>")
+
+
+@pytest.fixture(scope="module")
+def messages():
+    return translations.marked_messages()
+
+
+@pytest.mark.parametrize("language", [code for code, _ in settings.LANGUAGES if code != "en"])
+def test_catalogue_is_complete_and_compiled(messages, language):
+    [path] = [path for path in translations.CATALOGUES if path.parts[-3] == language]
+    compiled = translation("django", path.parents[2], [language])
+
+    for message in list(translations.updated(path, messages))[1:]:
+        prefix = f"{message.context}\x04" if message.context else ""
+        if message.pluralizable:
+            sources, texts = message.id, message.string
+            shown = tuple(compiled.ngettext(prefix + sources[0], "", count) for count in (1, 2))
+        else:
+            sources, texts = (message.id,), (message.string,)
+            shown = (compiled.gettext(prefix + message.id),)
+        assert all(texts), f"translate {message.id!r}"
+        assert shown == tuple(texts), "run python -m sarvex.dev.translations"
+        for source, text in zip(sources, texts, strict=True):
+            assert set(KEPT.findall(text)) == set(KEPT.findall(source)), text
