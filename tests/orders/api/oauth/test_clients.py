@@ -89,6 +89,16 @@ class TestDiscovery:
 
         assert flow.is_accepted(flow.exchange(code, resource=None).json())
 
+    def test_client_without_a_resource_gets_the_only_shop(self, flow, rival, monkeypatch):
+        assert "did not name a shop" in flow.open(resource=None).text
+        # Tests share a database, so the other merchants can only be hidden.
+        monkeypatch.setattr(Merchant, "objects", Merchant.objects.filter(id=flow.shop.id))
+
+        tokens = flow.exchange(flow.code(resource=None), resource=None).json()
+
+        assert flow.is_accepted(tokens)
+        assert "did not name a shop" in flow.open(resource="https://other.example/mcp").text
+
     @pytest.mark.parametrize("reason", ["cannot send email", "has not turned on buyer accounts"])
     def test_offers_nothing_where_buyers_cannot_sign_in(self, flow, client, settings, reason):
         settings.SENDS_MAIL = "email" not in reason
