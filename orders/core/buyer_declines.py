@@ -1,0 +1,111 @@
+"""Tell a buyer, in the active language, why a charge failed.
+
+A stored error message is in English and may address the agent, so only its code is used. No
+sentence says whether money was taken: the caller knows that.
+"""
+
+from __future__ import annotations
+
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
+from orders.base.decline_codes import CONFIDENTIAL_CODES, GENERIC_CODE, UNSUPPORTED_CARD
+from orders.handlers import base
+from orders.handlers.registry import default_method_of
+from orders.models import Operation
+
+_CODES_BY_REASON = {
+    gettext_noop("Your card has insufficient funds."): (base.INSUFFICIENT_FUNDS,),
+    gettext_noop("Your card has expired."): ("expired_card",),
+    gettext_noop("Your card's security code is incorrect."): ("incorrect_cvc", "invalid_cvc"),
+    gettext_noop("Your card number is incorrect."): ("incorrect_number", "invalid_number"),
+    gettext_noop("Your card's expiry date is incorrect."): (
+        "invalid_expiry_date",
+        "invalid_expiry_month",
+        "invalid_expiry_year",
+    ),
+    gettext_noop("The billing address does not match your card."): (
+        "incorrect_address",
+        "incorrect_zip",
+    ),
+    gettext_noop("Your payment method has reached a limit. Pay another way."): (
+        "card_velocity_exceeded",
+        "withdrawal_count_limit_exceeded",
+    ),
+    gettext_noop("Your card cannot be used for this purchase. Try another card."): (
+        UNSUPPORTED_CARD,
+        "currency_not_supported",
+    ),
+    gettext_noop("Your card was declined. Contact your bank, or pay another way."): (
+        "call_issuer",
+        "do_not_honor",
+        "invalid_amount",
+        "transaction_not_allowed",
+    ),
+    gettext_noop("The bank could not process the payment."): (
+        "issuer_not_available",
+        "processing_error",
+        "reenter_transaction",
+        "try_again_later",
+    ),
+    gettext_noop("Your bank or payment provider needs you to confirm the payment."): (
+        "authentication_required",
+    ),
+    gettext_noop("Your bank could not confirm that it was you."): (
+        "authentication_failed",
+        "payment_intent_authentication_failure",
+    ),
+    gettext_noop("You did not authenticate the payment in time."): ("authentication_expired",),
+    gettext_noop("The payment was cancelled before the bank confirmed it."): (
+        "authentication_canceled",
+        "mandate_stopped",
+    ),
+    gettext_noop("The payment was cancelled."): (
+        "abandoned",
+        "payment_canceled",
+        "requested_by_customer",
+    ),
+    gettext_noop(
+        "The bank reported no confirmation, so the payment was cancelled. The assistant's spending"
+        " rules need it for this purchase. Try another card, or pay another way."
+    ): (base.CHALLENGE_MISSING,),
+    gettext_noop("Your saved payment method is no longer available."): ("payment_method_removed",),
+    gettext_noop("The payment provider does not know this payment method."): (
+        base.PAYMENT_METHOD_UNKNOWN,
+    ),
+    gettext_noop("The payment method cannot be used for this purchase."): (
+        base.PAYMENT_METHOD_UNUSABLE,
+    ),
+    gettext_noop("The payment provider does not accept this amount."): (base.AMOUNT_NOT_ALLOWED,),
+    gettext_noop(
+        "The payment provider rejected the shipping address. Correct the address, or ask the shop"
+        " to correct it."
+    ): (base.ADDRESS_INVALID,),
+    gettext_noop("The payment provider never attempted the payment."): (base.NOT_CONFIRMED,),
+    gettext_noop("The payment did not reach the payment provider."): (base.Result.NOT_SENT.value,),
+}
+REASONS = {code: reason for reason, codes in _CODES_BY_REASON.items() for code in codes}
+
+
+def decline_text(code: str, *, is_card: bool = True) -> str:
+    """A confidential or unknown code reads exactly as a generic decline does."""
+    if code in REASONS:
+        return _(REASONS[code])
+    return _("Your card was declined.") if is_card else _("Your payment was declined.")
+
+
+def failure_text(charge: Operation) -> str:
+    """Return the buyer's version of `public_error`."""
+    is_card = default_method_of(charge.handler) == "card"
+    if charge.decline_code in CONFIDENTIAL_CODES:
+        return decline_text(GENERIC_CODE, is_card=is_card)
+    if charge.error_code == base.BY_HAND and charge.may_complete_late:
+        return _("It was marked as failed, but the payment provider may still complete it.")
+    if charge.error_code == base.BY_HAND and charge.mismatch_amount is None:
+        return _("A manual check found no charge at the payment provider.")
+    if charge.misconfigured:
+        return _("The shop's payment setup is not working.")
+    code = charge.error_code if charge.error_code in REASONS else charge.decline_code
+    if code in REASONS or code == GENERIC_CODE or charge.error_code == "card_declined":
+        return decline_text(code, is_card=is_card)
+    return _("The payment could not be completed.")
