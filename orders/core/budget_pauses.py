@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from django.utils.translation import gettext, gettext_noop
+
 from audit.models import ABOUT_A_MANDATE, MANDATE_ID, MutationAttempt
 from orders.models import Mandate
 
@@ -21,23 +23,31 @@ LIFTED_BY_MERCHANT = frozenset({MERCHANT, DISPUTE_FOR_MERCHANT, REVIEW, EARLIER}
 LIFTED_BY_BUYER = frozenset({BUYER, RESTORE, DECLINES, DISPUTE_FOR_BUYER})
 LIFTED_BY_CONSENT = LIFTED_BY_BUYER | {FINAL_DECLINE}
 
-_DISPUTED = "A payment was disputed as fraud or not recognised."
+_DISPUTED = gettext_noop("A payment was disputed as fraud or not recognised.")
 # Each pause's cause, and its remedy as the buyer and as the merchant read it.
-_BY_BUYER = ("Resume the budget when you want to use it again.", "The buyer must resume it.")
-_BY_MERCHANT = ("Only the shop can lift its pause.", "A manager must resume it.")
-_RESTORED = "The shop's records were restored from a backup."
-_WAIT = "Later payments are not counted yet. Spending can resume once the provider reports them."
+_BY_BUYER = (
+    gettext_noop("Resume the budget when you want to use it again."),
+    "The buyer must resume it.",
+)
+_BY_MERCHANT = (gettext_noop("Only the shop can lift its pause."), "A manager must resume it.")
+_RESTORED = gettext_noop("The shop's records were restored from a backup.")
+_WAIT = gettext_noop(
+    "Later payments are not counted yet. Spending can resume once the provider reports them."
+)
 _EXPLANATIONS = {
     UNCOUNTED: (_RESTORED, _WAIT, _WAIT),
     DISPUTE_FOR_MERCHANT: (_DISPUTED, *_BY_MERCHANT),
     DISPUTE_FOR_BUYER: (_DISPUTED, *_BY_BUYER),
-    MERCHANT: ("The shop paused this budget.", *_BY_MERCHANT),
+    MERCHANT: (gettext_noop("The shop paused this budget."), *_BY_MERCHANT),
     FINAL_DECLINE: (
-        "The saved payment method was declined, and cannot be tried again.",
-        "Save another when you next pay.",
+        gettext_noop("The saved payment method was declined, and cannot be tried again."),
+        gettext_noop("Save another when you next pay."),
         "The buyer must save another.",
     ),
-    DECLINES: ("The saved payment method was declined several times in a row.", *_BY_BUYER),
+    DECLINES: (
+        gettext_noop("The saved payment method was declined several times in a row."),
+        *_BY_BUYER,
+    ),
     RESTORE: (_RESTORED, *_BY_BUYER),
     REVIEW: (_RESTORED, "", "Check that this mandate and its limits still apply, then resume it."),
     EARLIER: ("This mandate was suspended before the records were restored from a backup.", "", ""),
@@ -86,9 +96,10 @@ def explain_pauses(budget: Mandate, *, for_merchant: bool = False) -> str:
     """Return why the budget is paused and what ends that, or "" if it is not."""
     pauses = set() if budget.is_revoked else pauses_of(budget)
     sentences = [
-        sentence
+        sentence if for_merchant else gettext(sentence)
         for pause, (cause, to_buyer, to_merchant) in _EXPLANATIONS.items()
         if pause in pauses
         for sentence in (cause, to_merchant if for_merchant else to_buyer)
+        if sentence
     ]
-    return " ".join(dict.fromkeys(filter(None, sentences)))
+    return " ".join(dict.fromkeys(sentences))

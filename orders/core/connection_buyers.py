@@ -17,6 +17,14 @@ def buyer_id_of(actor: str) -> str:
         return ""
 
 
+def buyer_locale_of(actor: str) -> str:
+    """Return the remembered locale of a connected assistant's buyer, or ""."""
+    if not (connection_id := connection_id_of(actor)):
+        return ""
+    connections = Connection.objects.filter(id=connection_id)
+    return connections.values_list("buyer__locale", flat=True).first() or ""
+
+
 @lru_cache(maxsize=10_000)
 def _buyer_id(connection_id: str) -> str:
     """A connection never changes its buyer."""

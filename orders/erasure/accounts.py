@@ -114,7 +114,10 @@ def erase_accounts(
     codes = SignInCode.objects.filter(merchant=merchant_id, email__in=_lower(emails))
     yield "sign-in codes", codes.delete()[0]
     named = [buyer for buyer in accounts.buyers if buyer.email]
-    yield "accounts", rewrite(named, lambda _: {"email": "", "session_key": new_session_key()})
+    yield (
+        "accounts",
+        rewrite(named, lambda _: {"email": "", "locale": "", "session_key": new_session_key()}),
+    )
 
 
 def queued_removals(accounts: Accounts) -> Iterator[str]:

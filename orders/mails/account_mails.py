@@ -6,6 +6,7 @@ from datetime import timedelta
 
 from django.conf import settings
 from django.contrib.auth.models import User
+from django.utils.translation import gettext as _
 
 from idempotency.rows import write
 from orders.mails.notice_letter import notice_letter
@@ -60,7 +61,7 @@ def queue_sign_in_code(
     """Queue the email in the caller's transaction. The subject is stored in plain text."""
     content = Letter(
         kind=Mail.Kind.SIGN_IN_CODE,
-        subject=f"Your sign-in code for {merchant.name}",
+        subject=_("Your sign-in code for %(shop)s") % {"shop": merchant.name},
         template="sign_in_code",
         context={"code": f"{code[:4]} {code[4:]}", "minutes": valid_for // timedelta(minutes=1)},
     )

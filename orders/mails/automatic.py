@@ -107,7 +107,7 @@ def _write_budget_notice(event: OutboxEvent) -> None:
             content = budget_notices.purchase(order, consent)
         checkout_id, cause = order.checkout_id, order.id
     else:
-        with use_locale(consent.checkout.locale, buyer.merchant.locale):
+        with use_locale(consent.checkout.locale, buyer.locale, buyer.merchant.locale):
             content = budget_notices.granted(consent)
         checkout_id, cause = consent.checkout_id, consent.id
     rows = write_mail(

@@ -5,12 +5,14 @@ from __future__ import annotations
 from dataclasses import replace
 from zoneinfo import ZoneInfo
 
-from orders.base.addresses import address_lines
+from django.utils.translation import gettext as _
+
+from orders.base.locales import local_time
 from orders.clock import database_now
 from orders.core.buyer_links import account_path, buyer_url
 from orders.core.mandate_usage import amount_left, read_usage
 from orders.core.operation_messages import saved_method_name
-from orders.currencies import format_amount
+from orders.currencies import local_amount
 from orders.mails.receipts import receipt
 from orders.mails.write import Letter, link
 from orders.models import Consent, Mail, Mandate, Order
@@ -18,19 +20,20 @@ from orders.models import Consent, Mail, Mandate, Order
 
 def granted(consent: Consent) -> Letter:
     merchant = consent.checkout.merchant
-    limit = format_amount(consent.max_per_month, consent.currency)
+    limit = local_amount(consent.max_per_month, consent.currency)
     given_at = consent.given_at.astimezone(ZoneInfo(merchant.time_zone))
     assert consent.mandate is not None, "only a consent with a budget was granted"
     replaced = Consent.objects.filter(mandate=consent.replaces).first()
     earlier = Consent.objects.filter(mandate=consent.mandate_id, given_at__lt=consent.given_at)
     return Letter(
         kind=Mail.Kind.BUDGET_GRANTED,
-        subject=f"Your assistant can spend up to {limit} a month at {merchant.name}",
+        subject=_("Your assistant can spend up to %(limit)s a month at %(shop)s")
+        % {"limit": limit, "shop": merchant.name},
         template="budget_granted",
         is_test=consent.livemode is False,
         context={
             "wording": consent.wording,
-            "given_at": f"{given_at:%-d %B %Y at %H:%M %Z}",
+            "given_at": local_time(given_at),
             "method": saved_method_name(consent.payment_method),
             "is_replacement": earlier.exists() or bool(consent.mandate.predecessors),
             "replaced_assistant": replaced and replaced.connection.label,
@@ -42,20 +45,20 @@ def granted(consent: Consent) -> Letter:
 
 
 def purchase(order: Order, consent: Consent) -> Letter:
-    """Return the order's receipt with the assistant, the address and the state of the budget."""
+    """Return the order's receipt with the assistant and the state of the budget."""
     assert consent.mandate is not None, "only a consent with a budget can pay"
     content, merchant = receipt(order), order.merchant
     return replace(
         content,
         kind=Mail.Kind.BUDGET_PURCHASE,
-        subject=f"Your assistant placed an order of {content.context['total']} at {merchant.name}",
+        subject=_("Your assistant placed an order of %(total)s at %(shop)s")
+        % {"total": content.context["total"], "shop": merchant.name},
         template="budget_purchase",
         context={
             **content.context,
             "assistant": consent.connection.label,
             "is_only_authorised": order.payment_status == Order.Payment.AUTHORIZED,
             "method": saved_method_name(consent.payment_method),
-            "address": ", ".join(address_lines(order.shipping_address)),
             "budget": _budget_state(consent.mandate),
             "order_url": link(buyer_url(order.checkout_id, actor=order.actor, base_url="")),
             "account_url": link(account_path(merchant.id)),
@@ -65,13 +68,17 @@ def purchase(order: Order, consent: Consent) -> Letter:
 
 def _budget_state(mandate: Mandate) -> str:
     if mandate.status == Mandate.Status.REVOKED:
-        return "This budget has ended."
+        return _("This budget has ended.")
     left, limit = (
-        format_amount(amount or 0, mandate.currency)
+        local_amount(amount or 0, mandate.currency)
         for amount in (
             amount_left(mandate, read_usage(mandate.id, now=database_now())),
             mandate.max_per_month,
         )
     )
-    paused = " It is paused." if mandate.status == Mandate.Status.SUSPENDED else ""
-    return f"{left} of the monthly budget of {limit} is left.{paused}"
+    state = _("%(left)s of the monthly budget of %(limit)s is left.") % {
+        "left": left,
+        "limit": limit,
+    }
+    paused = _("It is paused.") if mandate.status == Mandate.Status.SUSPENDED else ""
+    return f"{state} {paused}".rstrip()

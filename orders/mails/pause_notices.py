@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import AbstractContextManager
 
 from django.urls import reverse
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
 
 from idempotency.rows import Rows
+from orders.base.locales import use_locale
 from orders.core.budget_pauses import explain_pauses
 from orders.core.buyer_links import account_path
 from orders.core.operation_messages import saved_method_name
@@ -15,21 +19,31 @@ from orders.mails.notices import manager_emails
 from orders.mails.write import ACTOR, Letter, link, write_mail
 from orders.models import Consent, Mail, Mandate, Order
 
+DISPUTED = gettext_noop("The payment for order %(number)s was disputed as fraud or not recognised.")
+
 
 def declined(consent: Consent, budget: Mandate) -> Rows:
-    method = saved_method_name(consent.payment_method)
-    summary = f"{consent.connection.label} could not pay with {method}, so its budget is paused."
-    return _to_buyer(consent, [summary, explain_pauses(budget)], checkout_id=consent.checkout_id)
+    with _language(consent):
+        summary = _("%(assistant)s could not pay with %(method)s, so its budget is paused.") % {
+            "assistant": consent.connection.label,
+            "method": saved_method_name(consent.payment_method),
+        }
+        return _to_buyer(
+            consent, [summary, explain_pauses(budget)], checkout_id=consent.checkout_id
+        )
 
 
 def disputed(consent: Consent, order: Order, budgets: Sequence[Mandate]) -> Rows:
-    merchant = order.merchant
-    cause = f"The payment for order {order.name} was disputed as fraud or not recognised."
-    effect = (
-        "Your assistants cannot use your saved payment methods until both you and"
-        f" {merchant.name} resume their budgets. You can also remove the methods."
-    )
-    rows = _to_buyer(consent, [cause, effect], checkout_id=order.checkout_id)
+    names = {"number": order.name, "shop": order.merchant.name}
+    with _language(consent):
+        effect = _(
+            "Your assistants cannot use your saved payment methods until both you and %(shop)s"
+            " resume their budgets. You can also remove the methods."
+        )
+        rows = _to_buyer(
+            consent, [_(DISPUTED) % names, effect % names], checkout_id=order.checkout_id
+        )
+    cause = DISPUTED % names
     for budget in budgets:
         effect = (
             f"Sarvex paused the buyer's budget {budget.id}. Its saved payment method is not charged"
@@ -53,6 +67,11 @@ def granted_after_dispute(consent: Consent, budget: Mandate) -> Rows:
     return _to_managers(budget, paragraphs, is_test=consent.livemode is False)
 
 
+def _language(consent: Consent) -> AbstractContextManager[None]:
+    buyer = consent.connection.buyer
+    return use_locale(buyer.locale, consent.checkout.locale, buyer.merchant.locale)
+
+
 def _to_managers(budget: Mandate, paragraphs: list[str], *, is_test: bool) -> Rows:
     merchant = budget.merchant
     content = notice_letter(
@@ -71,7 +90,7 @@ def _to_buyer(consent: Consent, paragraphs: list[str], *, checkout_id: str) -> R
     buyer = consent.connection.buyer
     content = Letter(
         kind=Mail.Kind.BUDGET_PAUSED,
-        subject=f"Your assistant's budget at {buyer.merchant.name} is paused",
+        subject=_("Your assistant's budget at %(shop)s is paused") % {"shop": buyer.merchant.name},
         template="budget_paused",
         is_test=consent.livemode is False,
         context={"paragraphs": paragraphs, "account_url": link(account_path(buyer.merchant_id))},

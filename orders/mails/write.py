@@ -15,6 +15,7 @@ from django.utils.translation import gettext as _
 from idempotency.models import URGENT, OutboxEvent, new_event_id
 from idempotency.rows import Rows, later
 from orders.base.locales import active_locale, use_locale
+from orders.core.connection_buyers import buyer_locale_of
 from orders.mails.shop_profile import shop_profile
 from orders.models import Mail, Merchant, Order
 from orders.models.mails import new_mail_id
@@ -37,8 +38,8 @@ class Letter:
 
 
 def buyer_language(order: Order) -> AbstractContextManager[None]:
-    """Activate the checkout's locale, or else the shop's, within a `with` block."""
-    return use_locale(order.checkout.locale, order.merchant.locale)
+    """Activate the checkout's locale, or else the account's or the shop's, in a `with` block."""
+    return use_locale(order.checkout.locale or buyer_locale_of(order.actor), order.merchant.locale)
 
 
 def write_mail(

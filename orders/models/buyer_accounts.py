@@ -41,6 +41,8 @@ class Buyer(models.Model):
     email = models.CharField(max_length=254)
     # Every session cookie repeats it, so a new value signs the buyer out everywhere.
     session_key = models.CharField(max_length=32, default=new_session_key)
+    # For emails whose checkout has no locale.
+    locale = models.CharField(max_length=35, blank=True, default="", db_default="")
     created_at = models.DateTimeField(db_default=Now())
 
     class Meta:
@@ -91,6 +93,8 @@ class Connection(models.Model):
     client_id = models.CharField(max_length=500)
     client_name = models.CharField(max_length=100)
     client_host = models.CharField(max_length=253)
+    # Whether the assistant also sees the other orders of the buyer's email.
+    shares_orders = models.BooleanField(default=False, db_default=False)
     created_at = models.DateTimeField(db_default=Now())
     revoked_at = models.DateTimeField(null=True)
 
