@@ -68,7 +68,13 @@ def _spending_ids(entry: MutationAttempt) -> list[str]:
 
 
 def _subject_of(entry: MutationAttempt) -> str:
-    if entry.mutation_type in ("connect_assistant", "disconnect_assistant"):
+    about_assistant = (
+        "connect_assistant",
+        "disconnect_assistant",
+        "share_orders",
+        "unshare_orders",
+    )
+    if entry.mutation_type in about_assistant:
         return agent_name(entry.handler_response["agent"])
     return brief_link(entry.order_id or next(iter(_spending_ids(entry)), ""))
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from datetime import datetime
 
 from django.db import transaction
+from django.utils.translation import gettext as _
 
 from audit.record import record
 from orders.core.address_books import changing_book
@@ -19,7 +20,7 @@ def choose_address(buyer: Buyer, address_id: str, *, now: datetime) -> None:
     """Raises `NotFound`, with a message for the buyer."""
     with changing_book(buyer.id) as book:
         if address_id not in book.entries:
-            raise NotFound("That address is no longer in your account.")
+            raise NotFound(_("That address is no longer in your account."))
         if address_id != book.default_id:
             _audit("choose_address", buyer, now=now)
         book.choose(address_id, at=now)

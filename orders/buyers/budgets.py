@@ -9,6 +9,7 @@ from datetime import datetime
 
 from django.db import transaction
 from django.db.models import QuerySet
+from django.utils.translation import gettext as _
 
 from idempotency.responses import Claim
 from idempotency.rows import remembered
@@ -48,7 +49,7 @@ def lower_budget(connection_id: str, mandate_id: str, *, limit: int, now: dateti
     """Raises `NotFound`, and `Invalid` for a higher limit, which needs a new consent."""
     mandate, claim = _lock_budget(connection_id, mandate_id, now=now)
     if limit < 1 or is_wider(limit, than=mandate.max_per_month):
-        raise Invalid("Enter an amount above zero and below the current limit.")
+        raise Invalid(_("Enter an amount above zero and below the current limit."))
     if limit != mandate.max_per_month:
         apply_limits(mandate, {MONTHLY: limit}, read_usage(mandate.id, now=now), claim, now=now)
 

@@ -59,6 +59,7 @@ class Kind(StrEnum):
     END_CONSENT = auto()
     CONTINUE_BUDGET = auto()
     DISCONNECT_ASSISTANT = auto()
+    UNSHARE_ORDERS = auto()
     SIGN_OUT_BUYER = auto()
     REMOVE_ADDRESS = auto()
     ERASE_BUYER = auto()

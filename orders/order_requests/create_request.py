@@ -9,6 +9,7 @@ from typing import Any
 
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
+from orders.base.actor_names import connection_id_of
 from orders.base.addresses import store_address
 from orders.core.address_books import buyers_of, read_book
 from orders.core.api_objects.request_documents import request_document
@@ -117,6 +118,8 @@ def _with_recipient(order: Order, address: Mapping[str, str]) -> dict[str, str]:
 
 def _is_approved(order: Order, new: NewRequest, actor: str) -> bool:
     """The order's link proves nothing: the assistant has it. The merchant can set any address."""
+    if connection_id_of(actor) and actor != order.actor:  # the order is only shared with it
+        return False
     buyers = buyers_of(order)
     if new.buyer_id in buyers or (actor.startswith("merchant:") and not new.is_from_assistant):
         return True

@@ -8,6 +8,7 @@ from datetime import datetime
 from django.db import transaction
 
 from orders.buyers.connections import disconnect
+from orders.buyers.shared_orders import set_sharing
 from orders.core.address_books import changing_book
 from orders.core.revocation_log import hints
 from orders.erasure.accounts import erase_accounts, lock_accounts
@@ -22,6 +23,13 @@ def disconnect_assistant(entry: Revocation, now: datetime) -> Iterator[str]:
     for connection in Connection.objects.filter(id=entry.details["connection"], revoked_at=None):
         disconnect(connection.id, actor=ACTOR, now=now)
         yield f"disconnected the assistant {connection.id}"
+
+
+def unshare_orders(entry: Revocation, now: datetime) -> Iterator[str]:
+    sharing = Connection.objects.filter(shares_orders=True, revoked_at=None)
+    for connection in sharing.filter(id=entry.details["connection"]):
+        set_sharing(connection.id, is_shared=False, actor=ACTOR, now=now)
+        yield f"stopped sharing orders with the assistant {connection.id}"
 
 
 def sign_out(entry: Revocation, now: datetime) -> Iterator[str]:

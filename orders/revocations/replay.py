@@ -42,6 +42,7 @@ ACTIONS: dict[str, Callable[[Revocation, datetime], Iterator[str]]] = {
     Kind.END_CONSENT: spending.end_consent,
     Kind.CONTINUE_BUDGET: spending.count_lost_budget,
     Kind.DISCONNECT_ASSISTANT: buyers.disconnect_assistant,
+    Kind.UNSHARE_ORDERS: buyers.unshare_orders,
     Kind.SIGN_OUT_BUYER: buyers.sign_out,
     Kind.REMOVE_ADDRESS: buyers.remove_address,
     Kind.ERASE_BUYER: buyers.erase,

@@ -7,8 +7,10 @@ from typing import Any
 
 from django.http import HttpRequest
 from django.utils import timezone
+from django.utils.translation import gettext as _
 
 from orders.api.buyer.account import sessions
+from orders.api.buyer.account.languages import remember_language
 from orders.api.buyer.budget_box import SIGN_IN_AGAIN, BudgetInvalid, is_signed_in
 from orders.api.buyer.open_purchases import OpenPurchase, read_open_purchase
 from orders.api.buyer.tickets import Ticket
@@ -21,6 +23,8 @@ from orders.core.buyer_links import BuyerLink
 def with_session(request: HttpRequest, purchase: OpenPurchase) -> OpenPurchase:
     """Add the signed-in buyer. On a guest's cart, offer a budget for their newest assistant."""
     buyer = sessions.signed_in_buyer(request, purchase.checkout.merchant_id)
+    if buyer and request.method == "POST":
+        remember_language(buyer)
     if not (buyer and is_guest(purchase.principal.actor)):
         return replace(purchase, buyer=buyer)
     connections = buyer.connections.filter(revoked_at=None)
@@ -55,5 +59,5 @@ def join_before_paying(
     join_account(replace(claim, actor=assistant.actor), now=now)
     link = BuyerLink.of(checkout.id, assistant.actor)
     if (joined := read_open_purchase(link, now=now)) is None:
-        raise BudgetInvalid(SIGN_IN_AGAIN)
+        raise BudgetInvalid(_(SIGN_IN_AGAIN))
     return replace(joined, buyer=purchase.buyer), replace(ticket, link=link)

@@ -64,12 +64,12 @@ def run_tool(action: Action, call: ToolCall, *, read_only: bool) -> ToolResult:
     try:
         principal = authenticate(call.request)
         is_listed = is_offered(tool, principal)
+        must_sign_in = is_listed and _must_sign_in(tool, call.arguments, principal)
     except (OperationalError, InterfaceError) as error:
         if tool == COMPLETE:
             return _result(completion.pending(str(call.arguments.get("checkout_id", ""))))
         return _result(_error(error, call.request))
-    # Signing in would not find a guest's idempotency key, which is not stored.
-    if is_guest(principal.actor) and is_listed and tool not in {*GUEST_TOOLS, REQUEST_STATUS}:
+    if must_sign_in:
         return sign_ins.ask_to_sign_in(call, principal.merchant_id)
     platform = f"MCP {call.client}".strip()
     caller = Caller(
@@ -90,7 +90,18 @@ def run_tool(action: Action, call: ToolCall, *, read_only: bool) -> ToolResult:
     with suppress(OperationalError, InterfaceError):  # the result matters more than the note
         if note := sign_ins.account_note(tool, document, sender=principal):
             document["next_step"] += f" {note}"
+        if note := sign_ins.earlier_orders_note(tool, document, sender=caller):
+            document["next_step"] += f" {note}"
     return _result(document)
+
+
+def _must_sign_in(tool: str, arguments: Arguments, principal: Principal) -> bool:
+    if not is_guest(principal.actor):
+        return False
+    if sign_ins.is_about_earlier_order(tool, arguments):
+        return takes_sign_ins(principal.merchant_id)
+    # Signing in would not find a guest's idempotency key, which is not stored.
+    return tool not in {*GUEST_TOOLS, REQUEST_STATUS}
 
 
 def _check_access(tool: str, principal: Principal, *, read_only: bool) -> None:

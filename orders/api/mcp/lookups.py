@@ -20,6 +20,7 @@ from orders.api.mcp.checkout_results import can_complete, current_checkout
 from orders.api.mcp.order_details import DETAILS, request_step, with_requests
 from orders.api.mcp.order_numbers import ASK_FOR_EMAIL, EmailNeeded, with_order_id
 from orders.api.mcp.order_status import status_fields
+from orders.api.mcp.shared_orders import as_shown_to, visible_order
 from orders.api.protocols.checkouts import unless_lost
 from orders.api.protocols.shops import shop_of
 from orders.api.validation.inputs import NothingInput, validated
@@ -54,14 +55,15 @@ def get_order(caller: Caller, arguments: Arguments) -> dict[str, Any]:
         return summary | {"status_detail": detail, "next_step": ASK_FOR_EMAIL}
     order_id = validated(OrderQuery, arguments)["order_id"]
     with unless_lost(caller.call(), order_id):
-        order = access.order(caller.principal, order_id)
+        order = visible_order(caller, order_id)
     document = (
         order_document(order) if caller.principal.is_agent else merchant_order_document(order)
     )
     requests, status = results_by_order([order])[order.id], status_fields(caller, order)
     current = [*requests[:1], *(result for result in requests[1:] if result.waiting_for)]
     steps = [status["next_step"], *map(request_step, current), DETAILS]
-    return with_requests(document, requests) | status | {"next_step": " ".join(steps)}
+    result = with_requests(document, requests) | status | {"next_step": " ".join(steps)}
+    return as_shown_to(caller, order, result)
 
 
 def get_mandate(caller: Caller, arguments: Arguments) -> dict[str, Any]:

@@ -4,9 +4,12 @@ from __future__ import annotations
 
 from typing import Any
 
+from django.db.models import QuerySet
+
 from orders.api.mcp.arguments import Arguments, Caller, OrderListQuery
 from orders.api.mcp.order_details import DETAILS, with_requests
 from orders.api.mcp.order_status import order_link, status_of
+from orders.api.mcp.shared_orders import UNVERIFIED, as_shown_to, shared_with
 from orders.api.validation.inputs import validated
 from orders.base.actor_names import connection_id_of
 from orders.checkouts.repeats import unfinished_charges
@@ -15,6 +18,7 @@ from orders.core.api_objects.order_documents import order_document
 from orders.core.connection_buyers import buyer_id_of
 from orders.core.paging import page
 from orders.core.request_results import results_by_order
+from orders.models import Order
 from orders.purchases.purchase_facts import facts_of_orders
 
 DEFAULT_LIMIT = 10
@@ -40,8 +44,8 @@ LISTED = (
     f" `quantity` of its items. {DETAILS} Each of `requests` has its own `status_message`."
 )
 EMPTY = (
-    "You have no orders. Orders that the buyer placed without you are not listed. To buy, call"
-    " find_products."
+    "You have no orders. Orders that the buyer placed without you are not listed unless they are"
+    " shared with you. To buy, call find_products."
 )
 OTHERS = (
     "The buyer also has orders that you cannot see, from another assistant, an earlier connection"
@@ -56,15 +60,15 @@ MORE = "For older orders, repeat this call with `next_cursor` as `cursor`."
 
 
 def list_orders(caller: Caller, arguments: Arguments) -> dict[str, Any]:
-    """Return a page of the orders that the caller placed, whatever else its role may see."""
+    """Return a page of the orders that the caller placed or its buyer shares, whatever its role."""
     principal = caller.principal
     fields = {"limit": DEFAULT_LIMIT} | validated(OrderListQuery, arguments)
     # First, or a payment that settles between the two queries would be in neither.
     pending = [] if "cursor" in fields else _pending_checkout_ids(caller)
+    shared = shared_with(caller)
+    visible = access.orders(principal).filter(actor=principal.actor) | shared
     listed = page(
-        access.orders(principal)
-        .filter(actor=principal.actor)
-        .prefetch_related("merchant", "checkout"),
+        visible.prefetch_related("merchant", "checkout"),
         document=lambda row: {"row": row},
         order=("-created_at", "-id"),
         parameters={name: str(value) for name, value in fields.items()},
@@ -76,11 +80,13 @@ def list_orders(caller: Caller, arguments: Arguments) -> dict[str, Any]:
         document, status = order_document(order), status_of(principal, order, facts[order.id])
         summary = {name: document[name] for name in FIELDS} | {"checkout_id": order.checkout_id}
         summary = with_requests(summary, requests[order.id])
-        summaries.append(summary | status.fields | order_link(caller, order))
-    has_others = _has_other_orders(principal.actor)
+        summary |= status.fields | order_link(caller, order)
+        summaries.append(as_shown_to(caller, order, summary))
+    has_others = _has_other_orders(principal.actor, shared)
     steps = [
         PENDING if pending else "",
         LISTED if orders else "" if has_others else EMPTY,
+        UNVERIFIED if any("shared" in summary for summary in summaries) else "",
         OTHERS if has_others else "",
         SHARED if orders and not connection_id_of(principal.actor) else "",
         MORE if listed["next_cursor"] else "",
@@ -98,6 +104,8 @@ def _pending_checkout_ids(caller: Caller) -> list[str]:
     return ids[:MAX_PENDING]
 
 
-def _has_other_orders(actor: str) -> bool:
+def _has_other_orders(actor: str, shared: QuerySet[Order]) -> bool:
     buyer_id = buyer_id_of(actor)
-    return bool(buyer_id) and access.orders_of_buyer(buyer_id).exclude(actor=actor).exists()
+    if not buyer_id:
+        return False
+    return access.orders_of_buyer(buyer_id).exclude(actor=actor).exclude(id__in=shared).exists()

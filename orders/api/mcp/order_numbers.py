@@ -11,6 +11,7 @@ import re
 from django.db.models import Q
 
 from orders.api.mcp.arguments import ORDER_ID, Arguments, Caller, invalid
+from orders.api.mcp.shared_orders import shared_with
 from orders.base.actor_names import connection_id_of
 from orders.core import access
 from orders.core.access import Principal
@@ -57,7 +58,7 @@ def with_order_id(caller: Caller, arguments: Arguments, *, read_only: bool = Fal
     if caller.guest or not isinstance(number, str) or not _may_be_number(number):
         return arguments
     names = _spellings(number.strip())
-    orders = _numbered(principal, names)
+    orders = _numbered(caller, names)
     if email := email.strip().lower():
         orders = [order for order in orders if order.buyer.get("email", "").lower() == email]
     if read_only:
@@ -86,10 +87,11 @@ def _spellings(text: str) -> set[str]:
     return numbers | set(map(respelt, numbers))
 
 
-def _numbered(principal: Principal, names: set[str]) -> list[Order]:
+def _numbered(caller: Caller, names: set[str]) -> list[Order]:
     serials = set(filter(None, map(serial_in, names)))
     is_named = Q(merchant_order_id__in=names) | Q(SERIAL_WAS_SHOWN, serial__in=serials)
-    return list(access.orders(principal).filter(is_named).order_by()[:MAX_MATCHES])
+    visible = access.orders(caller.principal) | shared_with(caller)
+    return list(visible.filter(is_named).order_by()[:MAX_MATCHES])
 
 
 def _has_other_buyers(principal: Principal, order: Order, *, read_only: bool) -> bool:

@@ -19,9 +19,9 @@ from orders.api.mcp.arguments import (
 )
 from orders.api.mcp.order_details import request_step
 from orders.api.mcp.order_numbers import with_order_id
+from orders.api.mcp.shared_orders import as_shown_to, visible_order
 from orders.api.protocols.checkouts import unless_lost
 from orders.api.validation.inputs import Members, validated
-from orders.core import access
 from orders.core.api_objects.request_documents import request_document
 from orders.core.request_results import results_of
 from orders.core.rules.item_rules import quantities_of
@@ -68,7 +68,7 @@ def _request(
     key = pop_key(arguments)
     fields = validated(form, arguments)
     with unless_lost(caller.call(), fields["order_id"]):
-        order = access.order(caller.principal, fields["order_id"])
+        order = visible_order(caller, fields["order_id"])
     claim = caller.claim(f"request_{request_type}", key=key, body=arguments)
     new = NewRequest(
         type=request_type,
@@ -91,9 +91,10 @@ def _request(
     order.refresh_from_db()
     [result] = results_of([request_of(order, orjson.loads(response.body)["id"])])
     is_new = "Location" in response.headers and not response.replayed
-    return {
+    document = {
         "order_id": order.id,
         "checkout_id": order.checkout_id,
         "request": request_document(result),
         "next_step": f"{request_step(result)} {'' if is_new else REPEATED}".strip(),
     }
+    return as_shown_to(caller, order, document)

@@ -8,7 +8,8 @@ from typing import Any
 import orjson
 
 from orders.api.mcp.advice import NEEDS_REVIEW_ON_PAGE, error_document
-from orders.api.mcp.arguments import Arguments, Caller
+from orders.api.mcp.arguments import ORDER_ID, Arguments, Caller
+from orders.api.mcp.shared_orders import sharing_advice
 from orders.api.mcp_server.jsonrpc import SERVER_ERROR, RpcError
 from orders.api.mcp_server.servers import ToolCall, ToolResult
 from orders.api.oauth.tokens import challenge
@@ -16,17 +17,26 @@ from orders.api.protocols.shops import shop_of
 from orders.api.protocols.sign_ins import takes_sign_ins
 from orders.base.actor_names import connection_id_of, is_guest
 from orders.core.access import Principal
+from orders.core.buyer_links import ID_PREFIX, SEPARATOR
 from orders.errors import Unauthenticated
 
 # These clients start OAuth for a tool's result, and not for a 401.
 OPENAI_CLIENT = re.compile("openai|chatgpt|codex", re.IGNORECASE)
 REQUIRED = "The buyer must sign in to use this tool."
-CONNECT = "Ask the buyer to connect their account, then call the tool again."
+CONNECT = (
+    "Ask the buyer to connect their account, then call the tool again. For an earlier order, they"
+    " sign in with its email and choose to share their orders."
+)
 AS_GUEST = "You are a guest: keep each `checkout_id` whole, because nothing else finds its cart."
 INVITATION = (
-    "If the buyer wants their order history, or wants you to buy again later, call sign_in before"
-    " you create a checkout."
+    "If the buyer asks about an earlier order, call sign_in, then list_orders. If they want you to"
+    " buy again later, call sign_in before you create a checkout."
 )
+FOR_EARLIER_ORDER = (
+    "For an earlier order, call sign_in. The buyer signs in with the order's email, and chooses to"
+    " share their orders."
+)
+ORDER_TOOLS = ("get_order", "request_cancellation", "request_return", "request_address_change")
 CAN_SIGN_IN = "If the buyer wants you to buy again later, call sign_in before they pay."
 EARLIER_CARTS = (
     "Carts that you made as a guest may be paid. Before you buy the same again, call get_checkout"
@@ -36,14 +46,22 @@ EARLIER_CARTS = (
 
 def sign_in(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     """A guest gets `ask_to_sign_in` instead, and its client repeats the call afterwards."""
-    return {"signed_in": True, "next_step": f"The buyer is signed in. {EARLIER_CARTS}"}
+    sharing = sharing_advice(caller) or "list_orders has the earlier orders of their email."
+    return {"signed_in": True, "next_step": f"The buyer is signed in. {EARLIER_CARTS} {sharing}"}
+
+
+def is_about_earlier_order(tool: str, arguments: Arguments) -> bool:
+    """Whether a guest names an order as a buyer would, and not by an id from a result."""
+    name = str(arguments.get("order_id") or arguments.get("checkout_id") or "")
+    is_id = ORDER_ID.fullmatch(name) or name.startswith(ID_PREFIX) or SEPARATOR in name
+    return tool in ORDER_TOOLS and not is_id
 
 
 def ask_to_sign_in(call: ToolCall, merchant_id: str) -> ToolResult:
     """Make the client start OAuth. Raises `RpcError`, unless the client needs a result."""
     header, code = challenge(call.request, merchant_id), Unauthenticated.code
     if not OPENAI_CLIENT.search(f"{call.request.META.get('HTTP_USER_AGENT')} {call.client}"):
-        details = {"code": code, "retryable": False}
+        details = {"code": code, "retryable": False, "next_step": CONNECT}
         headers = {"WWW-Authenticate": header}
         raise RpcError(SERVER_ERROR, REQUIRED, status=401, data=details, headers=headers)
     problem = {"code": code, "detail": REQUIRED, "retryable": False, "next_step": CONNECT}
@@ -54,6 +72,16 @@ def ask_to_sign_in(call: ToolCall, merchant_id: str) -> ToolResult:
         error_code=code,
         meta={"mcp/www_authenticate": [header]},
     )
+
+
+def earlier_orders_note(tool: str, result: dict[str, Any], *, sender: Caller) -> str:
+    """Return how the caller gets to see the orders that it did not place."""
+    principal, code = sender.principal, result.get("error", {}).get("code")
+    if not (tool == "list_orders" or (tool in ORDER_TOOLS and code == "not_found")):
+        return ""
+    if is_guest(principal.actor):
+        return FOR_EARLIER_ORDER if takes_sign_ins(principal.merchant_id) else ""
+    return sharing_advice(sender) if connection_id_of(principal.actor) else ""
 
 
 def account_note(tool: str, result: dict[str, Any], *, sender: Principal) -> str:

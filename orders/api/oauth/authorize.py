@@ -14,6 +14,8 @@ from django.conf import settings
 from django.db import transaction
 from django.http import HttpRequest, HttpResponse, QueryDict
 from django.utils import timezone
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
 from django.views.decorators.http import require_http_methods
 from oauth2_provider.oauth2_backends import get_oauthlib_core
 from oauthlib import oauth2
@@ -21,8 +23,10 @@ from oauthlib.common import add_params_to_uri
 
 from orders.api.bodies import read_raw
 from orders.api.buyer.account import sessions
+from orders.api.buyer.account.languages import choose_account_language, remember_language
 from orders.api.buyer.budget_summaries import summaries_of
 from orders.api.buyer.buyer_responses import page, redirect, shop_context
+from orders.api.buyer.languages import translated
 from orders.api.oauth import resources
 from orders.api.oauth.clients import is_on_device, receiver_of
 from orders.api.oauth.parameters import InvalidParameter, known_parameters, lacks_https
@@ -32,6 +36,7 @@ from orders.api.protocols.sign_ins import takes_sign_ins
 from orders.api.public_url import optional_public_url
 from orders.buyers.budgets import owned_by
 from orders.buyers.connections import connect
+from orders.buyers.shared_orders import set_sharing
 from orders.models import Buyer, Connection, Mandate, Merchant, OAuthClient
 
 PARAMETERS = (
@@ -45,14 +50,20 @@ PARAMETERS = (
 )
 S256_CHALLENGE = re.compile(r"[A-Za-z0-9_-]{43}")
 
-BAD_REQUEST = "The assistant sent a request that this shop does not support."
-UNKNOWN_CLIENT = (
+BAD_REQUEST = gettext_noop("The assistant sent a request that this shop does not support.")
+UNKNOWN_CLIENT = gettext_noop(
     "The assistant could not be identified. Try again in a minute. If that fails, remove the shop"
     " from the assistant and add it again."
 )
-UNKNOWN_SHOP = "The assistant did not name a shop here. Check the URL that you gave it."
-NO_HTTPS = "This page works only over HTTPS."
-FAILED = "Something went wrong. Try again in a moment."
+UNKNOWN_SHOP = gettext_noop(
+    "The assistant did not name a shop here. Check the URL that you gave it."
+)
+NO_ACCOUNTS = gettext_noop(
+    "%(shop)s has not turned on buyer accounts, so you cannot sign in to connect an assistant."
+)
+NO_MAIL = gettext_noop("%(shop)s cannot send email, so you cannot sign in to connect an assistant.")
+NO_HTTPS = gettext_noop("This page works only over HTTPS.")
+FAILED = gettext_noop("Something went wrong. Try again in a moment.")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -77,8 +88,10 @@ class Authorization:
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
+@translated
 def authorize(request: HttpRequest, merchant_id: str = "") -> HttpResponse:
     """`merchant_id` is the merchant for a client that sends no resource."""
+    choose_account_language(request, None)
     try:
         return _authorize(request, merchant_id)
     except (InvalidParameter, oauth2.FatalClientError) as error:
@@ -95,17 +108,17 @@ def _authorize(request: HttpRequest, default_merchant_id: str) -> HttpResponse:
         return _error_page(NO_HTTPS if issuer else UNKNOWN_SHOP)
     parameters = known_parameters(request.GET, PARAMETERS)
     merchant = _merchant(parameters.get("resource", ""), default_merchant_id, issuer=issuer)
+    buyer = sessions.signed_in_buyer(request, merchant.id) if merchant else None
+    choose_account_language(request, merchant, buyer)
     if merchant and not takes_sign_ins(merchant.id):
-        reason = "has not turned on buyer accounts" if settings.SENDS_MAIL else "cannot send email"
-        message = f"{merchant.name} {reason}, so you cannot sign in to connect an assistant."
-        return _error_page(message, merchant=merchant, status=403)
+        message = NO_ACCOUNTS if settings.SENDS_MAIL else NO_MAIL
+        return _error_page(message, status=403, **shop_context(merchant))
     authorization, error = _validate(request, parameters, issuer=issuer)
     if error or merchant is None:
         code, detail = error or ("invalid_target", "The resource is not the MCP URL of a shop.")
         back = {"url": authorization.error_url(code, detail), "host": authorization.host}
         return _error_page(BAD_REQUEST if error else UNKNOWN_SHOP, detail=detail, back=back)
     sign_in_url = sessions.sign_in_url(merchant.id, next_path=request.get_full_path())
-    buyer = sessions.signed_in_buyer(request, merchant.id)
     if buyer is None:
         return redirect(sign_in_url)
     if request.method != "POST":
@@ -114,7 +127,8 @@ def _authorize(request: HttpRequest, default_merchant_id: str) -> HttpResponse:
         return _consent_page(authorization, buyer, sign_in_url=sign_in_url, is_stale=True)
     if form.get("decision") != "allow":
         return redirect(authorization.error_url("access_denied", "The buyer declined."))
-    return redirect(_issue_code(authorization, buyer))
+    remember_language(buyer)
+    return redirect(_issue_code(authorization, buyer, is_shared=form.get("share_orders") == "on"))
 
 
 def _merchant(resource: str, default_id: str, *, issuer: str) -> Merchant | None:
@@ -150,7 +164,7 @@ def _validate(
     return authorization, error
 
 
-def _issue_code(authorization: Authorization, buyer: Buyer) -> str:
+def _issue_code(authorization: Authorization, buyer: Buyer, *, is_shared: bool) -> str:
     """Connect the assistant, and return the URL that hands it the code."""
     client, issuer, host = authorization.client, authorization.issuer, authorization.host
     with transaction.atomic():
@@ -163,6 +177,7 @@ def _issue_code(authorization: Authorization, buyer: Buyer) -> str:
         )
         # A client may have several hosts. The account page names the last one that got a code.
         Connection.objects.filter(id=connection.id).update(client_host=host)
+        set_sharing(connection.id, is_shared=is_shared, actor=buyer.actor, now=timezone.now())
     audience = resources.audience_of(buyer.merchant_id, issuer=issuer)
     headers, _, _ = get_oauthlib_core().server.create_authorization_response(
         _uri(authorization.parameters),
@@ -190,6 +205,7 @@ def _consent_page(
         "email": buyer.email,
         "sign_in_url": sign_in_url,
         "form_token": sessions.form_token(buyer),
+        "shares_orders": connection and connection.shares_orders,
         "is_stale": is_stale,
         "budgets": summaries_of(buyer, own),
         "other_budgets": summaries_of(buyer, [budget for budget in budgets if budget not in own]),
@@ -203,4 +219,5 @@ def _consent_page(
 
 
 def _error_page(message: str, *, status: int = 400, **context: Any) -> HttpResponse:
-    return page("oauth/refused", {"message": message, **context}, status=status)
+    text = _(message) % {"shop": context.get("merchant") and context["merchant"].name}
+    return page("oauth/refused", {"message": text, **context}, status=status)

@@ -19,6 +19,7 @@ from orders.api.buyer.account.sessions import end_sessions
 from orders.buyers import budgets
 from orders.buyers.addresses import remove_address
 from orders.buyers.connections import disconnect
+from orders.buyers.shared_orders import set_sharing
 from orders.merchants import invitations, public_keys, team, users
 from orders.merchants.end_access import end_access
 from orders.merchants.invitations import revoke_pending
@@ -120,6 +121,16 @@ class TestWithTheLog:
         assert models.Connection.objects.get().revoked_at
         assert models.AddressBook.objects.get().entries == {}
         assert models.Buyer.objects.get().session_key != account.session_key
+
+    def test_unshared_orders_stay_private(self, assistant):
+        connection = assistant.connection
+        set_sharing(connection.id, is_shared=True, **by(connection.buyer.actor))
+        backup = Backup()
+        set_sharing(connection.id, is_shared=False, **by(connection.buyer.actor))
+
+        backup.recover(*KEEP)
+
+        assert not models.Connection.objects.get().shares_orders
 
     def test_a_replaced_method_is_not_charged(self, assistant):
         grant(assistant)

@@ -9,12 +9,14 @@ from datetime import datetime, timedelta
 from zoneinfo import ZoneInfo
 
 from django.db.models import Q
+from django.utils.translation import gettext as _
 
+from orders.base.locales import local_date
 from orders.core.budget_pauses import LIFTED_BY_BUYER, can_lift, explain_pauses
 from orders.core.mandate_usage import Usage, amount_left, read_usages
 from orders.core.operation_messages import saved_method_name
-from orders.currencies import format_amount
-from orders.handlers.modes import is_in_current_mode
+from orders.currencies import local_amount
+from orders.handlers.modes import is_in_current_mode, offered_handlers
 from orders.mandates.change_mandate import RECENT
 from orders.models import Buyer, Connection, Consent, Mandate, Merchant, Operation
 
@@ -82,13 +84,13 @@ def _assistant(
     connected_at = connection.created_at.astimezone(ZoneInfo(merchant.time_zone))
     return Assistant(
         connection=connection,
-        connected_on=f"{connected_at:%-d %B %Y}",
+        connected_on=local_date(connected_at),
         budgets=[
             _budget(mandate, active[mandate.id], usages[mandate.id], merchant)
             for mandate in mandates
             if mandate.id in active
         ],
-        spent=[format_amount(amount, currency) for currency, amount in spent.items()],
+        spent=[local_amount(amount, currency) for currency, amount in spent.items()],
         notices=[
             *(notice for mandate in mandates for notice in _despite_stop(mandate, now=now)),
             *_saving_notices(consents),
@@ -98,17 +100,18 @@ def _assistant(
 
 def _budget(mandate: Mandate, consent: Consent, usage: Usage, merchant: Merchant) -> Budget:
     currency, (held, spent) = mandate.currency, usage.month
+    is_offered = consent.handler in offered_handlers(merchant)
     return Budget(
         mandate=mandate,
         method=saved_method_name(consent.payment_method),
-        is_usable=is_in_current_mode(consent, merchant),
+        is_usable=is_offered and is_in_current_mode(consent, merchant),
         is_paused=mandate.status == Mandate.Status.SUSPENDED,
         why_paused=explain_pauses(mandate),
         can_resume=can_lift(mandate, LIFTED_BY_BUYER),
-        limit=format_amount(mandate.max_per_month or 0, currency),
-        spent=format_amount(spent, currency),
-        held=format_amount(held, currency) if held else "",
-        left=format_amount(amount_left(mandate, usage) or 0, currency),
+        limit=local_amount(mandate.max_per_month or 0, currency),
+        spent=local_amount(spent, currency),
+        held=local_amount(held, currency) if held else "",
+        left=local_amount(amount_left(mandate, usage) or 0, currency),
         used=held + spent,
     )
 
@@ -121,13 +124,16 @@ def _despite_stop(mandate: Mandate, *, now: datetime) -> Iterator[str]:
     has_spent = Q(spent__gt=0) | Q(late__gt=0)
     reservations = mandate.reservations.filter(Q(held__gt=0) | Q(has_spent, spent_at__gte=since))
     for reservation in reservations.select_related("operation").order_by("operation_id"):
-        amount = format_amount(reservation.amount, mandate.currency)
+        amount = local_amount(reservation.amount, mandate.currency)
         if not reservation.held:
-            yield f"A payment of {amount} started before the budget was stopped, and went through."
+            text = _(
+                "A payment of %(amount)s started before the budget was stopped, and went through."
+            )
         elif reservation.operation.status == Status.SUCCEEDED:
-            yield f"{amount} is reserved for an earlier order, and can still be charged."
+            text = _("%(amount)s is reserved for an earlier order, and can still be charged.")
         else:
-            yield f"A payment of {amount} was already under way, and may still go through."
+            text = _("A payment of %(amount)s was already under way, and may still go through.")
+        yield text % {"amount": amount}
 
 
 def _saving_notices(consents: Sequence[Consent]) -> Iterator[str]:
@@ -135,19 +141,22 @@ def _saving_notices(consents: Sequence[Consent]) -> Iterator[str]:
     in_use = {consent.token for consent in consents if consent.is_active}
     for consent in consents:
         if consent.token and consent.token not in in_use and not consent.removed_at:
-            yield (
-                f"{saved_method_name(consent.payment_method)} is no longer used for its earlier"
-                " budget, and is being removed at the payment provider."
-            )
+            yield _(
+                "%(method)s is no longer used for its earlier budget, and is being removed at the"
+                " payment provider."
+            ) % {"method": saved_method_name(consent.payment_method)}
     for consent in _last_attempts(consents):
-        budget = f"budget of {format_amount(consent.max_per_month, consent.currency)} a month"
+        limit = local_amount(consent.max_per_month, consent.currency)
         if consent.is_pending:
-            yield f"Your payment method is not saved yet. The {budget} starts once it is."
+            yield _(
+                "Your payment method is not saved yet. The budget of %(limit)s a month starts once"
+                " it is."
+            ) % {"limit": limit}
         elif consent.mandate_id is None and consent.connection.revoked_at is None:
-            yield (
-                f"The {budget} did not start: the payment method could not be saved, or you"
-                " changed your budget first. You can set it again when you next pay."
-            )
+            yield _(
+                "The budget of %(limit)s a month did not start: the payment method could not be"
+                " saved, or you changed your budget first. You can set it again when you next pay."
+            ) % {"limit": limit}
 
 
 def _last_attempts(consents: Sequence[Consent]) -> list[Consent]:

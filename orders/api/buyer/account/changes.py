@@ -5,10 +5,14 @@ from __future__ import annotations
 from datetime import datetime
 
 from django.http import QueryDict
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
 
+from orders.api.buyer.budget_limits import read_monthly_limit
 from orders.buyers import budgets
 from orders.buyers.connections import disconnect
-from orders.currencies import AmountUnreadable, read_amount
+from orders.buyers.shared_orders import set_sharing
+from orders.currencies import AmountUnreadable
 from orders.errors import Invalid, NotFound
 from orders.models import Buyer, Connection, Mandate
 
@@ -17,8 +21,8 @@ SWITCHES = {
     "resume": budgets.resume_budget,
     "remove": budgets.remove_saved_method,
 }
-NOT_CHANGED = "Nothing was changed. Check your assistants below and try again."
-HAS_ENDED = "That budget has already ended."
+NOT_CHANGED = gettext_noop("Nothing was changed. Check your assistants below and try again.")
+HAS_ENDED = gettext_noop("That budget has already ended.")
 
 
 def apply_form(buyer: Buyer, form: QueryDict, *, now: datetime) -> Connection:
@@ -30,18 +34,21 @@ def apply_form(buyer: Buyer, form: QueryDict, *, now: datetime) -> Connection:
     action = form.get("action", "")
     connections = {connection.id: connection for connection in buyer.connections.all()}
     connection = connections.get(form.get("assistant", ""))
-    if connection is None or action not in (*SWITCHES, "lower", "disconnect"):
-        raise NotFound(NOT_CHANGED)
+    if connection is None or action not in (*SWITCHES, "lower", "disconnect", "share", "unshare"):
+        raise NotFound(_(NOT_CHANGED))
     if action == "disconnect":
         disconnect(connection.id, actor=buyer.actor, now=now)
+        return connection
+    if action in ("share", "unshare"):
+        set_sharing(connection.id, is_shared=action == "share", actor=buyer.actor, now=now)
         return connection
     owned = Mandate.objects.filter(merchant=buyer.merchant_id, agent=connection.agent, owner=buyer)
     mandate = {mandate.id: mandate for mandate in owned}.get(form.get("budget", ""))
     if mandate is None:
-        raise NotFound(NOT_CHANGED)
+        raise NotFound(_(NOT_CHANGED))
     try:
         if action == "lower":
-            limit = read_amount(form.get("limit", ""), mandate.currency)
+            limit = read_monthly_limit(form.get("limit", ""), mandate.currency)
             budgets.lower_budget(connection.id, mandate.id, limit=limit, now=now)
         else:
             SWITCHES[action](connection.id, mandate.id, now=now)
@@ -49,5 +56,5 @@ def apply_form(buyer: Buyer, form: QueryDict, *, now: datetime) -> Connection:
         raise Invalid(str(error)) from error
     except NotFound as error:
         if action != "remove":
-            raise NotFound(HAS_ENDED) from error
+            raise NotFound(_(HAS_ENDED)) from error
     return connection

@@ -6,17 +6,20 @@ from typing import Any
 
 from django.http import HttpRequest, HttpResponse
 from django.utils import timezone
+from django.utils.translation import gettext as _
 
 from audit.snapshot import one_moment
 from orders.api.buyer.account import sessions
 from orders.api.buyer.account.assistants import assistants_of
 from orders.api.buyer.account.changes import NOT_CHANGED, apply_form
+from orders.api.buyer.account.languages import choose_account_language
 from orders.api.buyer.account.order_list import order_page
 from orders.api.buyer.account.pages import account_page, is_from_other_origin, merchant_view
 from orders.api.buyer.buyer_responses import redirect
 from orders.api.buyer.saved_addresses import saved_addresses
 from orders.buyers.addresses import choose_address, remove_address
-from orders.core.buyer_links import account_path
+from orders.buyers.shared_orders import orders_of_email
+from orders.core.buyer_links import account_path, buyer_url
 from orders.errors import Invalid, NotFound
 from orders.models import Buyer, Merchant
 
@@ -26,6 +29,9 @@ ADDRESS_FORMS = {"choose-address": choose_address, "remove-address": remove_addr
 @merchant_view
 def overview(request: HttpRequest, merchant: Merchant) -> HttpResponse:
     buyer = sessions.signed_in_buyer(request, merchant.id)
+    choose_account_language(request, merchant, buyer)
+    if request.method != "POST" and request.GET.get("order", "").isalnum():
+        return _open_order(request, merchant, buyer)
     if buyer and request.method == "POST":
         return _submit(request, merchant, buyer)
     if buyer:
@@ -41,11 +47,21 @@ def overview(request: HttpRequest, merchant: Merchant) -> HttpResponse:
     return redirect(_sign_in_url(merchant))
 
 
+def _open_order(request: HttpRequest, merchant: Merchant, buyer: Buyer | None) -> HttpResponse:
+    """Follow the link that an assistant has for a shared order."""
+    if buyer is None:
+        return redirect(sessions.sign_in_url(merchant.id, next_path=request.get_full_path()))
+    if order := orders_of_email(buyer).filter(id=request.GET["order"]).first():
+        return redirect(buyer_url(order.checkout_id, actor=order.actor, base_url=""))
+    error = _("That order is not in this account. Sign in with the order's email.")
+    return _page(merchant, buyer, error=error, status=404)
+
+
 def _submit(request: HttpRequest, merchant: Merchant, buyer: Buyer) -> HttpResponse:
     form = request.POST
     is_own_form = sessions.is_form_token(buyer, form.get(sessions.FORM_TOKEN, ""))
     if not is_own_form or is_from_other_origin(request):
-        return _page(merchant, buyer, error=NOT_CHANGED, status=403)
+        return _page(merchant, buyer, error=_(NOT_CHANGED), status=403)
     if form.get("action") == "sign-out":
         response = redirect(_sign_in_url(merchant))
         sessions.end_sessions(response, buyer)
@@ -58,7 +74,7 @@ def _submit(request: HttpRequest, merchant: Merchant, buyer: Buyer) -> HttpRespo
     except NotFound as error:
         return _page(merchant, buyer, error=error.detail, status=404)
     except Invalid as error:
-        message = f"The limit was not changed. {error.detail}"
+        message = _("The limit was not changed.") + f" {error.detail}"
         return _page(merchant, buyer, error=message, rejected=form, status=400)
     return redirect(f"{account_path(merchant.id)}?changed={connection.id}#{connection.id}")
 

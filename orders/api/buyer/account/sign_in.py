@@ -10,15 +10,18 @@ from urllib.parse import urlencode
 from django.conf import settings
 from django.core.exceptions import ValidationError
 from django.http import HttpRequest, HttpResponse
-from django.template.defaultfilters import pluralize
 from django.utils import timezone
 from django.utils.encoding import iri_to_uri
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop, ngettext
 
 from orders.api.buyer.account import browsers, sessions
+from orders.api.buyer.account.languages import remember_language
 from orders.api.buyer.account.pages import account_page, merchant_view
 from orders.api.buyer.buyer_responses import redirect
 from orders.base.client_address import counted_address
 from orders.base.emails import canonical_email
+from orders.base.locales import active_formats
 from orders.buyers import sign_in
 from orders.core.buyer_links import account_path
 from orders.core.rate_counters import REFUSED
@@ -26,10 +29,12 @@ from orders.models import Merchant
 
 # In the code page's query: the code was sent only if the address has an account.
 ACCOUNTS_ONLY = "accounts_only"
-FOREIGN_FORM = "This page has expired, or your browser blocks cookies. Try again."
-INCOMPLETE_CODE = f"Enter the {sign_in.DIGITS} digits from the email."
-WRONG_CODE = "That code is not correct. Use the one that you requested in this browser."
-NO_LIVE_CODE = "That code is no longer valid. Request a new one."
+FOREIGN_FORM = gettext_noop("This page has expired, or your browser blocks cookies. Try again.")
+INCOMPLETE_CODE = gettext_noop("Enter the 8 digits from the email.")
+WRONG_CODE = gettext_noop(
+    "That code is not correct. Use the one that you requested in this browser."
+)
+NO_LIVE_CODE = gettext_noop("That code is no longer valid. Request a new one.")
 
 
 @merchant_view
@@ -38,11 +43,13 @@ def email_step(request: HttpRequest, merchant: Merchant) -> HttpResponse:
         return _page(request, merchant, "email")
     typed = request.POST.get("email", "").strip()
     if not browsers.is_own_form(request):
-        return _page(request, merchant, "email", error=FOREIGN_FORM, status=403)
+        return _page(request, merchant, "email", error=_(FOREIGN_FORM), status=403)
     try:
         email = canonical_email(typed)
     except ValidationError as error:
-        return _page(request, merchant, "email", email=typed, error=error.messages[0], status=400)
+        # The validator gives its reasons only in English.
+        message = _("Enter a valid email address.") if active_formats() else error.messages[0]
+        return _page(request, merchant, "email", email=typed, error=message, status=400)
     requester = sign_in.Requester(
         browser=browsers.secret_of(request),
         ip_address=counted_address(request) or "unknown",
@@ -71,22 +78,23 @@ def _enter_code(request: HttpRequest, merchant: Merchant) -> HttpResponse:
     except ValidationError:
         email = ""
     if not (email and browsers.is_own_form(request)):
-        return _page(request, merchant, "email", error=FOREIGN_FORM, status=403)
+        return _page(request, merchant, "email", error=_(FOREIGN_FORM), status=403)
     code = "".join(str(int(char)) for char in request.POST.get("code", "") if char.isdecimal())
     if len(code) != sign_in.DIGITS:
-        return _page(request, merchant, "code", email=email, error=INCOMPLETE_CODE, status=400)
+        return _page(request, merchant, "code", email=email, error=_(INCOMPLETE_CODE), status=400)
     response, secret = redirect(_next_path(request, merchant)), browsers.secret_of(request)
     try:
         buyer = sign_in.enter_code(merchant, email, code, browser=secret, now=timezone.now())
     except sign_in.WrongCode:
-        return _page(request, merchant, "code", email=email, error=WRONG_CODE, status=400)
+        return _page(request, merchant, "code", email=email, error=_(WRONG_CODE), status=400)
     except sign_in.NoLiveCode:
         signed_in = sessions.signed_in_buyer(request, merchant.id)
         if signed_in and signed_in.email == email:  # the form was sent again
             return response
-        return _page(request, merchant, "code", email=email, error=NO_LIVE_CODE, status=400)
+        return _page(request, merchant, "code", email=email, error=_(NO_LIVE_CODE), status=400)
     except sign_in.NoNewAccounts:
         return _page(request, merchant, "email", status=403)
+    remember_language(buyer)
     sessions.start_session(response, buyer)
     browsers.mark_known(response, buyer)
     return response
@@ -97,8 +105,14 @@ def _too_many_codes(
 ) -> HttpResponse:
     REFUSED.labels("sign_in_codes").inc()
     minutes = round(wait / timedelta(minutes=1)) or 1
-    count, unit = (minutes, "minute") if minutes <= 60 else (ceil(minutes / 60), "hour")
-    error = f"Too many codes were requested. Try again in {count} {unit}{pluralize(count)}."
+    count = minutes if minutes <= 60 else ceil(minutes / 60)
+    if minutes <= 60:
+        advice = ngettext(
+            "Try again in %(count)d minute.", "Try again in %(count)d minutes.", count
+        )
+    else:
+        advice = ngettext("Try again in %(count)d hour.", "Try again in %(count)d hours.", count)
+    error = " ".join([_("Too many codes were requested."), advice % {"count": count}])
     # The last code may still work.
     step = "code" if _last_email(request, merchant) == email else "email"
     response = _page(request, merchant, step, email=email, error=error, status=429)

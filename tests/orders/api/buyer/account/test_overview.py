@@ -10,7 +10,7 @@ from django.utils import timezone
 from orders.api import authentication
 from orders.api.buyer.account import order_list, sessions
 from orders.api.mcp.budgets import PAY
-from orders.models import Consent, Mandate, Operation
+from orders.models import Consent, Mandate, Operation, ProviderCredential
 from orders.payments.look_up import look_up
 from tests.budgets import Assistant, sync_consents
 from tests.buyer_accounts import a_buyer, sign_in
@@ -52,6 +52,14 @@ def test_the_page_the_advice_and_the_charge_agree_on_a_saved_methods_mode(assist
     is_paid = "order_id" in assistant.pay_saved(cart)
 
     assert is_shown == is_advised == is_paid == (livemode is False)
+
+
+def test_a_budget_is_unavailable_while_its_provider_is_disabled(acme, assistant):
+    assistant.grant()
+
+    for is_disabled in (True, False):
+        ProviderCredential.objects.filter(merchant=acme.id).update(is_disabled=is_disabled)
+        assert ("Unavailable" in account_of(assistant).text) == is_disabled
 
 
 class TestTheAccountPage:
