@@ -85,6 +85,8 @@ ALIASES: dict[str, str] = {
     "orders.core.wording:refund_that_waits": "orders.retired:refund_that_waits",
     "orders.people.purchases.shipment_preview:SHIPPABLE": "orders.retired:SHIPPABLE",
     "orders.sandbox.paypal.searches:WITHOUT_BALANCE": "orders.retired:WITHOUT_BALANCE",
+    "orders.sandbox.stripe.challenge_page:ENDED": "orders.retired:BANK_ENDED",
+    "orders.sandbox.stripe.challenge_page:FORM": "orders.retired:BANK_FORM",
     "orders.api.mcp.tools:SERVER": "orders.api.mcp.server:SERVER",
     "orders.api.mcp.transport": "orders.api.mcp_server.transport",
     "orders.api.mcp.versions": "orders.api.mcp_server.versions",

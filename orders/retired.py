@@ -46,6 +46,12 @@ MAX_ESTIMATES = 20
 PRECISION = Decimal("0.0001")
 NULLABLE = ("shipping_address", "shipping_option")
 WITHOUT_BALANCE = ("T1300", "T1302")
+BANK_FORM = """<p>Payment: {payment}</p><form method="post">
+<button name="result" value="complete">Complete authentication</button>
+<button name="result" value="fail">Fail authentication</button></form>"""
+BANK_ENDED = """\
+<p>This authentication has ended. The payment's status is <code>{status}</code>.</p>
+<p><a href="{url}">Return to the merchant</a></p>"""
 INSTRUCTIONS = f"{START}\n\n{RETRIES} {END}\n\nThe merchant's payment handlers: {{handlers}}."
 
 TOTAL = """

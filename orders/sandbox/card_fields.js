@@ -9,16 +9,19 @@ const sandboxCard = {
     4000002760003184: "challenge_later",
     4000000000000341: "decline_later",
   },
-  labels: { number: "Card number", expiry: "Expiry date", cvc: "Security code" },
-  placeholders: { number: "1234 1234 1234 1234", expiry: "MM / YY", cvc: "123" },
   inputs: {},
+  locale: "en",
+
+  get words() {
+    return WORDS[this.locale.slice(0, 2)] ?? WORDS.en;
+  },
 
   /** Return one input, for a provider that leaves the labels to the page. */
   input(kind) {
     const input = (this.inputs[kind] = document.createElement("input"));
     Object.assign(input, { type: "text", inputMode: "numeric", autocomplete: "off" });
-    input.placeholder = this.placeholders[kind];
-    input.setAttribute("aria-label", this.labels[kind]);
+    input.placeholder = { number: "1234 1234 1234 1234", expiry: this.words.expiryFormat, cvc: "123" }[kind];
+    input.setAttribute("aria-label", this.words[kind]);
     input.style.width = "100%";
     return input;
   },
@@ -27,10 +30,7 @@ const sandboxCard = {
   hint() {
     const hint = document.createElement("p");
     hint.style.cssText = "grid-column: 1 / -1; font-size: 0.8125rem; white-space: pre-line";
-    hint.textContent = `Simulated cards, with any date and code:
-      4242 4242 4242 4242 pays.
-      4000 0000 0000 0002 is declined.
-      4000 0000 0000 3220 needs confirmation.`;
+    hint.textContent = this.words.hint;
     return hint;
   },
 
@@ -38,14 +38,33 @@ const sandboxCard = {
   mount(container) {
     const grid = document.createElement("div");
     grid.style.cssText = "display: grid; grid-template-columns: 1fr 1fr; gap: 0.75rem";
-    for (const [kind, text] of Object.entries(this.labels)) {
+    for (const kind of ["number", "expiry", "cvc"]) {
       const label = grid.appendChild(document.createElement("label"));
       label.style.cssText = "display: grid; gap: 0.25rem";
-      label.append(text, this.input(kind));
+      label.append(this.words[kind], this.input(kind));
       if (kind === "number") label.style.gridColumn = "1 / -1";
     }
     grid.append(this.hint());
     container.append(grid);
+  },
+
+  /** Show a dialogue with two buttons, and resolve with whether the buyer pressed the first. */
+  confirm(heading, yes, no) {
+    const dialog = document.body.appendChild(document.createElement("dialog"));
+    const title = dialog.appendChild(document.createElement("h2"));
+    title.textContent = dialog.ariaLabel = heading;
+    dialog.style.cssText = "display: grid; gap: 0.75rem; margin: auto; padding: 1.5rem";
+    for (const choice of [yes, no]) {
+      const button = dialog.appendChild(document.createElement("button"));
+      Object.assign(button, { className: "button", textContent: choice, onclick: () => dialog.close(choice) });
+    }
+    dialog.showModal();
+    return new Promise((resolve) => {
+      dialog.onclose = () => {
+        dialog.remove();
+        resolve(dialog.returnValue === yes);
+      };
+    });
   },
 
   /** Return the entered card's behaviour, or null unless it is a complete test card. */

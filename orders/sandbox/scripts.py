@@ -2,11 +2,42 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
+
+from .languages import LANGUAGES, gettext_in
 
 CARD_FIELDS = Path(__file__).with_name("card_fields.js")
 
 
 def provider_script(source: Path) -> bytes:
     """Return a script in a scope of its own, in which `sandboxCard` is defined."""
-    return b"(() => {\n%b\n%b})();\n" % (CARD_FIELDS.read_bytes(), source.read_bytes())
+    words = json.dumps({language: _words(language) for language in LANGUAGES}).encode()
+    parts = (words, CARD_FIELDS.read_bytes(), source.read_bytes())
+    return b"(() => {\nconst WORDS = %b;\n%b\n%b})();\n" % parts
+
+
+def _words(language: str) -> dict[str, str]:
+    _ = gettext_in(language)
+    hint = (
+        _("Simulated cards, with any date and code:"),
+        _("%(card)s pays.") % {"card": "4242 4242 4242 4242"},
+        _("%(card)s is declined.") % {"card": "4000 0000 0000 0002"},
+        _("%(card)s needs confirmation.") % {"card": "4000 0000 0000 3220"},
+    )
+    return {
+        "number": _("Card number"),
+        "expiry": _("Expiry date"),
+        "cvc": _("Security code"),
+        "expiryFormat": _("MM / YY"),
+        "hint": "\n".join(hint),
+        "incomplete": _("Enter a simulated card, with a date and a security code."),
+        "challenge": _("Simulated 3-D Secure"),
+        "complete": _("Complete authentication"),
+        "fail": _("Fail authentication"),
+        "card": _("Card"),
+        "wallet": _("Simulated wallet"),
+        "approve": _("Approve payment"),
+        "cancel": _("Cancel and return"),
+        "walletClosed": _("You closed the wallet without paying."),
+    }

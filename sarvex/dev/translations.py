@@ -32,7 +32,7 @@ _CALL = re.compile(
 
 def _sources() -> Iterator[str]:
     for path in sorted(ROOT.glob("orders/**/*.py")):
-        if "django.utils.translation" in (text := path.read_text()):
+        if "gettext" in (text := path.read_text()):
             yield text
     for path in sorted(ROOT.glob("templates/**/*.*")):
         # The admin's templates use Django's own messages.

@@ -13,6 +13,7 @@ async function AdyenCheckout(options) {
   if (options.clientKey?.slice(0, 4) !== options.environment.slice(0, 4)) {
     throw new Error("The clientKey belongs to another environment.");
   }
+  sandboxCard.locale = options.locale ?? "en-US";
   return { options };
 }
 
@@ -64,7 +65,7 @@ class Card {
         acceptHeader: "*/*",
         colorDepth: screen.colorDepth,
         javaEnabled: false,
-        language: navigator.language,
+        language: sandboxCard.locale, // for the simulated bank; Adyen Web sends the browser's
         screenHeight: screen.height,
         screenWidth: screen.width,
         timeZoneOffset: new Date().getTimezoneOffset(),

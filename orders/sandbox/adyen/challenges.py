@@ -5,17 +5,16 @@ from __future__ import annotations
 import re
 import secrets
 from base64 import b64encode
-from html import escape
 from typing import Any
 from urllib.parse import parse_qsl, urlencode
 
 from orders.sandbox.adyen import wire
 from orders.sandbox.adyen.authorisations import NOT_AUTHENTICATED, authorise
 from orders.sandbox.adyen.ledger import Ledger, Modification
+from orders.sandbox.bank_page import bank_page, challenge_form, invalid_link
+from orders.sandbox.languages import language_of
 from orders.sandbox.messages import HTML
 from orders.sandbox.simulator import Account, Request, Response
-from orders.sandbox.stripe.challenge_page import FORM
-from orders.sandbox.stripe.hosted_pages import PAGE
 
 PAGE_PATH = re.compile(r"/threeDS/(?P<account>[^/]+)/(?P<challenge>\w+)")
 
@@ -28,6 +27,7 @@ def start(account: Account, body: dict[str, Any], payment: dict[str, Any], origi
     account["challenges"][challenge_id] = {
         "payment": payment,
         "return_url": body["returnUrl"],
+        "locale": body.get("browserInfo", {}).get("language"),
         "redirect_result": "",
         "response": None,  # of `/payments/details`, once the payment has ended
     }
@@ -43,11 +43,13 @@ def start(account: Account, body: dict[str, Any], payment: dict[str, Any], origi
 def serve_page(account: Account, request: Request, challenge_id: str) -> Response:
     """Show the challenge, or record its first result and redirect to the `returnUrl`."""
     challenge = account["challenges"].get(challenge_id)
+    locale = challenge and challenge.get("locale")
+    language = language_of(locale, request.headers.get("Accept-Language"))
     if challenge is None:
-        return _page("<p>This authentication link is not valid.</p>", status=404)
+        return _page(invalid_link(language), language, status=404)
     payment = challenge["payment"]
     if request.method != "POST":
-        return _page(FORM.format(payment=escape(payment["id"])))
+        return _page(challenge_form(payment["id"], language), language)
     result = dict(parse_qsl(request.body.decode(errors="replace"))).get("result")
     if result not in ("complete", "fail"):
         return _page("<p>Send result=complete or result=fail.</p>", status=400)
@@ -102,6 +104,6 @@ def _close(
     Ledger(account, payment).notify(code, modification, payment["value"])
 
 
-def _page(content: str, status: int = 200) -> Response:
-    html = PAGE.format(title="3-D Secure test page", replaces="the card's bank", content=content)
+def _page(content: str, language: str = "en", status: int = 200) -> Response:
+    html = bank_page(content, language)
     return Response(status, html.encode(), {"Cache-Control": "no-store"}, content_type=HTML)

@@ -9,6 +9,7 @@ const KINDS = {
 };
 const MIN_DIGITS = { expirationDate: 4, cvv: 3, postalCode: 1 };
 const scriptUrl = document.currentScript.src;
+sandboxCard.locale = document.documentElement.lang; // braintree-web takes none
 
 const failure = (code) => Object.assign(new Error(code), { code });
 
@@ -78,23 +79,8 @@ async function createHostedFields({ client, fields, styles }) {
 
 /** Show the bank's challenge, and resolve with whether the buyer passed it. */
 function challenge() {
-  const dialog = document.body.appendChild(document.createElement("dialog"));
-  const title = dialog.appendChild(document.createElement("h2"));
-  title.textContent = dialog.ariaLabel = "Simulated 3-D Secure";
-  dialog.style.cssText = "display: grid; gap: 0.75rem; margin: auto; padding: 1.5rem";
-  for (const choice of ["Complete", "Fail"]) {
-    const button = dialog.appendChild(document.createElement("button"));
-    button.className = "button";
-    button.textContent = `${choice} authentication`;
-    button.onclick = () => dialog.close(choice);
-  }
-  dialog.showModal();
-  return new Promise((resolve) => {
-    dialog.onclose = () => {
-      dialog.remove();
-      resolve(dialog.returnValue === "Complete");
-    };
-  });
+  const { words } = sandboxCard;
+  return sandboxCard.confirm(words.challenge, words.complete, words.fail);
 }
 
 async function createThreeDSecure({ client, version }) {

@@ -5,24 +5,16 @@ from __future__ import annotations
 from html import escape
 from urllib.parse import parse_qsl, urlencode
 
+from babel.numbers import get_decimal_symbol
+
+from ..bank_page import bank_page, button_form, challenge_form, ended_notice
+from ..languages import gettext_in, language_of
 from ..simulator import Account, Rejected, Request, Response
-from ..stripe.hosted_pages import PAGE
+from ..stripe.hosted_pages import LAYOUT
 from . import orders_api, rendering
 from .formats import Record
 
 PATH = "/checkoutnow/"  # followed by the account's name
-CHOICES = """<form method="post">
-<button name="choice" value="complete">Approve payment</button>
-<button name="choice" value="decline">Approve with a declined card</button>
-<button name="choice" value="challenge">Approve with a card that needs confirmation</button>
-{saving}<button name="choice" value="cancel">Cancel and return</button></form>"""
-SAVING_CHOICES = """\
-<button name="choice" value="challenge_later">Approve, but confirm later payments</button>
-<button name="choice" value="decline_later">Approve, but decline later payments</button>
-"""
-CHALLENGE = """<form method="post">
-<button name="result" value="complete">Complete authentication</button>
-<button name="result" value="fail">Fail authentication</button></form>"""
 BEHAVIOURS = {
     "complete": "succeed",
     **{name: name for name in ("decline", "challenge_later", "decline_later")},
@@ -37,17 +29,22 @@ def serve(account: Account, request: Request) -> Response:
         order = orders_api.retrieve(account, request.query.get("token", ""))
     except Rejected:
         order = {}
-    if not order.get("experience"):
-        return _page("<p>This approval link is not valid, or it has expired.</p>", status=404)
+    experience = order.get("experience")
+    locale = experience.get("locale") if experience else request.headers.get("Accept-Language")
+    language = language_of(locale)
+    _ = gettext_in(language)
+    if not experience:
+        message = _("This approval link is not valid, or it has expired.")
+        return _page(f"<p>{message}</p>", language, status=404)
     if order["status"] == "COMPLETED":
-        link = f'<a href="{escape(_url(order, "return_url"))}">Return to the merchant</a>'
-        return _page(f"<p>This payment has ended.</p><p>{link}</p>")
+        notice = ended_notice(_("This payment has ended."), _url(order, "return_url"), language)
+        return _page(notice, language)
     if request.method != "POST":
-        return _page(_summary(order) + _choices(order))
+        return _page(_summary(order, language) + _choices(order, language), language)
     form = dict(parse_qsl(request.body.decode(errors="replace")))
     choice, result = form.get("choice", ""), form.get("result", "")
     if choice == "challenge":
-        return _page(_summary(order) + CHALLENGE, "3-D Secure test page", "the card's bank")
+        return _response(bank_page(challenge_form(_amount(order, language), language), language))
     if choice in BEHAVIOURS:
         orders_api.approve(order, BEHAVIOURS[choice], "paypal")
     elif result in RESULTS:
@@ -56,20 +53,39 @@ def serve(account: Account, request: Request) -> Response:
         authentication = {"liability_shift": shift, "three_d_secure": statuses}
         orders_api.approve(order, "succeed", "card", authentication)
     elif choice != "cancel":
-        return _page("<p>Choose one of these options.</p>" + _choices(order), status=400)
+        return _page("<p>Choose one of these options.</p>" + _choices(order, "en"), status=400)
     url = _url(order, "cancel_url" if choice == "cancel" else "return_url")
     return Response(303, headers={"Location": url})
 
 
-def _summary(order: Record) -> str:
-    merchant = escape(order["experience"].get("brand_name", "the merchant"))
-    amount = f"{order['units'][0]['amount']['value']} {order['currency']}"
-    saving = ", and save PayPal for later payments" if order.get("vault_instruction") else ""
-    return f"<p>Pay <strong>{amount}</strong> to {merchant}{saving}.</p>"
+def _amount(order: Record, language: str) -> str:
+    value = order["units"][0]["amount"]["value"].replace(".", get_decimal_symbol(language))
+    return f"{value} {order['currency']}"
 
 
-def _choices(order: Record) -> str:
-    return CHOICES.format(saving=SAVING_CHOICES if order.get("vault_instruction") else "")
+def _summary(order: Record, language: str) -> str:
+    _ = gettext_in(language)
+    text = _("Pay %(amount)s to %(merchant)s.")
+    if order.get("vault_instruction"):
+        text = _("Pay %(amount)s to %(merchant)s, and save PayPal for later payments.")
+    text %= {
+        "amount": f"<strong>{_amount(order, language)}</strong>",
+        "merchant": escape(order["experience"].get("brand_name", "the merchant")),
+    }
+    return f"<p>{text}</p>"
+
+
+def _choices(order: Record, language: str) -> str:
+    _ = gettext_in(language)
+    labels = {
+        "complete": _("Approve payment"),
+        "decline": _("Approve with a declined card"),
+        "challenge": _("Approve with a card that needs confirmation"),
+    }
+    if order.get("vault_instruction"):
+        labels["challenge_later"] = _("Approve, but confirm later payments")
+        labels["decline_later"] = _("Approve, but decline later payments")
+    return button_form("choice", labels | {"cancel": _("Cancel and return")})
 
 
 def _url(order: Record, name: str) -> str:
@@ -79,8 +95,18 @@ def _url(order: Record, name: str) -> str:
     return f"{url}{'&' if '?' in url else '?'}{query}{hash_mark}{fragment}"
 
 
-def _page(
-    content: str, title: str = "PayPal test page", replaces: str = "PayPal", *, status: int = 200
-) -> Response:
-    body = PAGE.format(title=title, replaces=replaces, content=content).encode()
-    return Response(status, body, {"Cache-Control": "no-store"}, "text/html; charset=utf-8")
+def _page(content: str, language: str = "en", *, status: int = 200) -> Response:
+    _ = gettext_in(language)
+    html = LAYOUT.format(
+        language=language,
+        title=_("PayPal test page"),
+        notice=_("The sandbox shows this page in place of PayPal. No money moves."),
+        content=content,
+    )
+    return _response(html, status)
+
+
+def _response(html: str, status: int = 200) -> Response:
+    return Response(
+        status, html.encode(), {"Cache-Control": "no-store"}, "text/html; charset=utf-8"
+    )

@@ -12,7 +12,7 @@ from ..world import World
 from .accounts import Account, accounts_in
 from .authentication import secret_key
 from .errors import Refused
-from .forms import Form, metadata, missing, one_of, parse, required
+from .forms import Form, metadata, missing, one_of, parse, required, string
 from .records import PaymentMethod
 from .rendering import Document, render
 
@@ -27,6 +27,7 @@ CARDS = {
     "no_3ds": "pm_card_amex_threeDSecureNotSupported",
     "challenge_later": "pm_card_authenticationRequired",
     "decline_later": "pm_sandbox_decline_later",
+    **{name: f"pm_sandbox_{name}" for name in ("apple_pay", "google_pay", "link", "link_bank")},
 }
 CORS = {"Access-Control-Allow-Origin": "*"}
 
@@ -61,6 +62,7 @@ def _create(world: World, form: Form) -> Document:
         raise missing("behaviour")
     now = account.clock.now()
     method = PaymentMethod(new_id("pm"), now, CARDS[behaviour], metadata=metadata(form))
+    method.locale = string(form, "locale")
     account.save(method)
     world.commit(account)
     # Stripe stores the metadata, but returns it only to a secret key.

@@ -45,7 +45,7 @@ class Card:
 
     @property
     def supports_three_d_secure(self) -> bool:
-        return not self.name.endswith("threeDSecureNotSupported")
+        return self.brand != "link" and not self.name.endswith("threeDSecureNotSupported")
 
     @property
     def details(self) -> dict[str, Any]:
@@ -143,7 +143,11 @@ _CARDS = [
         Card(f"pm_card_{name}", brand=brand, last4=last4)
         for name, (brand, last4) in _ORDINARY.items()
     ),
-    *(Card(f"pm_sandbox_{wallet}", wallet=wallet) for wallet in ("apple_pay", "google_pay")),
+    *(
+        Card(f"pm_sandbox_{wallet}", wallet=wallet)
+        for wallet in ("apple_pay", "google_pay", "link")
+    ),
+    Card("pm_sandbox_link_bank", brand="link", last4="0000", wallet="link"),
     *(
         Card(f"pm_card_{name}", last4="3184", needs_authentication=True)
         for name in _TO_BE_AUTHENTICATED

@@ -2,24 +2,18 @@
 
 from __future__ import annotations
 
-from html import escape
 from urllib.parse import urlencode
 
 from aiohttp import web
 
+from ..bank_page import bank_page, challenge_form, ended_notice, invalid_link
+from ..languages import gettext_in, language_of
 from ..world import World
 from . import charging, payment_methods
 from .accounts import accounts_in
 from .calls import Call
 from .cards import stored_card
-from .hosted_pages import hosted_page
 from .records import PaymentIntent
-
-FORM = """<p>Payment: {payment}</p><form method="post">
-<button name="result" value="complete">Complete authentication</button>
-<button name="result" value="fail">Fail authentication</button></form>"""
-ENDED = """<p>This authentication has ended. The payment's status is <code>{status}</code>.</p>
-<p><a href="{url}">Return to the merchant</a></p>"""
 
 
 async def serve(world: World, request: web.BaseRequest) -> web.Response:
@@ -27,20 +21,26 @@ async def serve(world: World, request: web.BaseRequest) -> web.Response:
     result = (await request.post()).get("result")
     intent_id = request.path.removeprefix(charging.CHALLENGE_PATH)
     secret = request.query.get("payment_intent_client_secret")
+    language = language_of(request.headers.get("Accept-Language"))
     for account in accounts_in(world).by_key.values():
         intent = account.intents.get(intent_id)
         if intent is not None and intent.return_url and intent.client_secret == secret:
             break
     else:
-        return _page("<p>This authentication link is not valid.</p>", status=404)
+        return _page(invalid_link(language), language, status=404)
     is_pending = intent.status == "requires_action"
     method = payment_methods.find(account, intent.challenged_method or "") if is_pending else None
+    language = language_of(method and method.locale, language)
     if method and stored_card(method.card).authentication_flow == "frictionless":
         result = "complete"
     elif request.method != "POST":
         if is_pending:
-            return _page(FORM.format(payment=escape(intent.description or intent.id)))
-        return _page(ENDED.format(status=intent.status, url=escape(_return_url(intent))))
+            description = intent.description if language == "en" else ""  # Sarvex's are English
+            return _page(challenge_form(description or intent.id, language), language)
+        _ = gettext_in(language)
+        message = _("This authentication has ended. The payment's status is %(status)s.")
+        message %= {"status": f"<code>{intent.status}</code>"}
+        return _page(ended_notice(message, _return_url(intent), language), language)
     if result not in ("complete", "fail"):
         return _page("<p>Send result=complete or result=fail.</p>", status=400)
     if is_pending:
@@ -55,5 +55,6 @@ def _return_url(intent: PaymentIntent) -> str:
     return f"{url}{'&' if '?' in url else '?'}{urlencode(query)}{hash_mark}{fragment}"
 
 
-def _page(content: str, status: int = 200) -> web.Response:
-    return hosted_page("3-D Secure test page", "the card's bank", content, status)
+def _page(content: str, language: str = "en", status: int = 200) -> web.Response:
+    html, headers = bank_page(content, language), {"Cache-Control": "no-store"}
+    return web.Response(status=status, text=html, content_type="text/html", headers=headers)

@@ -192,4 +192,5 @@ def _fail(call: Call, intent: PaymentIntent, failure: Refused) -> None:
 
 def _uses_three_d_secure(intent: PaymentIntent, card: Card) -> bool:
     is_requested = card.needs_authentication or intent.requests_three_d_secure
-    return is_requested and card.supports_three_d_secure
+    # Apple Pay authenticates on the device instead.
+    return is_requested and card.supports_three_d_secure and card.wallet != "apple_pay"

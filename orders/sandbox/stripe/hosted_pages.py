@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from aiohttp import web
 
-PAGE = """<!doctype html>
-<html lang="en"><meta charset="utf-8"><title>{title}</title>
+LAYOUT = """<!doctype html>
+<html lang="{language}"><meta charset="utf-8"><title>{title}</title>
 <meta name="viewport" content="width=device-width, initial-scale=1"><link rel="icon" href="data:,">
 <style>
 body {{ font: 1rem/1.5 system-ui, sans-serif; margin: 0; color: #1a1f36; background: #f6f8fa }}
@@ -16,9 +16,13 @@ button {{ flex: auto; font: inherit; padding: .75rem 1rem; border: 1px solid #3d
 button[value=complete] {{ color: #fff; background: #3d3db8 }}
 </style>
 <main><h1>{title}</h1>
-<p>The sandbox shows this page in place of {replaces}. No money moves.</p>
+<p>{notice}</p>
 {content}</main></html>
 """
+# For merchants and sellers, in English.
+PAGE = LAYOUT.replace("{language}", "en").replace(
+    "{notice}", "The sandbox shows this page in place of {replaces}. No money moves."
+)
 
 
 def hosted_page(title: str, replaces: str, content: str, status: int) -> web.Response:

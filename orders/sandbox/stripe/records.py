@@ -195,6 +195,7 @@ class PaymentMethod(StripeObject):
     wallet: str | None = internal()
     used: bool = internal(False)
     is_set_up: bool = internal(False)  # saved by a payment with `setup_future_usage=off_session`
+    locale: str | None = internal()  # of the fields in which it was entered, for the bank's page
 
 
 @dataclass(slots=True)
