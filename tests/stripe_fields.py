@@ -25,7 +25,11 @@ def new_visit():
 
 def enter_card(sandbox_base_url, config, behaviour="succeed"):
     """Return the token of a card that will `succeed`, `decline` or `challenge`."""
-    fields = {"key": config["publishableKey"], "behaviour": behaviour}
+    fields = {
+        "key": config["publishableKey"],
+        "behaviour": behaviour,
+        "locale": config.get("locale", ""),
+    }
     fields |= {f"metadata[{name}]": value for name, value in config["metadata"].items()}
     with urllib3.PoolManager(retries=False, timeout=30) as pool:
         url = sandbox_base_url + PAYMENT_METHODS_PATH

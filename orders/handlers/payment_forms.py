@@ -68,6 +68,9 @@ class Visit:
     saves_method: bool = False
     ip_address: str = ""  # the buyer's; set only for `fields`
     customer: str = ""  # from `Vault.create_customer`, for `start` with `saves_method`
+    # False if only a bank's challenge can waive the agent's mandate. A wallet rarely gets one, and
+    # the agent's own wallet token looks like the buyer's.
+    takes_wallets: bool = False
 
     @property
     def cardholder(self) -> str:
@@ -99,7 +102,10 @@ class Redirect:
 
 
 class PaymentForm(ABC):
-    """The base of `CardForm` and `RedirectForm`. Any method can raise `FormUnavailable`."""
+    """The base of `CardForm` and `RedirectForm`. Any method can raise `FormUnavailable`.
+
+    The buyer's language is Django's active one while a method runs.
+    """
 
     # Whether `check_token` rejects every token that was not created for this visit. If it does
     # not, the payment is subject to the mandate of the link's agent, who may have sent the token.

@@ -48,7 +48,9 @@ FIELDS: dict[str, tuple[CredentialField, ...]] = {
             label="Publishable key",
             pattern=r"pk_(test|live)_[A-Za-z0-9_]{1,250}",
             hint="Must start with pk_test_ or pk_live_. Never enter a secret key here.",
-            help="The buyer's page and Google Pay need it. It is next to your secret key.",
+            help="The buyer's page and Google Pay need it. It is next to your secret key."
+            " For Apple Pay, Google Pay and Link on that page, add Sarvex's host to your payment"
+            " method domains at Stripe.",
         ),
         GOOGLE_PAY,
     ),

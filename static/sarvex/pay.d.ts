@@ -22,9 +22,12 @@ export interface Attempt {
 export interface Fields {
   /**
    * Create a new token from the fields. It is called again after a decline.
-   * Rejects with an error whose message is for the buyer. After a `TimeoutError`, the buyer must reload.
+   * Rejects with an error whose message is for the buyer, or empty for "Check your card details."
+   * After a `TimeoutError`, the buyer must reload.
    */
   tokenize(attempt: Attempt): Promise<Token>;
+  /** Receives `Attempt.save` ahead of the attempt, whenever it may have changed. */
+  setSaving?(save: boolean): void;
 }
 
 /** Show the provider's fields in the container. The page has the pay button. */

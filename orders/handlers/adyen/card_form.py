@@ -5,11 +5,14 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
+from django.utils.translation import gettext_noop
+
 from orders.base.countries import COUNTRIES
 from orders.handlers.adyen import account, tokens
 from orders.handlers.adyen.client import Client
 from orders.handlers.amounts import InexactAmount
 from orders.handlers.base import Outcome
+from orders.handlers.form_locales import form_locale
 from orders.handlers.payment_forms import (
     CardFields,
     CardForm,
@@ -56,6 +59,7 @@ class AdyenCardForm(CardForm):
                 "environment": environment,
                 "amount": amount,
                 "brands": self._brands(amount),
+                "locale": form_locale(),
                 "holderName": visit.cardholder,
                 "country": country if country in COUNTRIES else "",
             },
@@ -71,7 +75,7 @@ class AdyenCardForm(CardForm):
 
     def check_token(self, token: str, visit: Visit) -> None:
         if not tokens.is_encrypted_card(token):
-            raise TokenRejected("Enter your card details on this page.")
+            raise TokenRejected(gettext_noop("Enter your card details on this page."))
 
     def _brands(self, amount: dict[str, Any]) -> list[str]:
         """Return the account's card brands. Without them, the component accepts only three."""

@@ -8,6 +8,8 @@ from datetime import timedelta
 
 from django.templatetags.static import static
 from django.utils import timezone
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
 
 from orders.handlers.amounts import InexactAmount
 from orders.handlers.braintree import queries
@@ -30,7 +32,9 @@ from orders.handlers.payment_forms import (
 SCRIPT_HOST, VERSION = "https://js.braintreegateway.com", "3.144.0"
 COMPONENTS = ("client", "hosted-fields", "data-collector")
 CLOCK_TOLERANCE = timedelta(seconds=5)
-NOT_ENTERED = "This payment method cannot be used here. Enter your card details again."
+NOT_ENTERED = gettext_noop(
+    "This payment method cannot be used here. Enter your card details again."
+)
 
 _HOSTS = ("https://*.braintreegateway.com", "https://*.paypal.com")
 _CARDINAL = ("https://*.cardinalcommerce.com", "https://*.cardinaltrusted.com")
@@ -89,6 +93,8 @@ class BraintreeForm(CardForm):
                 "challengeRequested": visit.wants_challenge,
                 "holderName": visit.cardholder,
                 "ipAddress": valid_ip(visit.ip_address),
+                "fields": _field_words(),
+                "notVerified": _("Your card could not be verified. Try again or use another card."),
             },
             scripts=tuple(f"{host}/web/{VERSION}/js/{name}.min.js" for name in components),
             styles=(static("sarvex/handlers/braintree/form.css"),),
@@ -116,6 +122,21 @@ class BraintreeForm(CardForm):
         if self.simulator:
             return dict.fromkeys(("script-src", "connect-src"), (origin_of(self.simulator),))
         return POLICY_WITH_3DS if has_3ds else POLICY
+
+
+def _field_words() -> dict[str, dict[str, str]]:
+    """Hosted Fields take no locale: all their words come from the page."""
+    fields = {
+        "number": (_("Card number"), "1234 1234 1234 1234", _("Check your card number.")),
+        "expirationDate": (_("Expiry date"), _("MM / YY"), _("Check your expiry date.")),
+        "cvv": (_("Security code"), "123", _("Check your security code.")),
+        "postalCode": (_("Billing postal code"), "", _("Check your billing postal code.")),
+        "cardholderName": (_("Name on card"), "", _("Check the name on your card.")),
+    }
+    return {
+        name: {"label": label, "placeholder": placeholder, "error": error}
+        for name, (label, placeholder, error) in fields.items()
+    }
 
 
 def _unavailable(error: Exception) -> FormUnavailable:

@@ -7,6 +7,9 @@ from itertools import product
 from typing import Any
 from uuid import uuid4
 
+from django.utils.translation import gettext_noop
+
+from orders.handlers.form_locales import form_language, form_locale
 from orders.handlers.payment_forms import (
     FormUnavailable,
     Redirect,
@@ -43,12 +46,16 @@ class PayPalForm(RedirectForm):
             order = read_order(self.client, token)
         except PayPalError as error:
             if error.is_not_found:
-                raise TokenRejected("Your PayPal approval has expired. Try again.") from error
+                raise TokenRejected(
+                    gettext_noop("Your PayPal approval has expired. Try again.")
+                ) from error
             raise _unavailable(error) from error
         # The completion replays a charged order, and counts a failed challenge as a decline.
         has_outcome = order.attempts or three_d_secure.decline(order.authentication)
         if not (order.is_approved or has_outcome):
-            raise TokenRejected("You have not approved the payment at PayPal. Try again.")
+            raise TokenRejected(
+                gettext_noop("You have not approved the payment at PayPal. Try again.")
+            )
 
     def _create_order(self, visit: Visit, urls: dict[str, str]) -> dict[str, Any]:
         """Drop optional data until PayPal accepts the order. An unapproved order just expires."""
@@ -103,6 +110,9 @@ def _order(
         buyer = order_data.buyer(visit.order)
         if name := order_data.shorten(visit.merchant_name):
             experience["brand_name"] = name
+        # English is also the fallback for languages that PayPal has and Sarvex lacks.
+        if form_language() != "en":
+            experience["locale"] = form_locale()
     if visit.saves_method:
         buyer["attributes"] = {"vault": vault.INSTRUCTION}
         if customer:

@@ -139,7 +139,8 @@ def payment_method_of(details: dict[str, Any]) -> dict[str, Any]:
     return {
         "type": kind,
         "brand": optional_text(card.get("brand")),
-        "last4": optional_text(card.get("last4")),
+        # Link presents a bank account as a card of its own brand, with made-up digits.
+        "last4": None if card.get("brand") == "link" else optional_text(card.get("last4")),
         "wallet": optional_text(member(card, "wallet").get("type")),
         # The authorisation's expiry, in Unix time.
         **({"capture_before": capture_before} if capture_before else {}),

@@ -1,4 +1,4 @@
-"""Stripe's card fields on the buyer's page."""
+"""Stripe's card fields and wallets on the buyer's page."""
 
 from __future__ import annotations
 
@@ -9,7 +9,11 @@ from datetime import timedelta
 from typing import TYPE_CHECKING
 
 from django.utils import timezone
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
 
+from orders.base.locales import active_locale
+from orders.handlers.form_locales import form_language
 from orders.handlers.payment_forms import CardFields, CardForm, TokenRejected, Visit, origin_of
 from orders.handlers.stripe import lazy
 from orders.handlers.stripe.documents import member
@@ -23,11 +27,17 @@ POLICY: dict[str, tuple[str, ...]] = {
     "frame-src": (SCRIPT_ORIGIN, "https://*.js.stripe.com", "https://hooks.stripe.com"),
     "connect-src": ("https://api.stripe.com",),
 }
+_LINK = ("https://link.com", "https://*.link.com")
+WALLET_POLICY = POLICY | {name: POLICY[name] + _LINK for name in ("frame-src", "connect-src")}
+REGIONAL_LOCALES = ("en-AU", "en-CA", "en-GB", "en-NZ", "es-419", "fr-CA")
 VISIT_KEY = "sarvex_visit"
 PAYMENT_METHOD_ID = re.compile(r"pm_\w{1,250}", re.ASCII)
 CLOCK_TOLERANCE = timedelta(minutes=2)
-NO_CHALLENGE = "This purchase needs a card that supports 3-D Secure. Use another card."
-NOT_ENTERED = "This card could not be verified. Enter it again on this page."
+NO_CHALLENGE = gettext_noop(
+    "This purchase needs a card that supports 3-D Secure. Use another card."
+)
+NO_WALLET = gettext_noop("A wallet cannot pay for this purchase. Reload the page and enter a card.")
+NOT_ENTERED = gettext_noop("This card could not be verified. Enter it again on this page.")
 
 
 @dataclass
@@ -41,7 +51,8 @@ class StripeForm(CardForm):
     verifies_entry = True
 
     def fields(self, visit: Visit) -> CardFields:
-        origin, policy = SCRIPT_ORIGIN, POLICY
+        origin, policy = SCRIPT_ORIGIN, WALLET_POLICY if visit.takes_wallets else POLICY
+        locale = active_locale()
         if self.simulator_url:
             origin = origin_of(self.simulator_url)
             policy = {"script-src": (origin,), "connect-src": (origin,)}
@@ -53,13 +64,16 @@ class StripeForm(CardForm):
                 "currency": visit.currency,
                 "captureMethod": "automatic" if visit.capture else "manual",
                 "metadata": {VISIT_KEY: visit.id},
+                "wallets": "auto" if visit.takes_wallets else "never",
+                "locale": locale if locale in REGIONAL_LOCALES else form_language(),
+                "unavailable": _("The card form is unavailable. Reload the page and try again."),
             },
             scripts=(origin + SCRIPT_PATH,),
             policy=policy,
         )
 
     def check_token(self, token: str, visit: Visit) -> None:
-        """Accept only an unsaved card, outside any wallet, that was created for this visit."""
+        """Accept only an unsaved card that was created for this visit. Wallets return cards too."""
         if not PAYMENT_METHOD_ID.fullmatch(token):
             raise TokenRejected(NOT_ENTERED)
         found = lazy.payment_methods.read_with_age(self.get_client(), token)
@@ -70,12 +84,13 @@ class StripeForm(CardForm):
             method["type"] != "card"
             or method.get("customer")
             or method.get("customer_account")
-            or member(method, "card").get("wallet")
             or member(method, "metadata").get(VISIT_KEY) != visit.id
             # Each age is measured on one clock, so Stripe's and ours may differ.
             or age > timezone.now() - visit.opened_at + CLOCK_TOLERANCE
         ):
             raise TokenRejected(NOT_ENTERED)
+        if member(method, "card").get("wallet") and not visit.takes_wallets:
+            raise TokenRejected(NO_WALLET)
         # An agent can turn an unused `tok_` into such a card, and then only the bank can stop it.
         usage = member(member(method, "card"), "three_d_secure_usage")
         if visit.wants_challenge and not usage.get("supported"):

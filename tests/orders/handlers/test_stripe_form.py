@@ -50,6 +50,19 @@ def test_loads_from_either_stripe_or_the_simulator(stripe, form, visit):
     assert "https://js.stripe.com" in real.policy["script-src"]
 
 
+def test_allows_links_hosts_only_with_wallets(form, visit):
+    for takes_wallets in (True, False):
+        fields = replace(form, simulator_url="").fields(replace(visit, takes_wallets=takes_wallets))
+        assert ("https://*.link.com" in fields.policy["frame-src"]) == takes_wallets
+
+
+def test_a_wallet_must_belong_to_the_visit(stripe, form, visit):
+    other = enter_card(stripe.base_url, form.fields(new_visit()).config, "google_pay")
+
+    with pytest.raises(TokenRejected):
+        form.check_token(other, replace(visit, takes_wallets=True))
+
+
 def test_entered_card_pays_even_if_stripes_clock_is_behind(stripe_provider, stripe, form, visit):
     stripe.shift_clock(-3600)
     try:

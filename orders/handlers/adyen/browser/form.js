@@ -9,9 +9,9 @@
  * @property {string[]} brands
  * @property {string} holderName
  * @property {string} country
+ * @property {string} locale The component fetches its translations from the script's host.
  */
 
-const UNAVAILABLE = "The card form is unavailable. Reload the page and try again.";
 // The page's colour for each of Adyen's, so that the component follows dark mode.
 const COLORS = {
   "label-primary": "ink",
@@ -54,7 +54,7 @@ function browserCountry() {
 export const mount = async (container, config) => {
   /** @type {typeof import("@adyen/adyen-web") | undefined} */
   const adyen = Reflect.get(window, "AdyenWeb");
-  if (!adyen) throw new Error(UNAVAILABLE);
+  if (!adyen) throw new Error("Adyen Web did not load.");
   for (const [name, color] of Object.entries(COLORS)) {
     container.style.setProperty(`--adyen-sdk-color-${name}`, `var(--${color})`);
   }
@@ -66,7 +66,7 @@ export const mount = async (container, config) => {
     environment: config.environment,
     amount: config.amount,
     countryCode: config.country || browserCountry(),
-    locale: "en-US",
+    locale: config.locale,
     analytics: { enabled: false },
   });
   /** @type {import("@adyen/adyen-web").Card} */
@@ -94,7 +94,7 @@ export const mount = async (container, config) => {
     async tokenize({ billing }) {
       if (!card.isValid) {
         card.showValidation();
-        throw new Error("Check your card details.");
+        throw new Error(); // the page has the message
       }
       const { paymentMethod, browserInfo, riskData } = card.data;
       const { sdkData, ...encryptedCard } = paymentMethod;

@@ -11,19 +11,13 @@ import { cardholder } from "./cardholder.js";
  * @property {boolean} challengeRequested
  * @property {string} holderName
  * @property {string} ipAddress
+ * @property {Record<FieldName, {label: string, placeholder: string, error: string}>} fields
+ * @property {string} notVerified
  */
-/** @typedef {keyof typeof FIELDS} FieldName */
+/** @typedef {"number" | "expirationDate" | "cvv" | "postalCode" | "cardholderName"} FieldName */
 
 /** @type {typeof import("braintree-web")} */
 const sdk = Reflect.get(window, "braintree");
-
-const FIELDS = {
-  number: { label: "Card number", placeholder: "1234 1234 1234 1234" },
-  expirationDate: { label: "Expiry date", placeholder: "MM / YY" },
-  cvv: { label: "Security code", placeholder: "123" },
-  postalCode: { label: "Billing postal code", placeholder: "" },
-  cardholderName: { label: "Name on card", placeholder: "" },
-};
 
 /** @type {import("../../../../static/sarvex/pay").Mount<Config>} */
 export const mount = async (container, config) => {
@@ -44,7 +38,7 @@ export const mount = async (container, config) => {
 
   const grid = container.appendChild(document.createElement("div"));
   grid.className = "braintree-fields";
-  const fields = Object.fromEntries(names.map((name) => [name, addField(grid, name)]));
+  const fields = Object.fromEntries(names.map((name) => [name, addField(grid, name, config)]));
   if (fields.cardholderName) fields.cardholderName.prefill = config.holderName;
   const [hostedFields, threeDSecure] = await Promise.all([
     sdk.hostedFields.create({ client, fields, styles: frameStyles(grid) }),
@@ -58,7 +52,7 @@ export const mount = async (container, config) => {
       const invalid = names.find((name) => !state[name].isValid);
       if (invalid) {
         hostedFields.focus(invalid);
-        throw new Error(`Check your ${FIELDS[invalid].label.toLowerCase()}.`);
+        throw new Error(config.fields[invalid].error);
       }
       try {
         const card = await attempt.inTime(hostedFields.tokenize());
@@ -67,7 +61,7 @@ export const mount = async (container, config) => {
       } catch (cause) {
         if (cause instanceof DOMException && cause.name === "TimeoutError") throw cause;
         // Braintree's own messages are written for developers.
-        throw new Error("Your card could not be verified. Try again or use another card.", { cause });
+        throw new Error(config.notVerified, { cause });
       }
     },
   };
@@ -108,10 +102,11 @@ async function verify(threeDSecure, card, config, attempt) {
  * Add a label and a box for Braintree's frame.
  * @param {HTMLElement} grid
  * @param {FieldName} name
+ * @param {Config} config
  * @returns {import("braintree-web/hosted-fields").HostedFieldsField}
  */
-function addField(grid, name) {
-  const { label: text, placeholder } = FIELDS[name];
+function addField(grid, name, config) {
+  const { label: text, placeholder } = config.fields[name];
   const cell = grid.appendChild(document.createElement("div"));
   const label = cell.appendChild(document.createElement("label"));
   const box = cell.appendChild(document.createElement("div"));

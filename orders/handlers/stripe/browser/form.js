@@ -8,9 +8,11 @@
  * @property {string} currency
  * @property {"automatic" | "manual"} captureMethod
  * @property {Record<string, string>} metadata Binds the PaymentMethod to this visit.
+ * @property {"auto" | "never"} wallets
+ * @property {import("@stripe/stripe-js").StripeElementLocale} locale
+ * @property {string} unavailable The message for an error that is not the buyer's.
  */
 
-const UNAVAILABLE = "The card form is unavailable. Reload the page and try again.";
 const darkMode = matchMedia("(prefers-color-scheme: dark)");
 
 /** @returns {import("@stripe/stripe-js").Appearance} */
@@ -18,24 +20,25 @@ function appearance() {
   return { theme: darkMode.matches ? "night" : "stripe" };
 }
 
-/**
- * Stripe writes only these two types of error for buyers.
- * @param {import("@stripe/stripe-js").StripeError} error
- */
-function buyerError(error) {
-  const isForBuyer = error.type === "card_error" || error.type === "validation_error";
-  return new Error((isForBuyer && error.message) || UNAVAILABLE);
-}
-
 /** @type {import("../../../../static/sarvex/pay").Mount<Config>} */
 export const mount = async (container, config) => {
-  if (!window.Stripe) throw new Error(UNAVAILABLE);
-  const stripe = window.Stripe(config.publishableKey);
+  /**
+   * Stripe writes only these two types of error for buyers.
+   * @param {import("@stripe/stripe-js").StripeError} error
+   */
+  function buyerError(error) {
+    const isForBuyer = error.type === "card_error" || error.type === "validation_error";
+    return new Error((isForBuyer && error.message) || config.unavailable, { cause: error });
+  }
+
+  if (!window.Stripe) throw new Error("Stripe.js did not load.");
+  const stripe = window.Stripe(config.publishableKey, { locale: config.locale });
   const elements = stripe.elements({
     mode: "payment",
     amount: config.amount,
     currency: config.currency,
     captureMethod: config.captureMethod,
+    // Link then returns a card too, so the charge is the same whether or not the account has Link.
     allowedPaymentMethodTypes: ["card"],
     paymentMethodCreation: "manual",
     appearance: appearance(),
@@ -43,7 +46,7 @@ export const mount = async (container, config) => {
   darkMode.addEventListener("change", () => elements.update({ appearance: appearance() }));
   const element = elements.create("payment", {
     layout: "tabs",
-    wallets: { applePay: "never", googlePay: "never", link: "never" },
+    wallets: { applePay: config.wallets, googlePay: config.wallets, link: config.wallets },
   });
   await new Promise((resolve, reject) => {
     element.on("ready", resolve);
@@ -58,19 +61,26 @@ export const mount = async (container, config) => {
       params: { billing_details, metadata: config.metadata },
     });
 
+  let isSaving = false;
+  /** It must match the PaymentIntent, also after the buyer has unticked the box. */
+  function setSaving(save = false) {
+    if (save !== isSaving) elements.update({ setupFutureUsage: save ? "off_session" : null });
+    isSaving = save;
+  }
+
   /** @param {import("../../../../static/sarvex/pay").Attempt} attempt */
-  async function tokenize({ email, save }) {
-    // It must match the PaymentIntent, also after the buyer has unticked the box.
-    await elements.update({ setupFutureUsage: save ? "off_session" : null });
-    const { error } = await elements.submit();
+  async function tokenize({ email, save, inTime }) {
+    setSaving(save);
+    // This opens a wallet's sheet: await nothing before it, and let the buyer take their time.
+    const submitted = elements.submit().catch((error) => ({ error }));
+    const { error } = await (config.wallets === "auto" ? submitted : inTime(submitted));
     if (error) throw buyerError(error);
-    let result = await createPaymentMethod(email ? { email } : {});
+    let result = await inTime(createPaymentMethod(email ? { email } : {}));
     // The email address only helps Radar, so it must not prevent the payment.
-    if (result.error?.code === "email_invalid") result = await createPaymentMethod({});
+    if (result.error?.code === "email_invalid") result = await inTime(createPaymentMethod({}));
     if (result.error) throw buyerError(result.error);
     return { token: result.paymentMethod.id };
   }
 
-  // A challenge comes later, after a redirect.
-  return { tokenize: (attempt) => attempt.inTime(tokenize(attempt)) };
+  return { tokenize, setSaving };
 };

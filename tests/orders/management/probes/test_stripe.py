@@ -51,6 +51,10 @@ REVERSALS = [
     Reversal("balance", "GET /v1/balance_tr", response=(r'"fee": ?', '"fee": -')),
     Reversal("page_token", "POST /v1/payment_methods", request=NO_VISIT),
     Reversal("card_fields", "GET /v1/payment_methods/", response=NO_VISIT),
+    Reversal("page_wallet", "GET /v1/payment_methods/", response=NO_VISIT),
+    Reversal(
+        "page_link", "GET /v1/payment_methods/", response=('"type": ?"card"', '"type": "link"')
+    ),
     Reversal(
         "no_three_d_secure",
         "GET /v1/payment_methods/",
@@ -105,13 +109,15 @@ def person(stripe):
     def act(prompt):
         if "url" in prompt:
             return pass_challenge(prompt["url"])
-        return {"token": enter_card(stripe.base_url, prompt["fields"]["config"])}
+        wallet = re.search("Apple Pay|Link", prompt["instruction"])
+        behaviour = wallet[0].lower().replace(" ", "_") if wallet else "succeed"
+        return {"token": enter_card(stripe.base_url, prompt["fields"]["config"], behaviour)}
 
     return act
 
 
 def test_agrees_with_the_simulator_in_three_stages(shop, person):
-    in_browser = {"card_fields", "passed_challenge", "saved_on_page"}
+    in_browser = {"card_fields", "page_wallet", "page_link", "passed_challenge", "saved_on_page"}
 
     first = probe(shop, "--wait=0")
     assert set(first.unconfirmed.values()) == {"pending"}, first.output

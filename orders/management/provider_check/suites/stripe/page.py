@@ -1,4 +1,4 @@
-"""Stripe's card fields, 3-D Secure and saved cards."""
+"""Stripe's card fields, wallets, 3-D Secure and saved cards."""
 
 from __future__ import annotations
 
@@ -18,6 +18,7 @@ from orders.management.provider_check.probes import (
     Differs,
     Feature,
     NotCheckable,
+    NotEnabled,
     Pending,
     Stage,
     Suite,
@@ -56,6 +57,33 @@ def card_fields(run: Run) -> str:
     instruction = "Enter the card 4242 4242 4242 4242, with any future date and security code."
     charge = run.succeeded(browser.pay_on_page(run, "page", instruction))
     return f"Charged as {charge.outcome.reference}."
+
+
+@suite.probe(
+    Feature.WALLETS,
+    "The page's button opens Apple Pay or Google Pay, whose card keeps the visit's id.",
+    Stage.BROWSER,
+)
+def page_wallet(run: Run) -> str:
+    return _pay_with_wallet(run, "Apple Pay or Google Pay", "apple_pay", "google_pay")
+
+
+@suite.probe(
+    Feature.WALLETS,
+    "On the page, Link returns a new card that keeps the visit's id.",
+    Stage.BROWSER,
+)
+def page_link(run: Run) -> str:
+    return _pay_with_wallet(run, "Link", "link")
+
+
+def _pay_with_wallet(run: Run, label: str, *wallets: str) -> str:
+    setup = "turn it on at Stripe, and add Sarvex's HTTPS host to your payment method domains"
+    instruction = f"Pay with {label}. If it is missing, {setup}."
+    outcome = run.succeeded(browser.pay_on_page(run, wallets[0], instruction)).outcome
+    if (wallet := outcome.payment_method.get("wallet")) not in wallets:
+        raise NotEnabled(f"The payment did not use {label}. To offer it, {setup}.")
+    return f"Charged as {outcome.reference}, with {wallet}."
 
 
 @suite.probe(Feature.THREE_D_SECURE, "A PaymentMethod says if its card lacks 3-D Secure.")

@@ -96,7 +96,7 @@ def funding(run: Run) -> Attempt:
 suite.not_checkable(
     "agent_tokens",
     Feature.WALLETS,
-    "Google Pay, Apple Pay, Link and shared payment tokens are charged as documented.",
+    "Agents' Google Pay, Apple Pay, Link and shared payment tokens are charged as documented.",
     "Only a wallet or an agent's platform issues them.",
 )
 suite.not_checkable(
