@@ -87,6 +87,8 @@ class Tab:
         body = {name: int(value) if value.isdigit() else value for name, value in shown.items()}
         if signed_in := re.search(r'id="form-token" value="(.*?)"', self.text):
             body["form_token"] = signed_in[1]
+        if offer := re.search(r'id="card-offer" value="(.*?)"', self.text):
+            body["card_offer"] = offer[1]
         if repeat := re.search(r'name="repeat_of" value="(.*?)"', self.text):
             body["repeat_of"] = repeat[1]
         body |= {"key": new_key(), "email": EMAIL} | ({"token": token} if token else {}) | fields

@@ -112,7 +112,8 @@ async function pay(form, fields, billing) {
     return !isStuck;
   }
   const repeat_of = input("repeat-of")?.value;
-  const next = await post(form, { ...token, repeat_of, email, budget, default_address, replaces, form_token: input("form-token")?.value });
+  const card_offer = input("card-offer")?.value || undefined;
+  const next = await post(form, { ...token, card_offer, repeat_of, email, budget, default_address, replaces, form_token: input("form-token")?.value });
   if (next?.url) {
     location.assign(next.url);
     return false;
@@ -130,6 +131,9 @@ async function start(form) {
   const readBilling = byId("billing") ? mountBilling(json("billing")) : null;
   const { module } = form.dataset;
   const fields = module ? await warnIfSlow(mountFields(module), LOAD_MS, NOT_LOADED) : null;
+  const reportSaving = () => fields?.setSaving?.(Boolean(input("save")?.checked));
+  form.addEventListener("change", reportSaving);
+  reportSaving();
   form.addEventListener("submit", async () => {
     if (button.disabled) return;
     Object.assign(button, { disabled: true, textContent: words.processing });

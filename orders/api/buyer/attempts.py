@@ -19,6 +19,7 @@ from orders.api.buyer.budget_box import is_signed_in, read_consent
 from orders.api.buyer.buy_again import confirm_repeat
 from orders.api.buyer.mandate_fallback import falls_back_to_mandate
 from orders.api.buyer.open_purchases import OpenPurchase
+from orders.api.buyer.payment_choices import refuse_unoffered_card
 from orders.api.buyer.tickets import Ticket, new_ticket
 from orders.api.capacity import slow_request
 from orders.api.protocols.pay import FromPage, PaymentRequest
@@ -56,6 +57,7 @@ class AttemptInput(Members):
     email = Email(max_length=254)
     handler = Text(required=False, max_length=40, allow_blank=True)
     token = Text(required=False, max_length=8192)
+    card_offer = Text(required=False, max_length=64)  # from the page that showed the fields
     risk = serializers.DictField(required=False)
     repeat_of = Text(required=False, max_length=100)  # from a page whose button said "Buy again"
     form_token = Text(required=False, max_length=8192)
@@ -89,6 +91,7 @@ def complete_attempt(
     if checkout.amount_total:
         if (form := purchase.forms.get(handler)) is None:
             raise FormUnavailable("The handler is not offered.")
+        refuse_unoffered_card(purchase, ticket, attempt)
         payment = {"handler": handler, "token": token, "method": default_method_of(handler)}
         fields |= validated(CompleteInput, {"payment": payment})
         refuse_declined_address(checkout.merchant_id, page.browser.ip_address)
@@ -98,6 +101,8 @@ def complete_attempt(
         uses_mandate = falls_back_to_mandate(purchase, handler, now=timezone.now())
         takes_any_card = consent is None and (approval["signed_in"] or uses_mandate)
         checked = replace(visit, wants_challenge=False) if takes_any_card else visit
+        if approval["signed_in"] or uses_mandate or not purchase.principal.requires_mandate:
+            checked = replace(checked, takes_wallets=True)
         connection.close()
         with (
             notifying_if_rejected(checkout.merchant_id, handler),

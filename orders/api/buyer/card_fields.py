@@ -9,6 +9,7 @@ from django.conf import settings
 
 from orders.base.addresses import missing_fields, store_address, wrong_fields
 from orders.base.countries import NEEDS_STATE, Country, countries, states
+from orders.base.locales import active_formats
 from orders.handlers.payment_forms import CardFields
 
 
@@ -29,16 +30,19 @@ def _billing(shipping: dict[str, str]) -> dict[str, Any]:
     }
     if address["country"] not in NEEDS_STATE:
         address |= {"city": address["city"] or address["state"], "state": ""}
+    names = formats.territories if (formats := active_formats()) else {}
     return {
         "delivery": address,
         "is_complete": not (missing_fields(shipping) or wrong_fields(shipping)),
-        "countries": {code: _rules(code, country) for code, country in countries().items()},
+        "countries": {
+            code: {"name": names.get(code, country.name), **_rules(code, country)}
+            for code, country in countries().items()
+        },
     }
 
 
 def _rules(code: str, country: Country) -> dict[str, Any]:
     return {
-        "name": country.name,
         "needsCity": "C" in country.required or "S" in country.required,
         "hasPostalCode": country.needs_postal_code or bool(country.postal_code_pattern),
         "needsPostalCode": country.needs_postal_code,

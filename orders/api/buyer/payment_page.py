@@ -5,34 +5,25 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from django.db import connection
 from django.http import HttpRequest, HttpResponse
-from django.utils.translation import gettext as _
 
 from orders.api.buyer.budget_box import budget_context
 from orders.api.buyer.buy_again import repeat_context
 from orders.api.buyer.buyer_responses import page, shop_context
-from orders.api.buyer.card_fields import fields_context
 from orders.api.buyer.delivery import AddressForm
-from orders.api.buyer.error_messages import message_for, problem_text
+from orders.api.buyer.error_messages import problem_text
 from orders.api.buyer.guest_accounts import account_context
 from orders.api.buyer.open_purchases import OpenPurchase
 from orders.api.buyer.order_terms import terms_context
+from orders.api.buyer.payment_choices import payment_context
 from orders.api.buyer.pictures import pictures_of
 from orders.api.buyer.prices import option_prices, price_context
 from orders.api.buyer.saved_addresses import address_context
 from orders.api.buyer.tickets import Ticket
-from orders.api.capacity import slow_request
-from orders.base.client_address import client_address
 from orders.checkouts.chargeable_totals import NOT_CHARGEABLE
 from orders.checkouts.delivery import EMAIL_REQUIRED, is_parcel, lacks_recipient
 from orders.core.wording import address_lines
-from orders.currencies import local_amount
-from orders.errors import ServiceUnavailable
-from orders.handlers.modes import provider_mode
-from orders.handlers.payment_forms import CardFields, CardForm, FormUnavailable
-from orders.handlers.registry import label_of
-from orders.mails.credential_notices import notifying_if_rejected
+from orders.handlers.payment_forms import CardFields
 from orders.models import CheckoutSession
 from orders.stores.quotes import Message, Quote, address_required
 
@@ -91,7 +82,7 @@ def payment_page(
     elif any(error.field.startswith("buyer.") for error in errors):
         messages.append(NO_CONTACT)
     elif not errors:
-        context |= _payment(request, purchase, ticket)
+        context |= payment_context(request, purchase, ticket)
         context |= repeat_context(purchase) | account_context(purchase, ticket)
         context |= budget_context(purchase, ticket, context.get("handler", ""))
     context["problems"] = [problem_text(message) for message in messages]
@@ -109,38 +100,3 @@ def _summary(checkout: CheckoutSession) -> dict[str, Any]:
         summary["is_unshipped"] = not is_parcel(quote)
         summary["options"] = option_prices(quote, summary["prices"])
     return summary | {"address": address_lines(checkout.shipping_address)}
-
-
-def _payment(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> dict[str, Any]:
-    checkout, forms = purchase.checkout, purchase.forms
-    if not checkout.amount_total:
-        return {"button": _("Place order")}
-    chosen = request.GET.get("method", "")
-    handler = chosen if chosen in forms else next(iter(forms))
-    form = forms[handler]
-    context: dict[str, Any] = {
-        "handler": handler,
-        "methods": _method_labels(purchase),
-        "is_test": provider_mode(handler, checkout.merchant) is False,
-    }
-    if not isinstance(form, CardForm):
-        return context | {"button": _("Continue to %(provider)s") % {"provider": label_of(handler)}}
-    visit = replace(purchase.visit(ticket), ip_address=client_address(request) or "")
-    connection.close()
-    try:
-        with (
-            notifying_if_rejected(checkout.merchant_id, handler),
-            slow_request(checkout.merchant_id),
-        ):
-            fields = form.fields(visit)
-    except (FormUnavailable, ServiceUnavailable) as error:
-        return context | {"notice": message_for(error)}
-    total = local_amount(checkout.amount_total, checkout.currency)
-    context |= fields_context(fields, checkout.shipping_address or {})
-    return context | {"button": _("Pay %(total)s") % {"total": total}}
-
-
-def _method_labels(purchase: OpenPurchase) -> dict[str, str]:
-    labels = {name: label_of(name) for name in purchase.forms}
-    cards = [name for name, form in purchase.forms.items() if isinstance(form, CardForm)]
-    return labels | {name: f"Card ({labels[name]})" if cards[1:] else "Card" for name in cards}

@@ -1,0 +1,25 @@
+"""A wallet's sheet opens on the buyer's tap, and waits for them."""
+
+from tests.buyer import ADDRESS, EMAIL
+from tests.journeys.test_paying import buyer as buyer
+from tests.journeys.test_paying import charges, new_shop
+from tests.stores import create_cart
+
+
+def test_a_german_buyer_closes_the_sheet_and_then_approves_slowly(buyer):
+    shop = new_shop(buyer.url, "stripe")
+    cart = create_cart(shop, shipping_address=ADDRESS, buyer={"email": EMAIL}, locale="de")
+    buyer.page.clock.install()
+    buyer.page.goto(cart.json()["buyer_url"])
+    buyer.see("Kartennummer")
+    buyer.page.get_by_label("Apple Pay").check()
+
+    buyer.page.click("#submit-payment")
+    buyer.press("Abbrechen und zurück")
+    buyer.see("ohne zu bezahlen")
+    buyer.page.click("#submit-payment")
+    buyer.page.clock.fast_forward("05:00")
+    with buyer.page.expect_navigation():
+        buyer.press("Zahlung freigeben")
+
+    assert charges(shop) == [3000]

@@ -1,0 +1,62 @@
+"""Apple Pay, Google Pay and Link on the page. A wallet never takes an agent past its mandate."""
+
+import pytest
+
+from orders.core.operation_messages import saved_method_name
+from orders.handlers.stripe.documents import payment_method_of
+from orders.models import Merchant
+from orders.sandbox.stripe.cards import stored_card
+from tests.budgets import Assistant, pay_at_stripe, stocked
+from tests.buyer import ADDRESS, Tab
+from tests.mandates import new_mandate, spent_and_held
+from tests.stores import open_cart
+
+pytestmark = pytest.mark.slow
+
+OFFERED = '"wallets": "auto"'
+
+
+def test_a_link_payment_survives_a_lost_response_and_is_captured_and_refunded(acme):
+    tab = Tab(stocked(acme), acme.checkout(capture="manual"))
+    assert OFFERED in tab.text
+    assert not {"Cross-Origin-Opener-Policy", "Permissions-Policy"} & set(tab.response.headers)
+    acme.provider().fault("drop_after", method="POST", path="/v1/payment_intents")
+
+    tab.pay(tab.card("link_bank"))
+    acme.deliver_events()
+
+    (order,) = acme.orders()
+    for action in ("capture", "refund"):
+        assert acme.order_action(order["order_id"], action, {}).status == 200
+
+
+def test_links_made_up_digits_are_not_shown():
+    details = stored_card("pm_sandbox_link_bank").details
+
+    assert saved_method_name(payment_method_of(details)) == "Link"
+
+
+def test_a_wallet_counts_against_the_mandate_and_stops_at_its_limit(acme):
+    mandate = new_mandate(stocked(acme), max_total=5000, enforce=True)
+    first, second = (Tab(acme, open_cart(acme, shipping_address=ADDRESS)) for _ in range(2))
+    assert OFFERED in second.text
+
+    assert pay_at_stripe(first, "apple_pay")["error"] == ""
+
+    for wallet in ("apple_pay", "google_pay", "link"):
+        assert "A wallet cannot pay" in second.pay(second.card(wallet))["error"]
+    assert OFFERED not in second.go(second.url)
+    assert spent_and_held(acme, mandate) == (3000, 0)
+    assert len(acme.provider().payments()) == 1
+
+
+def test_only_the_signed_in_buyer_pays_with_a_wallet_outside_a_mandate_and_saves_it(acme):
+    assistant = Assistant.of(stocked(acme))
+    Merchant.objects.filter(id=acme.id).update(enforced_agents=[assistant.connection.agent])
+    cart = assistant.cart()
+
+    assert "A wallet cannot" in assistant.buyer_pays(cart, "apple_pay", signed_in=False)["error"]
+    assert OFFERED in assistant.tab(cart).text
+    assistant.grant(behaviour="apple_pay")
+
+    assert assistant.pay_saved(cart)["order_id"]
