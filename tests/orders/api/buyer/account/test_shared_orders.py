@@ -66,7 +66,7 @@ def test_other_shops_emails_and_accounts_and_erased_orders_stay_hidden(acme, riv
     open_to_guests(acme)
     buyer, bo = {"email": EMAIL.upper()}, Assistant.of(acme, "bo@example.com")
     own, erased = acme.bought(buyer=buyer), acme.bought(buyer=buyer)
-    erase(acme.id, f"--order={erased}", "--force")
+    erase(acme.id, f"--order={erased}", "--force", "--yes")
     rival.bought(buyer=buyer), acme.bought(buyer={"email": f"x{EMAIL}"})
     assert not bo.buyer_pays(bo.cart(1, buyer=buyer), signed_in=False, email=EMAIL)["error"]
     cart = Chat(acme).call("create_checkout", **CART, buyer=buyer)
