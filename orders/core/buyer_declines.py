@@ -11,7 +11,6 @@ from django.utils.translation import gettext_noop
 
 from orders.base.decline_codes import CONFIDENTIAL_CODES, GENERIC_CODE, UNSUPPORTED_CARD
 from orders.handlers import base
-from orders.handlers.registry import default_method_of
 from orders.models import Operation
 
 _CODES_BY_REASON = {
@@ -96,7 +95,7 @@ def decline_text(code: str, *, is_card: bool = True) -> str:
 
 def failure_text(charge: Operation) -> str:
     """Return the buyer's version of `public_error`."""
-    is_card = default_method_of(charge.handler) == "card"
+    is_card = charge.handler != "paypal"  # which may pay from a balance or a bank account
     if charge.decline_code in CONFIDENTIAL_CODES:
         return decline_text(GENERIC_CODE, is_card=is_card)
     if charge.error_code == base.BY_HAND and charge.may_complete_late:

@@ -96,7 +96,7 @@ def _purchase_page(request: HttpRequest, link: BuyerLink) -> HttpResponse:
         **shop_context(checkout.merchant),
         "status": status,
         "link_path": link.path,
-        "problems": [problem_text(Message(**message)) for message in messages],
+        "problems": [problem_text(Message(**message), checkout) for message in messages],
         **(requests_context(status.order, link) if status.order else {}),
         **(_order_details(status.order, link) if status.order else {}),
         **price_context(checkout, order=status.order),

@@ -10,6 +10,7 @@ from django.http import HttpRequest, HttpResponse
 
 from orders.api.buyer.account import sessions
 from orders.api.buyer.buyer_responses import failure_page, page, redirect, shop_context
+from orders.api.buyer.languages import choose_language
 from orders.base.actor_names import connection_id_of
 from orders.checkouts.guest_carts import current_link
 from orders.core.buyer_links import BuyerLink, read_link
@@ -26,7 +27,7 @@ def unless_disconnected(view: Callable[..., HttpResponse]) -> Callable[..., Http
             try:
                 verified = current_link(verified)
                 link = verified.segment
-                if response := ask_for_buyer(request, _cart_owner(verified), next_path=next_path):
+                if response := _guard(request, verified, next_path=next_path):
                     return response
             except (OperationalError, InterfaceError) as error:
                 return failure_page(error, request)
@@ -52,8 +53,12 @@ def ask_for_buyer(request: HttpRequest, actor: str, *, next_path: str) -> HttpRe
     return page("other_account", context, status=403)
 
 
-def _cart_owner(link: BuyerLink) -> str:
-    """Return the link's actor if it made the cart. An assistant gets no link to any other."""
-    checkouts = CheckoutSession.objects.filter(id=link.checkout_id)
-    actor = checkouts.values_list("pricing__agent", flat=True).first() or ""
-    return actor if link.is_for(actor) else ""
+def _guard(request: HttpRequest, link: BuyerLink, *, next_path: str) -> HttpResponse | None:
+    """Choose the language, and check the cart's owner. An assistant has no link to other carts."""
+    checkouts = CheckoutSession.objects.select_related("merchant").filter(id=link.checkout_id)
+    checkout = checkouts.only("locale", "pricing", "merchant__locale").first()
+    if checkout is None:
+        return None
+    choose_language(request, checkout.merchant, checkout)
+    actor = (checkout.pricing or {}).get("agent", "")
+    return ask_for_buyer(request, actor, next_path=next_path) if link.is_for(actor) else None

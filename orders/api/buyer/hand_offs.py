@@ -15,6 +15,7 @@ from django.views.decorators.http import require_safe
 
 from orders.api.buyer.buyer_responses import HEADERS, failure_page, page
 from orders.api.buyer.disconnected_links import ask_for_buyer
+from orders.api.buyer.languages import choose_language, translated
 from orders.api.capacity import slow_request
 from orders.clock import database_now
 from orders.errors import ServiceUnavailable
@@ -30,12 +31,14 @@ RETRY_SECONDS = 15
 
 
 @require_safe
+@translated
 def hand_off(request: HttpRequest, link: str, returning: str = "") -> HttpResponse:
     """Redirect to the challenge while it is open, and afterwards to the agent's `return_url`."""
     try:
         charge = hand_offs.find_charge(link)
         if charge is None:
             return page("not_found", status=404)
+        choose_language(request, charge.merchant, charge.checkout)
         # A return shows nothing, and the bank's app may open it in another browser.
         if not returning and (
             sign_in := ask_for_buyer(request, charge.actor, next_path=request.path)

@@ -6,11 +6,14 @@ from dataclasses import replace
 from typing import Any
 
 from django.http import HttpRequest, HttpResponse
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
 
 from orders.api.buyer.budget_box import budget_context
 from orders.api.buyer.buy_again import repeat_context
 from orders.api.buyer.buyer_responses import page, shop_context
 from orders.api.buyer.delivery import AddressForm
+from orders.api.buyer.discount_codes import code_context
 from orders.api.buyer.error_messages import problem_text
 from orders.api.buyer.guest_accounts import account_context
 from orders.api.buyer.open_purchases import OpenPurchase
@@ -28,9 +31,12 @@ from orders.models import CheckoutSession
 from orders.stores.quotes import Message, Quote, address_required
 
 NO_RECIPIENT = replace(
-    address_required(), message="Ask the shop to add a recipient and an address to this order."
+    address_required(),
+    message=gettext_noop("Ask the shop to add a recipient and an address to this order."),
 )
-NO_CONTACT = replace(NO_RECIPIENT, message="Ask the shop to add your details to this order.")
+NO_CONTACT = replace(
+    NO_RECIPIENT, message=gettext_noop("Ask the shop to add your details to this order.")
+)
 POLICY = {
     "script-src": ("'self'",),
     "connect-src": ("'self'",),
@@ -46,6 +52,7 @@ def payment_page(
     *,
     notice: str = "",
     address_form: AddressForm | None = None,
+    code_error: str = "",
 ) -> HttpResponse:
     checkout = purchase.checkout
     messages = [Message(**message) for message in (checkout.pricing or {}).get("messages", ())]
@@ -59,6 +66,9 @@ def payment_page(
         **_summary(checkout),
         **address_context(purchase),
         **terms_context(checkout),
+        **code_context(purchase),
+        "code_error": code_error,
+        "typed_code": request.POST.get("discount_code", ""),
         "checkout": checkout,
         "path": ticket.path,
         "notice": notice or purchase.status.last_payment,
@@ -78,14 +88,14 @@ def payment_page(
         if not checkout.shipping_address:  # the empty form asks for everything
             messages = [message for message in messages if not message.field.startswith("buyer.")]
     elif needs_recipient:
-        messages.append(NO_RECIPIENT)
+        messages.append(replace(NO_RECIPIENT, message=_(NO_RECIPIENT.message)))
     elif any(error.field.startswith("buyer.") for error in errors):
-        messages.append(NO_CONTACT)
+        messages.append(replace(NO_CONTACT, message=_(NO_CONTACT.message)))
     elif not errors:
         context |= payment_context(request, purchase, ticket)
         context |= repeat_context(purchase) | account_context(purchase, ticket)
         context |= budget_context(purchase, ticket, context.get("handler", ""))
-    context["problems"] = [problem_text(message) for message in messages]
+    context["problems"] = [problem_text(message, checkout) for message in messages]
     fields: CardFields | None = context.get("fields")
     response = page("pay", context, policies=(POLICY, fields.policy if fields else {}))
     response.headers["Referrer-Policy"] = "strict-origin"  # providers' fields check the origin

@@ -12,12 +12,14 @@ import orjson
 from django.core import signing
 from django.http import HttpRequest, HttpResponse, JsonResponse
 from django.utils import timezone
+from django.utils.translation import gettext as _
 from django.views.decorators.http import require_GET, require_http_methods, require_POST
 
 from orders.api.bodies import read_body
 from orders.api.buyer import attempts
 from orders.api.buyer.buyer_responses import HEADERS, failure_page, page, redirect
 from orders.api.buyer.delivery import AddressForm, change_purchase
+from orders.api.buyer.discount_codes import CodeRejected, apply_code, remove_code
 from orders.api.buyer.error_messages import EXPECTED_ERRORS, EXPIRED, UNAVAILABLE, message_for
 from orders.api.buyer.guest_accounts import join_before_paying, with_session
 from orders.api.buyer.languages import choose_language
@@ -81,7 +83,7 @@ def _while_open(view: View) -> Callable[..., HttpResponse]:
 @require_http_methods(["GET", "HEAD", "POST"])
 @_while_open
 def review(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> HttpResponse:
-    """Show the page. A POST saves the address or delivery option, or only updates the prices."""
+    """Show the page. A POST updates the prices, with any new address, delivery option or code."""
     if request.method != "POST":
         return payment_page(request, purchase, ticket, notice=_read_notice(request, ticket))
     form = AddressForm.of(purchase.checkout, request.POST) if "line1" in request.POST else None
@@ -91,7 +93,14 @@ def review(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> Http
     if "shipping_option" in request.POST:
         changes["shipping_option"] = request.POST["shipping_option"]
     try:
-        change_purchase(request, purchase, changes)
+        if "discount_code" in request.POST:
+            apply_code(request, purchase, request.POST["discount_code"])
+        elif "remove_code" in request.POST:
+            remove_code(request, purchase, request.POST["remove_code"])
+        else:
+            change_purchase(request, purchase, changes)
+    except CodeRejected as error:
+        return payment_page(request, purchase, ticket, code_error=str(error))
     except EXPECTED_ERRORS as error:
         return payment_page(request, purchase, ticket, notice=message_for(error), address_form=form)
     return redirect(_page_url(ticket, method=request.GET.get("method", "")))
@@ -152,7 +161,7 @@ def _complete(
     if action := orjson.loads(response.body).get("next_action"):
         return Next(action["url"])
     if current := read_open_purchase(ticket.link, now=timezone.now()):
-        return Next(error=current.status.last_payment or UNAVAILABLE)
+        return Next(error=current.status.last_payment or _(UNAVAILABLE))
     if purchase.connection:
         with suppress(ServiceUnavailable), slow_request(purchase.checkout.merchant_id):
             activate_pending(purchase.connection.id)
@@ -184,7 +193,7 @@ def _page_url(ticket: Ticket, *, method: str = "", notice: str = "") -> str:
 def _read_notice(request: HttpRequest, ticket: Ticket) -> str:
     with suppress(signing.BadSignature):
         return str(signing.loads(request.GET.get("notice", ""), salt=ticket.id))
-    return EXPIRED if "expired" in request.GET else ""
+    return _(EXPIRED) if "expired" in request.GET else ""
 
 
 def _renew(request: HttpRequest, checkout_id: str) -> HttpResponse:

@@ -26,6 +26,7 @@ from orders.api.validation.inputs import (
 from orders.checkouts.create_checkout import MAX_LIFETIME
 
 MAX_ITEMS = 100
+MAX_CODES = 10
 PRICES = ("shipping_amount", "tax_amount", "discount_amount")
 
 
@@ -66,7 +67,7 @@ class CheckoutUpdateInput(Members):
     shipping_address = CartAddress(required=False, allow_null=True)
     shipping_option = Text(required=False, allow_null=True, max_length=200)
     discount_codes = serializers.ListField(
-        child=Text(max_length=100), required=False, max_length=10, error_messages=OF_LISTS
+        child=Text(max_length=100), required=False, max_length=MAX_CODES, error_messages=OF_LISTS
     )
     locale = locale_field()
 

@@ -75,6 +75,18 @@ def test_a_purchase_and_its_refund_arrive_once(acme, woo, fault):
     assert acme.order(order_id)["merchant_order_id"] == order["number"]
 
 
+def test_a_buyer_applies_a_coupon_on_the_page(acme, woo):
+    buyer.add_public_keys(acme)
+    tab = buyer.Tab(acme, create_cart(acme, items(MUG=3)).json()["id"])
+    assert "Discount code" in tab.submit(email=buyer.EMAIL, **buyer.ADDRESS)
+
+    assert "Code SAVE applied" in tab.submit(discount_code="SAVE")
+    assert "'WRONG' was not applied" in tab.submit(discount_code="WRONG")
+    tab.pay(tab.card())
+
+    assert acme.orders()[0]["amount_total"] == 3193
+
+
 def test_a_buyer_adds_the_address_and_pays_on_the_page(acme, woo):
     woo.edit_product("MUG", image="https://shop.example/mug.png")
     buyer.add_public_keys(acme)

@@ -1,0 +1,72 @@
+"""A checkout's locale, from the API to the payment page."""
+
+import pytest
+
+from orders.api.buyer.delivery import AddressForm
+from orders.base.locales import use_locale
+from orders.models import CheckoutSession, Merchant
+from tests.buyer import ADDRESS, Tab, add_public_keys
+from tests.protocols.acp import Acp
+from tests.shop import new_key
+from tests.stores import add_product, change_cart, create_cart, open_cart
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture
+def shop(acme):
+    add_product(acme)
+    add_public_keys(acme)
+    return acme
+
+
+def stored(checkout_id):
+    return CheckoutSession.objects.values_list("locale", "version").get(id=checkout_id)
+
+
+def test_rest_and_acp_keep_a_translated_locale_and_accept_any_other(shop):
+    for tag, locale in (("de_at", "de-AT"), ("ja-JP", ""), ("?" * 99, ""), ("", "")):
+        key, acp = new_key(), Acp(shop).create(locale=tag).json()
+        cart = create_cart(shop, locale=tag, key=key)
+
+        assert create_cart(shop, locale=tag, key=key).content == cart.content
+        assert cart.json().get("locale", "") == locale
+        assert stored(shop.checkout(locale=tag))[0] == stored(acp["id"])[0] == locale
+
+
+def test_changing_the_locale_keeps_the_version(shop):
+    cart = open_cart(shop, locale="de")
+
+    for changes, locale in (({}, "de"), ({"locale": "fr"}, "fr"), ({"locale": None}, "")):
+        change_cart(shop, cart, **changes)
+
+        assert stored(cart) == (locale, 1)
+
+
+@pytest.mark.parametrize(
+    ("checkout", "browser", "locale", "declined"),
+    [
+        ("de", "fr", "de", "abgelehnt"),
+        ("ja", "fr-BE", "fr-BE", "refusée"),
+        ("", "ja", "nl", "geweigerd"),
+    ],
+)
+def test_paying_stores_the_pages_locale(shop, checkout, browser, locale, declined):
+    Merchant.objects.filter(id=shop.id).update(locale="nl")
+    cart = open_cart(shop, shipping_address=ADDRESS, locale=checkout)
+    tab = Tab(shop, cart)
+    tab.client.defaults["HTTP_ACCEPT_LANGUAGE"] = browser
+
+    assert declined in tab.pay(tab.card("decline"))["error"]
+    assert not tab.pay(tab.card())["error"]
+
+    assert stored(cart) == (locale, 1)
+
+
+def test_the_address_form_follows_the_language():
+    with use_locale("de"):
+        form = str(AddressForm({"country": "DE", "postal_code": "1"}))
+
+    assert form.index("Oman") < form.index("Österreich") < form.index("Pakistan")
+    for text in ("Vor- und Nachname", "Prüfen Sie Ihre Postleitzahl", "Dieses Feld", "Hausnummer"):
+        assert text in form
