@@ -58,6 +58,7 @@ def test_paying_stores_the_pages_locale(shop, checkout, browser, locale, decline
     tab.client.defaults["HTTP_ACCEPT_LANGUAGE"] = browser
 
     assert declined in tab.pay(tab.card("decline"))["error"]
+    assert declined in tab.go(tab.link)
     assert not tab.pay(tab.card())["error"]
 
     assert stored(cart) == (locale, 1)

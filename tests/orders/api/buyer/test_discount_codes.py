@@ -64,6 +64,7 @@ def test_the_field_appears_only_where_a_code_can_apply(shop):
 
 
 def test_a_guests_guesses_count_across_checkouts(acme, monkeypatch):
+    add_product(acme)
     open_to_guests(acme)
     carts = [Chat(acme).call("create_checkout", line_items=items(MUG=n)) for n in (1, 2)]
     first, second = (tab_of(acme, cart) for cart in carts)
