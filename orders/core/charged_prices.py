@@ -2,14 +2,20 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
+from decimal import Decimal
+
+from babel.numbers import format_percent
+from django.utils.translation import gettext as _
 
 from orders import currencies
+from orders.base.locales import active_formats
 from orders.base.shares import portion, spread
 from orders.core.order_account import Account, RefundPart, account_of
 from orders.core.price_rows import PriceLine, PriceRows, PriceSum, price_line, price_rows
-from orders.core.tax_by_rate import UNSTATED, UNTAXED, ByRate, tax_by_rate
-from orders.currencies import format_amount
+from orders.core.tax_by_rate import UNSTATED, UNTAXED, ByRate, Rate, tax_by_rate
+from orders.currencies import local_amount
 from orders.models import Order
 
 
@@ -18,6 +24,16 @@ def charged_rates(order: Order) -> ByRate:
     rates = tax_by_rate(order.checkout, account_of(order)).captured
     rates.pop(UNTAXED, None)
     return rates if rates.keys() - {UNSTATED} else {}
+
+
+def rate_labels(rate: Rate) -> tuple[str, str]:
+    """Return a rate's name and percentage in the active language. A store's own name is kept."""
+    name = _("Rounding or other tax") if rate == UNSTATED else rate.name
+    name = re.sub(r"^Tax(?= \(|$)", _("Tax"), name)  # the catalogue stores "Tax (DE)"
+    if rate.percentage and (formats := active_formats()):
+        fraction = Decimal(rate.percentage) / 100
+        return name, format_percent(fraction, locale=formats, decimal_quantization=False)
+    return name, f"{rate.percentage}%" if rate.percentage else ""
 
 
 def charged_prices(order: Order, *, with_rates: bool = False) -> PriceRows:
@@ -32,9 +48,10 @@ def charged_prices(order: Order, *, with_rates: bool = False) -> PriceRows:
     # Only a store's quote has rates.
     if with_rates and order.checkout.pricing and len(rates := charged_rates(order)) > 1:
         for rate, (net, tax) in rates.items():
-            label = "Rounding or other tax" if rate == UNSTATED else rate.name
-            label += f" {rate.percentage}%" if rate.percentage else ""
-            label += f" on {format_amount(net, order.currency)}" if net else ""
+            label = " ".join(filter(None, rate_labels(rate)))
+            if net:
+                base = local_amount(net, order.currency)
+                label = _("%(tax)s on %(amount)s") % {"tax": label, "amount": base}
             prices.included.append(_row(order, label, tax))
     return prices
 
@@ -114,5 +131,5 @@ def _discounts_left(prices: PriceRows, released: int, step: int) -> dict[PriceSu
 
 
 def _row(order: Order, label: str, amount: int, note: str = "") -> PriceSum:
-    text = format_amount(amount, order.currency)
+    text = local_amount(amount, order.currency)
     return PriceSum(label=label, note=note, text=text, amount=amount)

@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from orders.currencies import format_amount
+from django.utils.translation import gettext as _
+
+from orders.currencies import format_amount, local_amount
 from orders.models import Operation
 
 AUTHORISED, CAPTURED, VOIDED = "authorized", "captured", "voided"
@@ -55,6 +57,22 @@ class ErrorCharge:
     def summary(self) -> str:
         """Return "Charged 89.00 USD in error, refunded", without a full stop."""
         return f"{self._verb} {self.money} in error, {self.outcome}"
+
+    @property
+    def local_summary(self) -> str:
+        """Return `summary` in the active language."""
+        summaries = {
+            "voided": _("Authorised %(amount)s in error, voided"),
+            "not voided yet": _("Authorised %(amount)s in error, not voided yet"),
+            "refunded": _("Charged %(amount)s in error, refunded"),
+            "refunded or voided": _("Charged %(amount)s in error, refunded or voided"),
+            "not refunded yet": _("Charged %(amount)s in error, not refunded yet"),
+        }
+        partly = _("Charged %(amount)s in error, %(refunded)s refunded so far")
+        return summaries.get(self.outcome, partly) % {
+            "amount": local_amount(self.amount, self.currency),
+            "refunded": local_amount(self.refunded, self.currency),
+        }
 
     @property
     def event(self) -> str:

@@ -9,6 +9,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
 from orders.models import CheckoutSession
 
 
@@ -57,14 +60,21 @@ def shipping_label(checkout: CheckoutSession) -> str:
     """Return the name of everything in `shipping_amount`."""
     if not (amount := charged(fees_of(checkout))):
         return "Shipping"
-    return "Shipping and fees" if amount < checkout.shipping_amount else "Fees"
+    return (
+        gettext_noop("Shipping and fees")
+        if amount < checkout.shipping_amount
+        else gettext_noop("Fees")
+    )
 
 
 def shipping_rows(
     checkout: CheckoutSession, amount: int, parts: Sequence[int], *, in_sentence: bool = False
 ) -> list[tuple[str, int]]:
-    """Name an amount of shipping, or else its `parts`: each fee, and then the shipping option."""
+    """Name an amount of shipping, or else its `parts`: each fee, and then the shipping option.
+
+    The names are in the active language, except those for an English sentence.
+    """
     label = "Shipping" if parts else shipping_label(checkout)
-    rows = [(label.lower() if in_sentence else label, parts[-1] if parts else amount)]
+    rows = [(label.lower() if in_sentence else _(label), parts[-1] if parts else amount)]
     rows += zip((fee.name for fee in fees_of(checkout)), parts, strict=False)
     return [(name, part) for name, part in rows if part]

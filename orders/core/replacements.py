@@ -7,11 +7,18 @@ the parcel before it. Neither changes how many units have shipped.
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Callable
 from itertools import takewhile
+
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop, ngettext
 
 from orders.base.order_items import Parcel
 from orders.core.order_units import digital_lines, parcels_of, units_of
 from orders.models import Order
+
+_REPLACEMENT = gettext_noop("Replacement for parcel %(number)s")
+_EXTRA_BOX = gettext_noop("Additional box")
 
 
 def unreplaced_units(order: Order) -> dict[str, Counter[int]]:
@@ -65,21 +72,24 @@ def last_shipped_at(order: Order) -> str | None:
     return firsts[-1]["shipped_at"] if firsts else None
 
 
-def parcel_purpose(parcel: Parcel) -> str:
+def parcel_purpose(parcel: Parcel, *, translate: Callable[[str], str] = str) -> str:
     """Name a replacement or an extra box; empty for an ordinary parcel."""
     if "replaces" in parcel:
-        return f"Replacement for parcel {_position(parcel['replaces'])}"
-    return "" if parcel["line_items"] else "Additional box"
+        return translate(_REPLACEMENT) % {"number": _position(parcel["replaces"])}
+    return "" if parcel["line_items"] else translate(_EXTRA_BOX)
 
 
 def parcel_note(order: Order, parcel: Parcel) -> str:
-    """Return the parcel's purpose, and which parcels replace it."""
+    """Return the parcel's purpose, and which parcels replace it, in the active language."""
     later = [each["id"] for each in parcels_of(order) if each.get("replaces") == parcel["id"]]
-    notes = [parcel_purpose(parcel)]
-    if later:
-        verb = "Partly replaced" if unreplaced_units(order)[parcel["id"]] else "Replaced"
-        noun = "parcel" if len(later) == 1 else "parcels"
-        notes.append(f"{verb} by {noun} {', '.join(map(_position, later))}")
+    notes = [parcel_purpose(parcel, translate=_)]
+    if count := len(later):
+        note = ngettext("Replaced by parcel %(list)s", "Replaced by parcels %(list)s", count)
+        if unreplaced_units(order)[parcel["id"]]:
+            note = ngettext(
+                "Partly replaced by parcel %(list)s", "Partly replaced by parcels %(list)s", count
+            )
+        notes.append(note % {"list": ", ".join(map(_position, later))})
     return ". ".join(filter(None, notes))
 
 

@@ -7,10 +7,13 @@ from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field, replace
 from typing import Any
 
-from orders.currencies import format_amount, row_of
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
+from orders.currencies import local_amount, row_of
 from orders.models import Order
 
-CANCELLED = "The shop has cancelled this order."
+CANCELLED = gettext_noop("The shop has cancelled this order.")
 # The reasons of a store's refund requests, which their refunds keep.
 REASONS = ENTRY_REASON, CANCELLATION_REASON = "Entered in the store", "Cancelled in the store"
 ON_LINE = " on line "
@@ -148,12 +151,15 @@ def store_notice(order: Order) -> str:
     if not order.store_changes:
         return ""
     unpaid = amount_unpaid(order, covered=order.amount_disputed)
-    money = format_amount(unpaid, order.currency)
-    unsent = "has not been sent to the original payment method."
+    money = {"amount": local_amount(unpaid, order.currency)}
     if is_cancelled_in_store(order):
-        is_due = unpaid and order.amount_captured
-        return f"{CANCELLED} A refund of {money} {unsent}" if is_due else CANCELLED
-    if not unpaid:
+        change = _(CANCELLED)
+        unsent = (
+            _("A refund of %(amount)s has not been sent to the original payment method.") % money
+        )
+    elif unpaid:
+        change = _("The shop has taken %(amount)s off this order.") % money
+        unsent = _("That refund has not been sent to the original payment method.")
+    else:
         return ""
-    taken_off = f"The shop has taken {money} off this order."
-    return f"{taken_off} That refund {unsent}" if order.amount_captured else taken_off
+    return f"{change} {unsent}" if unpaid and order.amount_captured else change

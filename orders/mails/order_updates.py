@@ -5,15 +5,52 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
 from orders.base.order_items import RELEASED, ItemQuantity, ItemRefund, Parcel, price_of
 from orders.core.fees import shipping_rows
 from orders.core.order_units import digital_lines, parcels_of, units_of
 from orders.core.owed_units import owed_units
 from orders.core.shipments import is_pickup, item_names
-from orders.currencies import format_amount
+from orders.currencies import local_amount
 from orders.mails.receipts import receipt
 from orders.mails.write import Letter
 from orders.models import Mail, Order
+
+_PARCEL_SUBJECTS = {
+    "shipped": {
+        "all": gettext_noop("Your order %(number)s from %(shop)s has shipped"),
+        "part": gettext_noop("Part of your order %(number)s from %(shop)s has shipped"),
+        "rest": gettext_noop("The rest of your order %(number)s from %(shop)s has shipped"),
+        "replacement": gettext_noop(
+            "A replacement for your order %(number)s from %(shop)s has shipped"
+        ),
+        "box": gettext_noop("Another box of your order %(number)s from %(shop)s has shipped"),
+    },
+    "fulfilled": {
+        "all": gettext_noop("Your order %(number)s from %(shop)s has been fulfilled"),
+        "part": gettext_noop("Part of your order %(number)s from %(shop)s has been fulfilled"),
+        "rest": gettext_noop("The rest of your order %(number)s from %(shop)s has been fulfilled"),
+        "replacement": gettext_noop(
+            "A replacement for your order %(number)s from %(shop)s has been fulfilled"
+        ),
+        "box": gettext_noop(
+            "Another box of your order %(number)s from %(shop)s has been fulfilled"
+        ),
+    },
+    "collected": {
+        "all": gettext_noop("Your order %(number)s from %(shop)s has been collected"),
+        "part": gettext_noop("Part of your order %(number)s from %(shop)s has been collected"),
+        "rest": gettext_noop("The rest of your order %(number)s from %(shop)s has been collected"),
+        "replacement": gettext_noop(
+            "A replacement for your order %(number)s from %(shop)s has been collected"
+        ),
+        "box": gettext_noop(
+            "Another box of your order %(number)s from %(shop)s has been collected"
+        ),
+    },
+}
 
 
 def placed(order: Order) -> Letter:
@@ -22,7 +59,7 @@ def placed(order: Order) -> Letter:
     return replace(
         content,
         kind=Mail.Kind.ORDER_PLACED,
-        subject=f"Your order {order.name} from {order.merchant.name}",
+        subject=_fill(_("Your order %(number)s from %(shop)s"), order),
         template="order_placed",
         context={**content.context, "paid": [], "card": ""},
     )
@@ -34,32 +71,33 @@ def shipped(order: Order, parcel: Parcel) -> Letter:
     packed = [p["id"] for p in parcels_of(order) if p["line_items"] and "replaces" not in p]
     is_more_due = any(line.to_ship > owed.get(line.index, 0) for line in goods)
     if is_more_due or parcel["id"] not in packed[-1:]:
-        description = "Part of your order"
+        contents = "part"
     else:
-        description = "The rest of your order" if len(packed) > 1 else "Your order"
-    note = ""
+        contents = "rest" if len(packed) > 1 else "all"
     if "replaces" in parcel:
-        description, note = "A replacement for your order", " There is nothing more to pay."
+        contents = "replacement"
     elif not parcel["line_items"]:
-        description = "Another box of your order"
+        contents = "box"
     is_posted = parcel["carrier"] or parcel["tracking_number"] or parcel["tracking_url"]
     has_address = (order.shipping_address or {}).get("line1")
-    state = "has shipped" if is_posted or has_address else "has been fulfilled"
+    state = "shipped" if is_posted or has_address else "fulfilled"
     if is_pickup(order, parcel):
-        state = "has been collected"
-    subject = f"{description} {order.name} from {order.merchant.name} {state}"
-    return _parcel_email(order, parcel, subject, f"{subject}.{note}")
+        state = "collected"
+    subject = _fill(_(_PARCEL_SUBJECTS[state][contents]), order)
+    note = _("There is nothing more to pay.") if "replaces" in parcel else ""
+    return _parcel_email(order, parcel, subject, f"{subject}. {note}".rstrip())
 
 
 def new_tracking(order: Order, parcel: Parcel) -> Letter:
-    shop = order.merchant.name
-    subject = f"New tracking details for your order {order.name} from {shop}"
-    summary = f"{shop} has updated the tracking details for a parcel of your order {order.name}."
+    subject = _fill(_("New tracking details for your order %(number)s from %(shop)s"), order)
+    summary = _fill(
+        _("%(shop)s has updated the tracking details for a parcel of your order %(number)s."), order
+    )
     return _parcel_email(order, parcel, subject, summary)
 
 
 def _parcel_email(order: Order, parcel: Parcel, subject: str, summary: str) -> Letter:
-    details = {"Carrier": parcel["carrier"], "Tracking number": parcel["tracking_number"]}
+    details = {_("Carrier"): parcel["carrier"], _("Tracking number"): parcel["tracking_number"]}
     return _letter(
         Mail.Kind.SHIPMENT,
         order,
@@ -73,28 +111,36 @@ def _parcel_email(order: Order, parcel: Parcel, subject: str, summary: str) -> L
 
 def refunded(order: Order, amount: int, currency: str, items: ItemRefund | None) -> Letter:
     """Return the notice of a refund. The merchant's reason is internal, and is left out."""
-    money = format_amount(amount, currency)
+    money = local_amount(amount, currency)
     return _letter(
         Mail.Kind.REFUND,
         order,
-        f"Refund of {money} for your order {order.name} from {order.merchant.name}",
-        summary=f"{order.merchant.name} has refunded {money} for your order {order.name}.",
+        _fill(_("Refund of %(amount)s for your order %(number)s from %(shop)s"), order, money),
+        summary=_fill(
+            _("%(shop)s has refunded %(amount)s for your order %(number)s."), order, money
+        ),
         items=_refunded_items(order, amount, items) if items else [],
         paragraphs=[
-            "It goes back to your original payment method, and can take several days to appear."
+            _("It goes back to your original payment method, and can take several days to appear.")
         ],
     )
 
 
 def refund_reversed(order: Order, amount: int, currency: str) -> Letter:
     """Return the notice of a failed refund. Its reason can mention the merchant's balance."""
-    money, shop = format_amount(amount, currency), order.merchant.name
+    money = local_amount(amount, currency)
     return _letter(
         Mail.Kind.REFUND_REVERSED,
         order,
-        f"Refund of {money} failed for your order {order.name} from {shop}",
-        summary=f"The refund of {money} for your order {order.name} failed and did not reach you.",
-        paragraphs=[f"Contact {shop} unless you have received the money since."],
+        _fill(
+            _("Refund of %(amount)s failed for your order %(number)s from %(shop)s"), order, money
+        ),
+        summary=_fill(
+            _("The refund of %(amount)s for your order %(number)s failed and did not reach you."),
+            order,
+            money,
+        ),
+        paragraphs=[_fill(_("Contact %(shop)s unless you have received the money since."), order)],
     )
 
 
@@ -105,19 +151,19 @@ def items_removed(order: Order, items: ItemRefund) -> Letter:
         if line["unshipped"]
     ]
     covered = min(sum(items.get("covers", {}).values()), price_of(items))
-    money = format_amount(covered, order.currency)
+    money = local_amount(covered, order.currency)
     payment = (
-        f"Your payment was reduced by {money} for this."
+        _("Your payment was reduced by %(amount)s for this.")
         if items["status"] == RELEASED
-        else f"{money} has already been refunded for this. There is no new refund."
+        else _("%(amount)s has already been refunded for this. There is no new refund.")
     )
     return _letter(
         Mail.Kind.ITEMS_REMOVED,
         order,
-        f"A change to your order {order.name} from {order.merchant.name}",
-        summary=f"These items of your order {order.name} will not be sent:",
+        _fill(_("A change to your order %(number)s from %(shop)s"), order),
+        summary=_fill(_("These items of your order %(number)s will not be sent:"), order),
         items=item_names(order, units),
-        paragraphs=[payment] if covered else [],
+        paragraphs=[payment % {"amount": money}] if covered else [],
     )
 
 
@@ -132,7 +178,11 @@ def _refunded_items(order: Order, amount: int, items: ItemRefund) -> list[str]:
     if sum(amounts) != amount:
         return names
     parts = zip(names, amounts, strict=True)
-    return [f"{name}: {format_amount(part, order.currency)}" for name, part in parts]
+    return [f"{name}: {local_amount(part, order.currency)}" for name, part in parts]
+
+
+def _fill(message: str, order: Order, amount: str = "") -> str:
+    return message % {"number": order.name, "shop": order.merchant.name, "amount": amount}
 
 
 def _letter(kind: Mail.Kind, order: Order, subject: str, **context: Any) -> Letter:

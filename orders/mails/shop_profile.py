@@ -7,6 +7,7 @@ from typing import Any
 from django.db.models import OuterRef, QuerySet, Subquery
 from django.db.models.functions import JSONObject
 
+from orders.base.colours import text_on
 from orders.base.legal_links import labelled_links
 from orders.models import AgentSettings, Merchant
 
@@ -29,6 +30,7 @@ def shop_profile(merchant: Merchant) -> dict[str, Any]:
     return {
         "logo_url": stored.get("logo_url", ""),
         "colour": colour,
+        "text_colour": colour and text_on(colour),
         "contact": stored.get("texts__contact") or "",
         "links": labelled_links(stored.get("links", {})),
     }

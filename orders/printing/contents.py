@@ -6,16 +6,21 @@ from dataclasses import dataclass
 from datetime import datetime
 from zoneinfo import ZoneInfo
 
+from django.utils.translation import gettext as _
+
+from orders.base.locales import local_date
 from orders.base.order_items import Parcel
 from orders.core.fees import shipping_rows
 from orders.core.line_items import line_name
-from orders.core.operation_messages import payment_method_name
+from orders.core.operation_messages import local_method_name
 from orders.core.order_account import SplitRefund
 from orders.core.refund_records import read_account
 from orders.core.replacements import parcel_note
 from orders.core.shipments import is_pickup, item_names, shipments_of
-from orders.currencies import format_amount
+from orders.currencies import local_amount
 from orders.models import Operation, Order
+
+_LONG_DATE = "%-d %B %Y"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -45,10 +50,10 @@ class RefundRow:
 
 @dataclass(frozen=True, slots=True)
 class Dates:
-    """Formats times in one zone."""
+    """Formats times in one zone, by default as a date in the active language."""
 
     zone: ZoneInfo
-    pattern: str = "%-d %B %Y"
+    pattern: str = _LONG_DATE
 
     @classmethod
     def of(cls, order: Order) -> Dates:
@@ -58,7 +63,8 @@ class Dates:
         if not moment:
             return ""
         time = datetime.fromisoformat(moment) if isinstance(moment, str) else moment
-        return time.astimezone(self.zone).strftime(self.pattern)
+        time = time.astimezone(self.zone)
+        return local_date(time) if self.pattern == _LONG_DATE else time.strftime(self.pattern)
 
 
 def parcel_rows(order: Order, dates: Dates) -> list[ParcelRow]:
@@ -86,8 +92,8 @@ def refund_rows(order: Order, dates: Dates) -> list[RefundRow]:
         RefundRow(
             refunded_on=dates(refund.at),
             items=_refunded_items(order, refund),
-            total=format_amount(refund.amount, order.currency),
-            tax=format_amount(refund.tax, order.currency),
+            total=local_amount(refund.amount, order.currency),
+            tax=local_amount(refund.tax, order.currency),
             amount=refund.amount,
         )
         for refund in read_account(order).refunds
@@ -104,9 +110,9 @@ def _refunded_items(order: Order, refund: SplitRefund) -> list[str]:
     if shipping.amount and (items or shipping.amount == refund.amount):
         parts = [part.amount for part in shipping.parts]
         items += shipping_rows(order.checkout, shipping.amount, parts)
-    if items and (remainder := refund.amount - sum(amount for _, amount in items)):
-        items.append(("Other", remainder))
-    return [f"{name} ({format_amount(amount, order.currency)})" for name, amount in items]
+    if items and (remainder := refund.amount - sum(amount for _name, amount in items)):
+        items.append((_("Other"), remainder))
+    return [f"{name} ({local_amount(amount, order.currency)})" for name, amount in items]
 
 
 def payment_method(order: Order) -> str:
@@ -115,4 +121,4 @@ def payment_method(order: Order) -> str:
         type=Operation.Type.CHARGE, reference=order.payment_reference
     )
     methods = charges.exclude(payment_method={}).values_list("payment_method", flat=True)
-    return payment_method_name(methods.first() or {}, before_digits="ending in")
+    return local_method_name(methods.first() or {})

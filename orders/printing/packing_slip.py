@@ -4,6 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
+from django.utils.translation import gettext_noop
+
+from orders.base.locales import active_locale
 from orders.checkouts.delivery import destinations
 from orders.core.line_items import line_name, shop_sku
 from orders.core.order_units import digital_lines, parcels_of
@@ -15,7 +18,7 @@ from orders.printing.contents import Dates, parcel_rows
 
 
 def packing_slip_context(order: Order, *, parcel: str = "") -> dict[str, Any]:
-    """Return the context of `documents/packing_slip.html`.
+    """Return the context of `documents/packing_slip.html`, in the active language.
 
     `parcel` is a position, counted from 1. Without one, the slip has the unshipped items, or else
     the newest parcel. Raises `NotFound` for a parcel that the order does not have.
@@ -36,7 +39,8 @@ def packing_slip_context(order: Order, *, parcel: str = "") -> dict[str, Any]:
     return {
         "order": order,
         "merchant": order.merchant,
-        "title": "Packing slip",
+        "title": gettext_noop("Packing slip"),
+        "locale": active_locale(),
         "ordered_on": dates(order.created_at),
         "destinations": destinations(pricing, order.shipping_address),
         "option": option.name if option and not option.pickup else "",

@@ -4,28 +4,34 @@ from __future__ import annotations
 
 from typing import Any
 
-from orders.core.charged_prices import charged_prices, charged_rates
-from orders.core.tax_by_rate import UNSTATED
-from orders.core.wording import address_lines
-from orders.currencies import format_amount
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
+from orders.base.locales import active_locale
+from orders.checkouts.delivery import destinations
+from orders.core.charged_prices import charged_prices, charged_rates, rate_labels
+from orders.currencies import local_amount
 from orders.handlers.registry import label_of
 from orders.mails.receipts import receipt
+from orders.mails.shop_profile import shop_profile
 from orders.models import Order
 from orders.models.orders import CAPTURE_FAILED
 from orders.printing.contents import Dates, payment_method, refund_rows
 
 
 def receipt_context(order: Order) -> dict[str, Any]:
-    """Return the context of `documents/receipt.html`."""
+    """Return the context of `documents/receipt.html`, in the active language."""
     dates, unpaid = Dates.of(order), unpaid_notice(order)
     return {
         "order": order,
         "merchant": order.merchant,
-        "title": "Order summary" if unpaid else "Receipt",
+        "title": gettext_noop("Order summary") if unpaid else gettext_noop("Receipt"),
+        "locale": active_locale(),
+        "profile": shop_profile(order.merchant),
         "unpaid": unpaid,
         "ordered_on": dates(order.created_at),
         "paid_on": "" if unpaid or order.is_free else dates(order.captured_at or order.created_at),
-        "address": address_lines(order.shipping_address),
+        "destinations": destinations(order.checkout.pricing, order.shipping_address),
         "prices": charged_prices(order),
         "taxes": _tax_rows(order),
         "method": "" if order.is_free else payment_method(order) or label_of(order.payment_handler),
@@ -37,13 +43,13 @@ def receipt_context(order: Order) -> dict[str, Any]:
 def unpaid_notice(order: Order) -> str:
     """Return the notice for an unpaid or unconfirmed order, or "" if it is paid."""
     if order.provider_differs.startswith(CAPTURE_FAILED):
-        return "Not paid. The payment could not be collected."
+        return _("Not paid. The payment could not be collected.")
     if order.provider_differs:
-        return "The shop is checking this payment."
+        return _("The shop is checking this payment.")
     if order.payment_status == Order.Payment.AUTHORIZED:
-        return "Not paid yet. The amount is authorised, and has not been collected."
+        return _("Not paid yet. The amount is authorised, and has not been collected.")
     if order.payment_status == Order.Payment.VOIDED:
-        return "Not paid. The order was cancelled."
+        return _("Not paid. The order was cancelled.")
     return ""
 
 
@@ -51,10 +57,9 @@ def _tax_rows(order: Order) -> list[tuple[str, str, str, str]]:
     """Return each stated rate's name, percentage, base and tax. They add up to the tax charged."""
     return [
         (
-            "Rounding or other tax" if rate == UNSTATED else rate.name,
-            f"{rate.percentage}%" if rate.percentage else "",
-            format_amount(net, order.currency) if net else "",
-            format_amount(tax, order.currency),
+            *rate_labels(rate),
+            local_amount(net, order.currency) if net else "",
+            local_amount(tax, order.currency),
         )
         for rate, (net, tax) in charged_rates(order).items()
     ]

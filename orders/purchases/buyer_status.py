@@ -1,18 +1,22 @@
-"""The purchase status shown to the buyer, derived from the same data as the merchant's."""
+"""The purchase status in the buyer's language, derived from the same data as the merchant's."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from collections.abc import Callable
+from dataclasses import dataclass, field, replace
 from datetime import datetime
+from functools import partial
 from zoneinfo import ZoneInfo
 
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
 from orders.clock import database_now
+from orders.core.buyer_declines import failure_text
 from orders.core.buyer_links import BuyerLink
-from orders.core.operation_messages import public_error
 from orders.core.purchase_status import labels as words
 from orders.core.purchase_status.flags import IN_DOUBT, PurchaseFacts, Sign
-from orders.core.purchase_status.states import state_of
-from orders.handlers.base import Result
+from orders.core.purchase_status.states import IN_ERROR, state_of
 from orders.models import CheckoutSession, Operation, Order, OrphanCharge
 from orders.models.orders import CAPTURE_FAILED
 from orders.payments.end_hand_off import why_cannot_end
@@ -22,31 +26,39 @@ from orders.purchases.purchases import order_of_checkout
 
 Status = CheckoutSession.Status
 
-DO_NOT_PAY = "Do not pay again."
-RETURN_TO_AGENT = "To finish this purchase, return to the app where you started it."
+DO_NOT_PAY = gettext_noop("Do not pay again.")
+RETURN_TO_AGENT = gettext_noop("To finish this purchase, return to the app where you started it.")
 MERCHANT_ONLY = {Sign.FRAUD_WARNING, Sign.REFUND_TO_APPROVE, Sign.RESTORING}
 # Other states keep the label and tone that the merchant sees.
 ORDER_TITLES = {
-    Sign.AUTHORISED: ("Order received", "good"),
-    Sign.OUT_OF_STOCK: ("Order received", "warn"),
-    Sign.TO_CONFIRM: ("Order received", "good"),
-    Sign.TO_SHIP: ("Order confirmed", "good"),
-    Sign.SHIPPED: ("Order shipped", "good"),
-    Sign.PARTIALLY_REFUNDED: ("Order shipped", "good"),
-    Sign.REFUND_TO_APPROVE: ("Refund not sent yet", "warn"),
-    Sign.REFUNDED: ("Order refunded", "idle"),
-    Sign.CANCELLED: ("Order cancelled", "idle"),
+    Sign.AUTHORISED: (gettext_noop("Order received"), "good"),
+    Sign.OUT_OF_STOCK: (gettext_noop("Order received"), "warn"),
+    Sign.TO_CONFIRM: (gettext_noop("Order received"), "good"),
+    Sign.TO_SHIP: (gettext_noop("Order confirmed"), "good"),
+    Sign.SHIPPED: (gettext_noop("Order shipped"), "good"),
+    Sign.PARTIALLY_REFUNDED: (gettext_noop("Order shipped"), "good"),
+    Sign.REFUND_TO_APPROVE: (gettext_noop("Refund not sent yet"), "warn"),
+    Sign.REFUNDED: (gettext_noop("Order refunded"), "idle"),
+    Sign.CANCELLED: (gettext_noop("Order cancelled"), "idle"),
+}
+_PROGRESS_TITLES = {
+    "Partially collected": gettext_noop("Order partially collected"),
+    "Collected": gettext_noop("Order collected"),
+    "Partially shipped": gettext_noop("Order partially shipped"),
+    "Delivered": gettext_noop("Order delivered"),
+    "Shipped": gettext_noop("Order shipped"),
 }
 FULFILLING = {Sign.TO_SHIP, Sign.SHIPPED, Sign.PARTIALLY_REFUNDED}
 UNPAID_TITLES: dict[str, str] = {
-    Status.OPEN: "Not paid yet",
-    Status.CANCELED: "Checkout cancelled",
-    Status.EXPIRED: "Checkout expired",
+    Status.OPEN: gettext_noop("Not paid yet"),
+    Status.CANCELED: gettext_noop("Checkout cancelled"),
+    Status.EXPIRED: gettext_noop("Checkout expired"),
 }
 SECOND_PERSON = (
     ("The buyer's", "Your"),
     ("the buyer's", "your"),
     ("The buyer did", "You did"),
+    ("The buyer is", "You are"),
     ("reached the buyer", "reached you"),
     ("to the buyer", "to you"),
 )
@@ -67,32 +79,40 @@ class BuyerStatus:
     challenge_id: str = ""  # the charge, while its challenge is open or being cancelled
     can_end_challenge: bool = False
     order: Order | None = None
+    # Deferred, because the payment page reads the status before it can choose a language.
+    describe_payment: Callable[[], str] = field(default=str, compare=False)
 
     @property
     def last_payment(self) -> str:
         """The reason that an open checkout's last payment failed, or "" if there was none."""
-        return self.message if self.tone == "bad" or self.message != words.NO_MONEY_TAKEN else ""
+        return self.describe_payment()
 
 
 CONFIRMING = BuyerStatus(
     code=Sign.BEING_CHECKED.value,
-    title="Payment being confirmed",
+    title=gettext_noop("Payment being confirmed"),
     tone="warn",
-    message="A payment for this purchase is being confirmed, and may have gone through.",
+    message=gettext_noop(
+        "A payment for this purchase is being confirmed, and may have gone through."
+    ),
     advice=DO_NOT_PAY,
     is_pending=True,
 )
 CANCELLING = replace(
     CONFIRMING,
-    title="Cancelling your payment",
-    message="The payment provider has not confirmed the cancellation, so it may still charge you.",
-    advice="You can pay another way once it has confirmed. Contact the shop if this takes long.",
+    title=gettext_noop("Cancelling your payment"),
+    message=gettext_noop(
+        "The payment provider has not confirmed the cancellation, so it may still charge you."
+    ),
+    advice=gettext_noop(
+        "You can pay another way once it has confirmed. Contact the shop if this takes long."
+    ),
 )
 COMPLETED_ELSEWHERE = BuyerStatus(
-    title="Checkout completed",
+    title=gettext_noop("Checkout completed"),
     tone="idle",
-    message="This checkout was completed in another app or by the shop.",
-    advice=f"{DO_NOT_PAY} This link cannot show the order.",
+    message=gettext_noop("This checkout was completed in another app or by the shop."),
+    advice=gettext_noop("Do not pay again. This link cannot show the order."),
 )
 
 
@@ -104,7 +124,7 @@ def buyer_status(checkout: CheckoutSession, link: BuyerLink, *, now: datetime) -
     zone = ZoneInfo(checkout.merchant.time_zone)
     if order := order_of_checkout(checkout):
         if not link.is_for(order.actor):
-            return COMPLETED_ELSEWHERE
+            return _translated(COMPLETED_ELSEWHERE)
         status = order_status(facts_of_orders([order])[order.id], zone)
         return replace(status, order=order)
     facts = facts_of_checkouts([checkout])[checkout.id]
@@ -114,7 +134,7 @@ def buyer_status(checkout: CheckoutSession, link: BuyerLink, *, now: datetime) -
     if facts.signs & IN_DOUBT or is_held:
         return _in_doubt(facts, own_charge, zone)
     if checkout.status == Status.COMPLETED or OrphanCharge.held_for(checkout).exists():
-        return CONFIRMING
+        return _translated(CONFIRMING)
     return _not_paid(facts, own_charge, checkout.status_at(now), zone)
 
 
@@ -123,7 +143,7 @@ def order_status(facts: PurchaseFacts, zone: ZoneInfo) -> BuyerStatus:
     is_restoring = Sign.RESTORING in facts.signs
     has_failed_capture = facts.differs.startswith(CAPTURE_FAILED)
     if is_restoring and (Sign.CANCELLED in facts.signs or has_failed_capture):
-        return CONFIRMING  # the restore may have lost a later payment
+        return _translated(CONFIRMING)  # the restore may have lost a later payment
     # The store has already told the buyer about its own refund.
     hidden = MERCHANT_ONLY - {Sign.REFUND_TO_APPROVE} if facts.store_notice else MERCHANT_ONLY
     # `is_unshipped` only adds "do not ship" to the message.
@@ -131,74 +151,95 @@ def order_status(facts: PurchaseFacts, zone: ZoneInfo) -> BuyerStatus:
     state = state_of(visible, zone=zone)
     flag = Sign(state.code)
     if flag == Sign.DIFFERS_AT_PROVIDER and not has_failed_capture:
-        return replace(CONFIRMING, message="The shop is checking this payment.", is_pending=False)
-    title, tone = ORDER_TITLES.get(flag, (state.word, state.tone))
+        return replace(
+            _translated(CONFIRMING),
+            message=_("The shop is checking this payment."),
+            is_pending=False,
+        )
+    title, tone, message = state.word, state.tone, _to_buyer(state.headline)
+    if flag in ORDER_TITLES:
+        title, tone = _(ORDER_TITLES[flag][0]), ORDER_TITLES[flag][1]
+    if flag == Sign.BEING_CHECKED and facts.other_amount:  # which is stored in English
+        message = _("Being checked: the payment provider reported a different amount.")
     if flag in FULFILLING and facts.progress.label:
-        title = f"Order {facts.progress.label.lower()}"
+        title = _(_PROGRESS_TITLES[facts.progress.label])
     if facts.is_cancelled_in_store and flag in ORDER_TITLES and tone != "idle":
-        title, tone = "Order cancelled by the shop", "warn"
-    advice = "Contact the shop about this order." if tone == "bad" else ""
+        title, tone = _("Order cancelled by the shop"), "warn"
+    advice = _("Contact the shop about this order.") if tone == "bad" else ""
     return BuyerStatus(
         title=title,
         tone=tone,
         code=flag.value,
-        message=_to_buyer(state.headline),
-        advice="Recent changes may not be shown yet." if is_restoring else advice,
+        message=message,
+        advice=_("Recent changes may not be shown yet.") if is_restoring else advice,
         is_pending=flag in (Sign.BEING_CHECKED, Sign.WAITING_FOR_PROVIDER, Sign.UNDER_WAY),
     )
 
 
 def _in_doubt(facts: PurchaseFacts, charge: Operation | None, zone: ZoneInfo) -> BuyerStatus:
     if charge is None:
-        return CONFIRMING
+        return _translated(CONFIRMING)
     state = state_of(facts, zone=zone)
     needs_review = facts.error_charge or Sign.RESTORING in facts.signs
     can_end = not (charge.is_final or needs_review or why_cannot_end(charge))
     if can_end and not hand_offs.is_open(charge, now=database_now()):
-        return replace(CANCELLING, challenge_id=charge.id)
+        return replace(_translated(CANCELLING), challenge_id=charge.id)
     if state.code == Sign.WAITING_FOR_BUYER and charge.hand_off_url:
         return BuyerStatus(
-            title="Confirm your payment",
+            title=_("Confirm your payment"),
             tone="warn",
-            message="Your bank needs you to confirm this payment.",
-            advice="Do not pay another way while it is open. This page updates by itself.",
+            message=_("Your bank needs you to confirm this payment."),
+            advice=_("Do not pay another way while it is open. This page updates by itself."),
             authentication_url=charge.hand_off_url,
             challenge_id=charge.id,
             can_end_challenge=can_end,
         )
     if facts.error_charge or state.code == Sign.CHARGED_WITHOUT_ORDER:
-        advice = f"{DO_NOT_PAY} Contact the shop if this does not change."
-        return replace(CONFIRMING, message=_to_buyer(state.headline), advice=advice)
-    return CONFIRMING
+        advice = _("Do not pay again. Contact the shop if this does not change.")
+        message = _to_buyer(state.headline) if state.code in IN_ERROR else _(CONFIRMING.message)
+        return replace(_translated(CONFIRMING), message=message, advice=advice)
+    return _translated(CONFIRMING)
 
 
 def _not_paid(
     facts: PurchaseFacts, charge: Operation | None, status: str, zone: ZoneInfo
 ) -> BuyerStatus:
-    title, tone, message = UNPAID_TITLES[status], "idle", words.NO_MONEY_TAKEN
     is_open = status == Status.OPEN
-    if charge is not None and facts.error_charge:
-        message = words.charged_in_error(facts, zone).headline
-    elif charge is not None and charge.released_at:
-        message = words.lapsed(facts, zone).headline
-    elif charge is not None and charge.contradicted_by:
-        message = "An earlier payment was returned to you."
-    elif charge is not None and charge.status == Operation.Status.FAILED and is_open:
-        title, tone = "Payment not completed", "bad"
-        message = f"{_failure_reason(charge)} {words.NO_MONEY_TAKEN}".strip()
+    has_failed = bool(
+        is_open
+        and charge
+        and charge.status == Operation.Status.FAILED
+        and not (facts.error_charge or charge.released_at or charge.contradicted_by)
+    )
+    describe = partial(_last_payment, facts, charge, zone, has_failed=has_failed)
     return BuyerStatus(
-        title=title,
-        tone=tone,
-        message=_to_buyer(message),
-        advice=RETURN_TO_AGENT if is_open else "",
+        title=_("Payment not completed") if has_failed else _(UNPAID_TITLES[status]),
+        tone="bad" if has_failed else "idle",
+        message=describe() or _(words.NO_MONEY_TAKEN),
+        describe_payment=describe,
+        advice=_(RETURN_TO_AGENT) if is_open else "",
         is_open=is_open,
     )
 
 
-def _failure_reason(charge: Operation) -> str:
-    if charge.error_code == Result.NOT_SENT.value and not charge.misconfigured:
-        return "The payment did not reach the payment provider."
-    return public_error(charge)
+def _last_payment(
+    facts: PurchaseFacts, charge: Operation | None, zone: ZoneInfo, *, has_failed: bool
+) -> str:
+    if charge is None:
+        return ""
+    if has_failed:
+        return f"{failure_text(charge)} {_(words.NO_MONEY_TAKEN)}".strip()
+    if facts.error_charge:
+        return words.charged_in_error(facts, zone).headline
+    if charge.released_at:
+        return words.lapsed(facts, zone).headline
+    return _("An earlier payment was returned to you.") if charge.contradicted_by else ""
+
+
+def _translated(status: BuyerStatus) -> BuyerStatus:
+    return replace(
+        status, title=_(status.title), message=_(status.message), advice=_(status.advice)
+    )
 
 
 def _to_buyer(sentence: str) -> str:

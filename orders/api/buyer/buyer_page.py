@@ -19,6 +19,7 @@ from orders.api.buyer.open_purchases import read_open_purchase
 from orders.api.buyer.prices import price_context
 from orders.api.buyer.request_forms import FORM_POLICY, requests_context
 from orders.api.buyer.tickets import begin_visit
+from orders.api.protocols.shops import shop_of
 from orders.base.actor_names import connection_id_of
 from orders.core.buyer_links import BuyerLink, account_path, read_link
 from orders.core.shipments import removed_names
@@ -95,6 +96,7 @@ def _purchase_page(request: HttpRequest, link: BuyerLink) -> HttpResponse:
     context = {
         **shop_context(checkout.merchant),
         "status": status,
+        "contact": shop_of(checkout.merchant_id).texts.get("contact"),
         "link_path": link.path,
         "problems": [problem_text(Message(**message), checkout) for message in messages],
         **(requests_context(status.order, link) if status.order else {}),

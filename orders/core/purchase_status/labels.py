@@ -1,6 +1,7 @@
 """The label, headline and advice for each purchase state.
 
-`headline` can be read out to the buyer; `advice` is for the merchant's users.
+`headline` can be read out to the buyer; `advice` is for the merchant's users. The text that buyers
+see follows the active language, so never store it. Translations address the buyer directly.
 """
 
 from __future__ import annotations
@@ -10,20 +11,23 @@ from datetime import datetime
 from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
-from orders.base.verbs import VERBS
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop, ngettext
+
+from orders.base.locales import active_formats, local_date
 from orders.core.operation_messages import NOT_CHARGED
 from orders.core.purchase_status.flags import PurchaseFacts, Release, Sign
 from orders.core.purchase_status.progress import count_items
 from orders.core.shipped_refunds import CHECK_PARCELS
-from orders.currencies import format_amount
+from orders.currencies import local_amount
 from orders.models.orders import CAPTURE_FAILED
 
-BANKS_TAKE = "Banks usually take 5 to 10 days."
-NO_MONEY_TAKEN = "No money was taken."
+BANKS_TAKE = gettext_noop("Banks usually take 5 to 10 days.")
+NO_MONEY_TAKEN = gettext_noop("No money was taken.")
 SETTLE_TO_RELEASE = "The buyer cannot pay again until the payment is resolved."
-FREE_ORDER = "Free order: there is nothing to pay."
+FREE_ORDER = gettext_noop("Free order: there is nothing to pay.")
 DECLINED = "Declined"
-UNDER_REVIEW = "Under review"
+UNDER_REVIEW = gettext_noop("Under review")
 NO_RESPONSE_NEEDED = "You do not need to respond now. Wait for the decision."
 ON_HOLD = "On hold"
 DO_NOT_SHIP = "Do not ship the order."
@@ -39,12 +43,12 @@ class Words(NamedTuple):
 
 
 def _money(amount: int, facts: PurchaseFacts) -> str:
-    return format_amount(amount, facts.currency)
+    return local_amount(amount, facts.currency)
 
 
 def _day(moment: datetime, zone: ZoneInfo) -> str:
     local = moment.astimezone(zone)
-    return f"{local.day} {local:%B}"
+    return local_date(local) if active_formats() else f"{local.day} {local:%B}"
 
 
 def _with_shipping_warning(facts: PurchaseFacts, label: str) -> str:
@@ -54,8 +58,9 @@ def _with_shipping_warning(facts: PurchaseFacts, label: str) -> str:
 
 def charged_twice(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     return Words(
-        "Charged twice",
-        f"Charged twice: {_money(facts.amount_unknown, facts)} was paid a second time.",
+        _("Charged twice"),
+        _("Charged twice: %(amount)s was paid a second time.")
+        % {"amount": _money(facts.amount_unknown, facts)},
         f"Refund the extra payment in the {facts.dashboard}.",
     )
 
@@ -63,8 +68,8 @@ def charged_twice(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
 def charged_without_order(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     return Words(
         "Charged, no order",
-        f"Charged without an order: {_money(facts.amount_unknown, facts)} was taken, but no order"
-        " was created.",
+        _("Charged without an order: %(amount)s was taken, but no order was created.")
+        % {"amount": _money(facts.amount_unknown, facts)},
         f"Create the order, or refund the payment in the {facts.dashboard}.",
     )
 
@@ -72,10 +77,10 @@ def charged_without_order(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
 def charged_in_error(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     charge = facts.error_charge
     assert charge is not None
-    headline = (
-        f"{charge.summary}. The checkout was for {_money(facts.amount_total, facts)}, and no order"
-        " was created."
-    )
+    no_order = _("The checkout was for %(amount)s, and no order was created.") % {
+        "amount": _money(facts.amount_total, facts)
+    }
+    headline = f"{charge.local_summary}. {no_order}"
     is_open = Sign.BEING_CHECKED in facts.signs
     if charge.is_returned:
         return Words(charge.label, headline, SETTLE_TO_RELEASE if is_open else "")
@@ -87,37 +92,46 @@ def charged_in_error(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
 def being_checked(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     if facts.other_amount:
         return Words(
-            "Being checked",
+            _("Being checked"),
             f"Being checked: {facts.other_amount[0].lower()}{facts.other_amount[1:]}",
             "Check the payment at the provider. Sarvex does not send it again.",
         )
     money = _money(facts.amount_unknown, facts)
     total = _money(facts.amount_total, facts)
-    part = "" if money == total else f"{money} of "
     headlines = {
-        "charge": f"Being checked: {money} may have been taken. The buyer is not charged again.",
-        "capture": f"Being checked: {part}the authorised {total} may have been captured.",
-        "void": f"Being checked: the authorisation of {money} may have been voided.",
-        "refund": f"Being checked: a refund of {money} may have been sent. It is not sent again.",
+        "charge": _(
+            "Being checked: %(amount)s may have been taken. The buyer is not charged again."
+        ),
+        "capture": _("Being checked: the authorised %(total)s may have been captured.")
+        if money == total
+        else _("Being checked: %(amount)s of the authorised %(total)s may have been captured."),
+        "void": _("Being checked: the authorisation of %(amount)s may have been voided."),
+        "refund": _(
+            "Being checked: a refund of %(amount)s may have been sent. It is not sent again."
+        ),
     }
+    headline = headlines[facts.unknown_verb] % {"amount": money, "total": total}
     advice = "Do not ship the order until the outcome is known." if facts.is_unshipped else ""
-    return Words("Being checked", headlines[facts.unknown_verb], advice)
+    return Words(_("Being checked"), headline, advice)
 
 
 def disputed(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
-    since = f" since {_day(facts.disputed_at, zone)}" if facts.disputed_at else ""
+    label = _("Disputed")
+    if facts.disputed_at:
+        label = _("Disputed since %(date)s") % {"date": _day(facts.disputed_at, zone)}
     due = f" by {_day(facts.answer_due_at, zone)}" if facts.answer_due_at else ""
-    held = f"the buyer's bank holds {_money(facts.amount_disputed, facts)}"
+    held = _("%(status)s: the buyer's bank holds %(amount)s until the dispute is decided.")
+    money = _money(facts.amount_disputed, facts)
     shipping_advice = f"{DO_NOT_SHIP} " if facts.is_unshipped else ""
     if facts.is_under_review:
         return Words(
-            _with_shipping_warning(facts, UNDER_REVIEW),
-            f"Under review: {held} until the dispute is decided.",
+            _with_shipping_warning(facts, _(UNDER_REVIEW)),
+            held % {"status": _(UNDER_REVIEW), "amount": money},
             f"{shipping_advice}{NO_RESPONSE_NEEDED}",
         )
     return Words(
-        _with_shipping_warning(facts, "Disputed"),
-        f"Disputed{since}: {held} until the dispute is decided.",
+        _with_shipping_warning(facts, _("Disputed")),
+        held % {"status": label, "amount": money},
         f"{shipping_advice}Respond to the dispute in the {facts.dashboard}{due}.",
     )
 
@@ -125,23 +139,25 @@ def disputed(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
 def dispute_lost(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     advice = DO_NOT_SHIP if facts.is_unshipped else ""
     money = _money(facts.amount_disputed, facts)
-    refunded = (
-        f" Refunded: {_money(facts.amount_refunded, facts)}." if facts.amount_refunded else ""
-    )
-    return Words(
-        _with_shipping_warning(facts, "Dispute lost"),
-        f"Dispute lost: the buyer's bank returned {money} to the buyer.{refunded}",
-        advice,
-    )
+    headline = _("Dispute lost: the buyer's bank returned %(amount)s to the buyer.") % {
+        "amount": money
+    }
+    if facts.amount_refunded:
+        headline += " " + _("Refunded: %(amount)s.") % {
+            "amount": _money(facts.amount_refunded, facts)
+        }
+    return Words(_with_shipping_warning(facts, _("Dispute lost")), headline, advice)
 
 
 def inquiry(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     due = f" by {_day(facts.answer_due_at, zone)}" if facts.answer_due_at else ""
-    headline = "The buyer's bank opened an inquiry about this payment. No money was withdrawn."
+    headline = _("The buyer's bank opened an inquiry about this payment. No money was withdrawn.")
     if facts.is_under_review:
-        return Words("Inquiry under review", f"Under review. {headline}", NO_RESPONSE_NEEDED)
+        return Words(
+            _("Inquiry under review"), f"{_(UNDER_REVIEW)}. {headline}", NO_RESPONSE_NEEDED
+        )
     return Words(
-        "Bank inquiry",
+        _("Bank inquiry"),
         headline,
         f"Respond to the inquiry in the {facts.dashboard}{due}, or it may become a dispute.",
     )
@@ -150,9 +166,12 @@ def inquiry(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
 def differs(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     if facts.differs.startswith(CAPTURE_FAILED):
         return Words(
-            "Capture failed",
-            f"{facts.provider} failed the capture after reporting it as successful, so this order"
-            " is not paid.",
+            _("Capture failed"),
+            _(
+                "%(provider)s failed the capture after reporting it as successful, so this order "
+                "is not paid."
+            )
+            % {"provider": facts.provider},
             "Do not ship it. Check the payment there."
             if facts.is_unshipped
             else "Check the payment there, and ask the buyer to pay again.",
@@ -171,8 +190,9 @@ def refund_failed(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
         shipping_advice = f" {to_ship(facts, zone).advice}"
     if facts.has_unconfirmed_refund:
         return Words(
-            "Refund not confirmed",
-            f"Refund not confirmed: {money} may not have reached the buyer.",
+            _("Refund not confirmed"),
+            _("Refund not confirmed: %(amount)s may not have reached the buyer.")
+            % {"amount": money},
             f"A refund was marked as failed, but {facts.provider} may still complete it. If you"
             f" repeat it, the buyer may be refunded twice.{shipping_advice}",
         )
@@ -184,8 +204,8 @@ def refund_failed(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
         # The merchant may have repeated it before the provider reported the failure.
         advice += f" First check whether the other refunds ({_money(others, facts)}) replaced it."
     return Words(
-        "Refund failed",
-        f"Refund failed: {money} has not reached the buyer.",
+        _("Refund failed"),
+        _("Refund failed: %(amount)s has not reached the buyer.") % {"amount": money},
         f"{advice}{shipping_advice}",
     )
 
@@ -221,26 +241,36 @@ def waiting_for_buyer(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
 
 
 def waiting_for_provider(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
+    headlines = {
+        "charge": _("Waiting for the payment provider to process a charge of %(amount)s."),
+        "capture": _("Waiting for the payment provider to process a capture of %(amount)s."),
+        "refund": _("Waiting for the payment provider to process a refund of %(amount)s."),
+        "void": _("Waiting for the payment provider to process a release of %(amount)s."),
+    }
     return Words(
-        "Waiting for the provider",
-        f"Waiting for the payment provider to process a {VERBS[facts.unknown_verb].noun} of"
-        f" {_money(facts.amount_unknown, facts)}.",
+        _("Waiting for the provider"),
+        headlines[facts.unknown_verb] % {"amount": _money(facts.amount_unknown, facts)},
         "Do not ship the order yet." if facts.is_unshipped else "",
     )
 
 
 def under_way(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
+    headlines = {
+        "charge": _("In progress: a charge of %(amount)s is being sent to the payment provider."),
+        "capture": _("In progress: a capture of %(amount)s is being sent to the payment provider."),
+        "refund": _("In progress: a refund of %(amount)s is being sent to the payment provider."),
+        "void": _("In progress: a void of %(amount)s is being sent to the payment provider."),
+    }
     return Words(
-        "In progress",
-        f"In progress: a {facts.unknown_verb} of {_money(facts.amount_unknown, facts)} is being"
-        " sent to the payment provider.",
+        _("In progress"),
+        headlines[facts.unknown_verb] % {"amount": _money(facts.amount_unknown, facts)},
     )
 
 
 def refund_pending(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
-    label, timing = "Refund pending", BANKS_TAKE
+    label, timing = _("Refund pending"), _(BANKS_TAKE)
     if facts.amount_unfunded:
-        label, timing = "Refund delayed", "It has not been sent to the bank yet."
+        label, timing = _("Refund delayed"), _("It has not been sent to the bank yet.")
     return Words(
         _with_shipping_warning(facts, label),
         f"{label}: {_money(facts.amount_unfunded or facts.amount_refund_pending, facts)}. {timing}",
@@ -249,22 +279,26 @@ def refund_pending(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
 
 
 def refunded(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
-    parts = []
-    if facts.amount_refunded or not facts.amount_refunded_offline:
-        parts.append(f"{_money(facts.amount_refunded, facts)}. {BANKS_TAKE}")
+    offline = {"amount": _money(facts.amount_refunded_offline, facts)}
+    if facts.amount_refunded_offline and not facts.amount_refunded:
+        headline = _("Refunded: %(amount)s was paid to the buyer another way.") % offline
+        return Words("Refunded", headline)
+    sentences = [
+        _("Refunded: %(amount)s.") % {"amount": _money(facts.amount_refunded, facts)},
+        _(BANKS_TAKE),
+    ]
     if facts.amount_refunded_offline:
-        money = _money(facts.amount_refunded_offline, facts)
-        parts.append(f"{money} was paid to the buyer another way.")
-    return Words("Refunded", f"Refunded: {' '.join(parts)}")
+        sentences.append(_("%(amount)s was paid to the buyer another way.") % offline)
+    return Words("Refunded", " ".join(sentences))
 
 
 def cancelled(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     if facts.release == Release.VOIDED:
         money = _money(facts.amount_total, facts)
-        headline = f"Cancelled: the authorisation of {money} was voided. {NO_MONEY_TAKEN}"
-        return Words("Cancelled", headline)
+        headline = _("Cancelled: the authorisation of %(amount)s was voided.") % {"amount": money}
+        return Words(_("Cancelled"), f"{headline} {_(NO_MONEY_TAKEN)}")
     text = lapsed(facts, zone)
-    return text if facts.release == Release.EXPIRED else text._replace(word="Cancelled")
+    return text if facts.release == Release.EXPIRED else text._replace(word=_("Cancelled"))
 
 
 def fraud_warning(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
@@ -283,7 +317,8 @@ def authorised(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     stock = "" if facts.is_in_stock else "The items are out of stock. "
     return Words(
         "Authorised",
-        f"Authorised: {_money(facts.amount_total, facts)} is on hold and has not been captured.",
+        _("Authorised: %(amount)s is on hold and has not been captured.")
+        % {"amount": _money(facts.amount_total, facts)},
         f"{stock}Capture the payment{due}, or void the order to release it.",
     )
 
@@ -291,7 +326,7 @@ def authorised(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
 def out_of_stock(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     return Words(
         "Out of stock",
-        f"{_paid(facts)} The items are out of stock.",
+        " ".join([_paid(facts), _("The items are out of stock.")]),
         "Confirm the order when they are back in stock, or refund it.",
     )
 
@@ -315,17 +350,19 @@ def to_ship(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
 
 
 def items_refunded(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
-    headline = f"{_fulfilment(facts)} No further items will be sent."
+    headline = " ".join([_fulfilment(facts), _("No further items will be sent.")])
     if facts.amount_refund_pending:
-        return Words("Refund pending", headline, "Do not ship the items that are being refunded.")
-    return Words("Items refunded" if facts.amount_total else "Cancelled", headline)
+        return Words(
+            _("Refund pending"), headline, "Do not ship the items that are being refunded."
+        )
+    return Words(_("Items refunded") if facts.amount_total else _("Cancelled"), headline)
 
 
 def partially_refunded(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     is_pending = facts.amount_refund_pending and not (
         facts.amount_refunded or facts.amount_refunded_offline
     )
-    return Words("Refund pending" if is_pending else "Partially refunded", _fulfilment(facts))
+    return Words(_("Refund pending") if is_pending else "Partially refunded", _fulfilment(facts))
 
 
 def shipped(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
@@ -337,23 +374,30 @@ def _fulfilment(facts: PurchaseFacts) -> str:
     sentences = [_paid(facts), facts.progress.sentence]
     if returned := facts.amount_refunded + facts.amount_refunded_offline:
         units = facts.progress.refunded
-        covering = f", covering {count_items(units)}" if units else ""
-        sentences.append(f"{_money(returned, facts)} was refunded{covering}.")
+        sentence = _("%(amount)s was refunded.")
+        if units:
+            sentence = ngettext(
+                "%(amount)s was refunded, covering %(count)s item.",
+                "%(amount)s was refunded, covering %(count)s items.",
+                units,
+            )
+        sentences.append(sentence % {"amount": _money(returned, facts), "count": units})
     if facts.amount_refund_pending:
-        sentences.append(f"A refund of {_money(facts.amount_refund_pending, facts)} is pending.")
+        pending = _money(facts.amount_refund_pending, facts)
+        sentences.append(_("A refund of %(amount)s is pending.") % {"amount": pending})
     return " ".join(filter(None, sentences))
 
 
 def _paid(facts: PurchaseFacts) -> str:
     """Describe the amount paid, and the order's total if it differs."""
     if not facts.amount_total:
-        return FREE_ORDER
+        return _(FREE_ORDER)
     if facts.amount_captured == facts.amount_total:
-        return f"Paid: {_money(facts.amount_captured, facts)}."
+        return _("Paid: %(amount)s.") % {"amount": _money(facts.amount_captured, facts)}
     captured, total = (
         _money(amount, facts) for amount in (facts.amount_captured, facts.amount_total)
     )
-    return f"Paid: {captured}, of an order of {total}."
+    return _("Paid: %(amount)s, of an order of %(total)s.") % {"amount": captured, "total": total}
 
 
 def released_unconfirmed(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
@@ -368,17 +412,15 @@ def lapsed(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     money = _money(facts.amount_total, facts)
     advice = "To keep the sale, ask the buyer to pay again."
     if facts.release == Release.EXPIRED:
-        return Words(
-            "Authorisation expired",
-            f"Authorisation expired: {money} was not captured in time. {NO_MONEY_TAKEN}",
-            advice,
+        label = "Authorisation expired"
+        reason = _("Authorisation expired: %(amount)s was not captured in time.")
+    else:
+        label = "Authorisation released"
+        reason = _(
+            "Not paid: the authorisation of %(amount)s expired or was cancelled at the "
+            "payment provider before it was captured."
         )
-    return Words(
-        "Authorisation released",
-        f"Not paid: the authorisation of {money} expired or was cancelled at the payment provider"
-        f" before it was captured. {NO_MONEY_TAKEN}",
-        advice,
-    )
+    return Words(label, " ".join([reason % {"amount": money}, _(NO_MONEY_TAKEN)]), advice)
 
 
 def not_charged(facts: PurchaseFacts, zone: ZoneInfo) -> Words:

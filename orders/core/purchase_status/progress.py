@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from django.db.models import BooleanField, Func, Q
+from django.utils.translation import gettext as _
+from django.utils.translation import ngettext
 
 from orders.core.order_units import units_of
 from orders.core.owed_units import owed_units
@@ -47,12 +49,17 @@ class Progress:
         """Return text such as "Shipped." or "2 of 4 items shipped."; empty if nothing has."""
         if not self.shipped:
             return ""
-        verb = "collected" if self.is_pickup else "delivered" if self.is_delivered else "shipped"
-        text = verb.capitalize()
+        if self.is_pickup:
+            text, part = _("Collected"), _("%(count)s of %(total)s items collected")
+        elif self.is_delivered:
+            text, part = _("Delivered"), _("%(count)s of %(total)s items delivered")
+        else:
+            text, part = _("Shipped"), _("%(count)s of %(total)s items shipped")
         if self.shipped < self.ordered:
-            text = f"{self.shipped} of {self.ordered} items {verb}"
-        if self.delivered and not (self.is_delivered or self.is_pickup):
-            text += f"; {count_items(self.delivered)} delivered"
+            text = part % {"count": self.shipped, "total": self.ordered}
+        if (count := self.delivered) and not (self.is_delivered or self.is_pickup):
+            delivered = ngettext("%(count)s item delivered", "%(count)s items delivered", count)
+            text += "; " + delivered % {"count": count}
         return f"{text}."
 
 

@@ -9,6 +9,7 @@ from django.template.loader import render_to_string
 from django.views.decorators.http import require_safe
 
 from orders.core.dashboards import dashboard_name
+from orders.mails.write import buyer_language
 from orders.models import ExternalMovement, Order
 from orders.printing.packing_slip import packing_slip_context
 from orders.printing.receipt import receipt_context
@@ -20,7 +21,8 @@ from orders.ui.viewer import Viewer
 @require_safe
 def packing_slip(request: HttpRequest, viewer: Viewer, order_id: str) -> HttpResponse:
     order = viewer.order(order_id)
-    context = packing_slip_context(order, parcel=request.GET.get("parcel", ""))
+    with buyer_language(order):
+        context = packing_slip_context(order, parcel=request.GET.get("parcel", ""))
     context["back"] = viewer.address("purchase", purchase_id=order.id)
     context["state"] = states_of_orders([order], zone=viewer.clock.zone)[order.id]
     return viewer.page(request, "documents/packing_slip.html", context)
@@ -38,14 +40,12 @@ def packing_slips(request: HttpRequest, viewer: Viewer) -> HttpResponse:
         messages.warning(request, "Select the orders whose packing slips you want to print.")
         return redirect(back)
     states = states_of_orders(orders, zone=viewer.clock.zone)
-    sheets = [
-        render_to_string(
-            "documents/packing_slip.html",
-            packing_slip_context(order)
-            | {"state": states[order.id], "viewer": viewer, "layout": "documents/sheet.html"},
-        )
-        for order in orders
-    ]
+    sheets = []
+    for order in orders:
+        with buyer_language(order):
+            slip = packing_slip_context(order)
+        slip |= {"state": states[order.id], "viewer": viewer, "layout": "documents/sheet.html"}
+        sheets.append(render_to_string("documents/packing_slip.html", slip))
     context = {"title": "Packing slips", "sheets": sheets, "back": back}
     return viewer.page(request, "documents/page.html", context)
 
@@ -53,7 +53,8 @@ def packing_slips(request: HttpRequest, viewer: Viewer) -> HttpResponse:
 @require_safe
 def print_receipt(request: HttpRequest, viewer: Viewer, order_id: str) -> HttpResponse:
     order = viewer.order(order_id)
-    context = receipt_context(order)
+    with buyer_language(order):
+        context = receipt_context(order)
     context["back"] = viewer.address("purchase", purchase_id=order.id)
     return viewer.page(request, "documents/receipt.html", context)
 

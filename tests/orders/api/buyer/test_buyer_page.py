@@ -10,6 +10,7 @@ from django.test import Client
 from django.utils import timezone
 
 from audit.masking import mask
+from orders.base.locales import use_locale
 from orders.core.buyer_links import buyer_url, read_link
 from orders.core.purchase_status.flags import Sign
 from orders.core.purchase_status.states import UTC
@@ -116,6 +117,16 @@ class TestPage:
 
         assert (later.title, later.advice) == ("Checkout expired", "")
         assert "<h1>Checkout cancelled</h1>" in visit(checkout.id).text
+
+    def test_words_a_decline_in_the_language_chosen_after_reading_it(self, ada):
+        checkout = CheckoutSession.objects.get(id=ada.open())
+        ada.complete(checkout.id, "pm_card_chargeDeclined")
+        link = read_link(buyer_url(checkout.id, actor="agent:ada", base_url="").rpartition("/")[2])
+
+        status = buyer_status(checkout, link, now=timezone.now())
+
+        with use_locale("de"):
+            assert "abgebucht" in status.last_payment
 
     def test_never_denies_a_payment_after_a_restore(self, acme, ada):
         checkout = ada.open()
