@@ -36,7 +36,7 @@ test-slow: ## Run the other tests that need only Python: further cases, races, c
 test-system: ## Run the tests that need other programs: browser, proxies, packaging, upgrades (ARGS, JOBS)
 	@$(MAKE) test-all TIERS=system
 
-test-all: system-packages ## Run the fast, slow and system tests (ARGS, JOBS, TIERS="slow system")
+test-all: system-packages $(SCRIPTS)/node_modules/.package-lock.json ## Run the fast, slow and system tests (ARGS, JOBS, TIERS="slow system")
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
 	@$(INSTALL_PATRONI)
 	@$(BIN)/python $(PYTEST) $(addprefix --tier=,$(TIERS)) $(ARGS)
@@ -115,12 +115,12 @@ failover: ## Fail the primary, a node and Redis during 2,000 purchases (ARGS=--s
 	@$(INSTALL_PATRONI)
 	@$(BIN)/python -m tests.failover $(ARGS)
 
-screenshots: ## Retake the screenshots that the docs embed
+screenshots: $(SCRIPTS)/node_modules/.package-lock.json ## Retake the screenshots that the docs embed
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
 	@sh sarvex/dev/chromium.sh
 	@rm -rf .sarvex/pictures
 	@SARVEX_PROOF=full SARVEX_PICTURES=.sarvex/pictures $(BIN)/python -m pytest tests/journeys -q -k "EveryPage or ((test_paying or test_assistant) and stripe) \
-		or test_week.py or test_getting_started.py or test_accounts.py or test_dashboard.py or test_repeats.py or test_shipping.py or test_exports.py"
+		or test_cards.py or test_week.py or test_getting_started.py or test_accounts.py or test_dashboard.py or test_repeats.py or test_shipping.py or test_exports.py"
 	@$(BIN)/python -m tests.journeys.pictures .sarvex/pictures docs/images
 
 # Sphinx reads one folder, so the changelog joins a copy of docs/.
