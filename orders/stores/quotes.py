@@ -279,6 +279,7 @@ class ListedProduct:
     brand: str = ""
     gtin: str = ""
     tax_class: str = ""
+    regular_amount: int = 0  # the price outside a sale; it counts only above `unit_amount`
 
     @property
     def held_as(self) -> str:

@@ -23,6 +23,7 @@ from orders.stores.base import ProductFilter, StoreUnavailable
 from orders.stores.feeds.short_ids import full_sku
 from orders.stores.filtered_pages import batch_reader, filtered_page
 from orders.stores.listed_stock import less_held
+from orders.stores.quotes import ListedProduct
 from orders.stores.registry import storefront_for
 from orders.stores.transport import time_limit
 
@@ -60,12 +61,16 @@ def product_page(principal: Principal, parameters: dict[str, str]) -> dict[str, 
         cause = "" if principal.is_agent else f" {error}"
         raise StoreNotReached(f"The merchant's store did not list its products.{cause}") from error
     return {
-        "data": [
-            ListedProductDocument.of(product, stock=product.stock) for product in page.products
-        ],
+        "data": [_document(product) for product in page.products],
         "next_cursor": page.next_cursor,
         "near": page.near,
     }
+
+
+def _document(product: ListedProduct) -> dict[str, Any]:
+    is_reduced = product.regular_amount > product.unit_amount
+    sale = {"regular_amount": product.regular_amount} if is_reduced else {}
+    return ListedProductDocument.of(product, stock=product.stock, **sale)
 
 
 def _filters(parameters: dict[str, str]) -> ProductFilter:

@@ -20,7 +20,7 @@ from orders.api.validation.inputs import (
     Time,
     Truth,
 )
-from orders.base.json_documents import GIVEN, Document, source
+from orders.base.json_documents import GIVEN, OPTIONAL, Document, source
 from orders.models import DiscountCode
 from orders.stores.catalogue.code_uses import times_used
 from orders.stores.catalogue.fields import MAX_DESCRIPTION_LENGTH, MAX_STOCK
@@ -173,6 +173,7 @@ class ListedProductDocument(Document):
     image_url: str
     currency: str
     unit_amount: Annotated[int, "The listed price, in minor units."]
+    regular_amount: Annotated[int, "Present during a sale: the price outside it."] = OPTIONAL
     stock: Annotated[int | None, "How many can be bought now. Null if unlimited."] = GIVEN
     requires_shipping: RequiresShipping
     taxable: bool

@@ -214,6 +214,7 @@ def _listed(product: Product, currency: str, now: datetime) -> ListedProduct:
         name=product.name,
         currency=currency,
         unit_amount=current_price(product, now),
+        regular_amount=product.unit_amount,
         stock=product.stock,
         description=product.description,
         image_url=product.image_url,

@@ -46,6 +46,7 @@ def _product(product: Fields) -> ListedProduct:
         name=product.text("name", most=200),
         currency=product.currency("currency"),
         unit_amount=product.integer("unit_amount"),
+        regular_amount=min(product.added("regular_amount", 0), MAX_AMOUNT),
         stock=_stock(product),
         description=product.text("description", most=2000, required=False),
         image_url=image_url if is_usable else "",

@@ -22,7 +22,7 @@ from orders.stores.woocommerce.variation_links import (
 Record = dict[str, Any]
 LIST_FIELDS = (
     f"{FIELDS},catalog_visibility,short_description,description,images,image,permalink,"
-    "categories,brands,global_unique_id"
+    "categories,brands,global_unique_id,on_sale,regular_price"
 )
 MAX_VARIANTS = 1000  # of one variation with attributes that are set to "Any"
 
@@ -78,11 +78,13 @@ def _listed(record: Record, parent: Record, currency: str) -> ListedProduct:
     product = Product.of(record)
     images = [record.get("image"), *(record.get("images") or ()), *(parent.get("images") or ())]
     url = str(record.get("permalink") or "")
+    regular = record.get("on_sale") and record.get("regular_price")
     return ListedProduct(
         sku=skus.base_sku(record),
         name=product.name,
         currency=currency,
         unit_amount=minor(product.price, currency),
+        regular_amount=minor(regular, currency) if regular else 0,
         stock=product.stock,
         description=plain_text(parent.get("short_description") or parent.get("description")),
         image_url=next((image["src"] for image in images if image), ""),

@@ -63,7 +63,12 @@ class TestBySku:
 
         assert tea.url.startswith(f"{woo.url}/product/tea-")
         assert replace(tea, url="") == ListedProduct(
-            sku="TEA", name="Tea & cake \u2013 2", currency="jpy", unit_amount=900, stock=3
+            sku="TEA",
+            name="Tea & cake \u2013 2",
+            currency="jpy",
+            unit_amount=900,
+            regular_amount=1200,
+            stock=3,
         )
 
     def test_does_not_sell_products_that_a_visitor_cannot_buy(self, woo, store):
