@@ -7,6 +7,7 @@ from typing import Any
 
 from django.utils.translation import gettext as _
 
+from orders.api.protocols.option_amounts import option_amount
 from orders.core.charged_prices import charged_prices
 from orders.core.price_rows import PriceRows, price_rows
 from orders.currencies import local_amount
@@ -32,14 +33,10 @@ def option_prices(quote: Quote, prices: PriceRows) -> list[tuple[ShippingRate, s
     def price(rate: ShippingRate) -> str:
         if not rate.amount:
             return _("Free")
-        if not prices.includes_tax:
-            return local_amount(rate.amount, quote.currency)
-        if rate.id == quote.shipping_option and rate.amount == quote.shipping_option_amount:
-            return local_amount(prices.shipping_amount, quote.currency)
-        if rate.amount_with_tax is None:
+        if (amount := option_amount(rate, quote, prices)) is None:
             return _("%(amount)s before tax") % {
                 "amount": local_amount(rate.amount, quote.currency)
             }
-        return local_amount(rate.amount_with_tax, quote.currency)
+        return local_amount(amount, quote.currency)
 
     return [(rate, price(rate)) for rate in quote.shipping_options]

@@ -46,6 +46,7 @@ class Caller:
     now: datetime
     # Set if the call has only this guest's rights, even to a cart that has joined an account.
     guest: str = ""
+    locale: str = ""  # the chat's, if the client sent one
 
     def call(self, *, key: str = "", key_scope: str = "") -> Call:
         return Call(

@@ -17,6 +17,7 @@ from orders.api.mcp.arguments import Arguments, Caller, pop_checkout_id
 from orders.api.mcp.authentication import authenticate
 from orders.api.mcp.blanks import given_arguments
 from orders.api.mcp.checkout_results import current_checkout
+from orders.api.mcp.prices import with_price_advice
 from orders.api.mcp_server.servers import ToolCall, ToolResult
 from orders.api.problems import response_for
 from orders.api.protocols import guest_limits
@@ -73,7 +74,11 @@ def run_tool(action: Action, call: ToolCall, *, read_only: bool) -> ToolResult:
         return sign_ins.ask_to_sign_in(call, principal.merchant_id)
     platform = f"MCP {call.client}".strip()
     caller = Caller(
-        request=call.request, principal=principal, platform=platform, now=timezone.now()
+        request=call.request,
+        principal=principal,
+        platform=platform,
+        now=timezone.now(),
+        locale=call.locale,
     )
     try:
         guest_limits.count_request(call.request, principal)
@@ -82,7 +87,7 @@ def run_tool(action: Action, call: ToolCall, *, read_only: bool) -> ToolResult:
         if tool == COMPLETE and (caller.guest or not is_listed):
             action = _refuse_payment
         with guest_limits.limited(call.request, principal):
-            document = action(caller, arguments)
+            document = with_price_advice(action(caller, arguments))
         if caller.guest:
             document = guests.with_secret(document, actor=caller.guest)
     except Exception as error:  # noqa: BLE001 (`response_for` logs it)
@@ -128,4 +133,7 @@ def _error(error: Exception, request: HttpRequest) -> dict[str, Any]:
 
 def _result(document: dict[str, Any]) -> ToolResult:
     code = document["error"]["code"] if "error" in document else ""
-    return ToolResult(document=orjson.dumps(document), is_error=bool(code), error_code=code)
+    meta = document.pop("_meta", None)
+    return ToolResult(
+        document=orjson.dumps(document), is_error=bool(code), error_code=code, meta=meta
+    )

@@ -8,14 +8,15 @@ from orders.api.mcp import advice
 from orders.api.mcp.arguments import Caller
 from orders.api.mcp.budgets import budget_for
 from orders.api.mcp.order_status import status_fields
+from orders.api.mcp.prices import order_prices, with_prices
 from orders.api.protocols.checkouts import has_late_payment, unless_lost
 from orders.api.protocols.shops import Shop, shop_of
 from orders.api.public_url import optional_public_url
 from orders.base.actor_names import connection_id_of, is_guest
 from orders.checkouts.repeats import AGENT, Repeat, find_repeat
-from orders.checkouts.seen_totals import show_checkout
+from orders.checkouts.seen_totals import record_seen
 from orders.core import access
-from orders.core.checkouts import with_buyer_url
+from orders.core.checkouts import checkout_for_reader, with_buyer_url
 from orders.models import CheckoutSession, Merchant, Operation
 
 Status = CheckoutSession.Status
@@ -37,8 +38,11 @@ def payment_handlers(shop: Shop) -> list[dict[str, Any]]:
 def current_checkout(caller: Caller, checkout_id: str) -> dict[str, Any]:
     """Return the checkout as a tool's result. Raises `NotFound`, and as `lost_in_restore`."""
     with unless_lost(caller.call(), checkout_id):
-        checkout = show_checkout(caller.principal, checkout_id, now=caller.now)
-    return checkout_result(caller, checkout)
+        checkout = access.checkout(caller.principal, checkout_id)
+        document = checkout_for_reader(caller.principal, checkout, now=caller.now)
+        record_seen(checkout, caller.principal, now=caller.now)
+    is_canceled = checkout.status == Status.CANCELED
+    return checkout_result(caller, document if is_canceled else with_prices(document, checkout))
 
 
 def checkout_result(caller: Caller, checkout: dict[str, Any]) -> dict[str, Any]:
@@ -57,11 +61,12 @@ def checkout_result(caller: Caller, checkout: dict[str, Any]) -> dict[str, Any]:
     has_failed = (checkout["operation"] or {}).get("status") == Operation.Status.FAILED
     if has_failed and has_late_payment(caller.call(), checkout["id"]):
         next_step = advice.NEEDS_REVIEW if completes else advice.NEEDS_REVIEW_ON_PAGE
-        return result | {"next_step": next_step}
+        return result | {"payment_unconfirmed": True, "next_step": next_step}
     if status == Status.OPEN:
         return result | payment_advice(caller, checkout)
     if status == Status.COMPLETED and checkout["order_id"]:
-        return result | status_fields(caller, access.order(principal, checkout["order_id"]))
+        order = access.order(principal, checkout["order_id"])
+        return result | status_fields(caller, order) | order_prices(order)
     if status == Status.COMPLETING:
         return result | {"next_step": advice.PENDING if completes else advice.PENDING_ON_PAGE}
     next_step = advice.PAID_BY_OTHER if status == Status.COMPLETED else advice.CLOSED
@@ -91,7 +96,7 @@ def payment_advice(caller: Caller, checkout: dict[str, Any]) -> dict[str, Any]:
             steps = [budget.next_step]
         elif has_page and not budget.handler:
             steps = [advice.NOT_READY if errors else "", budget.next_step]
-    if "fees" in checkout:
+    if "fees" in checkout and not checkout.get("prices", {}).get("includes_tax"):
         steps.insert(0, advice.FEES)
     result: dict[str, Any] = {"payment_handlers": handlers}
     if repeat := _repeat(caller, checkout, shop):

@@ -14,6 +14,7 @@ from orders.api.mcp.arguments import Arguments, Caller, pop_checkout_id, pop_key
 from orders.api.mcp.blanks import read_changes, replaces_fields
 from orders.api.mcp.cart_defaults import account_email, defaults_for, defaults_notice
 from orders.api.mcp.checkout_results import checkout_result, current_checkout
+from orders.api.mcp.prices import with_prices
 from orders.api.protocols.checkouts import unless_lost
 from orders.api.validation.cart_inputs import (
     CheckoutUpdateInput,
@@ -22,11 +23,15 @@ from orders.api.validation.cart_inputs import (
 )
 from orders.api.validation.inputs import NothingInput, validated
 from orders.base.actor_names import connection_id_of
+from orders.base.locales import supported_locale
 from orders.buyers.saved_methods import activate_pending
 from orders.checkouts import store_checkout
 from orders.checkouts.cancel_checkout import cancel_checkout as cancel
 from orders.checkouts.repeats_by_key import repeat_by_key
 from orders.core import access
+from orders.core.api_objects.checkout_documents import checkout_document
+from orders.core.checkouts import checkout_as_it_stands
+from orders.core.responses import created, done
 from orders.core.rules.checkout_rules import CheckoutInProgress
 from orders.models import CheckoutSession
 
@@ -42,11 +47,17 @@ def create_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     # The defaults are not part of the claim, so a retry replays even if they have changed.
     connection_id = connection_id_of(caller.principal.actor)
     defaults = defaults_for(connection_id, fields) if connection_id else {}
+    locale = {"locale": supported_locale(fields.get("locale") or "") or caller.locale}
+
+    def respond(checkout: CheckoutSession) -> Answer:
+        document = checkout_document(checkout, now=caller.now, for_merchant=True)
+        return created(with_prices(document, checkout), location=f"/checkout/{checkout.id}")
+
     with slow_request(claim.merchant):
         if connection_id:
             activate_pending(connection_id)
         response = store_checkout.create_store_checkout(
-            claim=claim, fields=fields | defaults, now=caller.now
+            claim=claim, fields=fields | defaults | locale, respond=respond, now=caller.now
         )
     result = _result(caller, response)
     if result["status"] != Status.OPEN:
@@ -66,6 +77,11 @@ def update_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     body, replaces = read_changes(arguments, actor=actor), replaces_fields(arguments, actor=actor)
     changes = validated(CheckoutUpdateInput, body)
     claim = caller.claim("update_checkout", key=key, checkout_id=checkout_id, body=body)
+
+    def respond(checkout: CheckoutSession) -> Answer:
+        document = checkout_as_it_stands(checkout, actor=actor, now=caller.now)
+        return done(with_prices(document, checkout))
+
     with unless_lost(caller.call(), checkout_id), slow_request(claim.merchant):
         if changes.get("buyer") and not replaces:
             changes["buyer"] = (
@@ -73,7 +89,9 @@ def update_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
             )
         elif changes.get("buyer") == {} and (connection_id := connection_id_of(actor)):
             changes["buyer"] = {"email": account_email(connection_id)}
-        response = store_checkout.update_checkout(claim=claim, changes=changes, now=caller.now)
+        response = store_checkout.update_checkout(
+            claim=claim, changes=changes, respond=respond, now=caller.now
+        )
     result = _result(caller, response)
     if replaces and (nulls := [f"`{name}`" for name, value in body.items() if value is None]):
         notice = f"Your null removed {' and '.join(nulls)}. To keep a field, leave it out."

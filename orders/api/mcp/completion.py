@@ -16,6 +16,7 @@ from orders.api.mcp.budgets import step_after
 from orders.api.mcp.checkout_results import payment_advice, payment_handlers
 from orders.api.mcp.order_details import number_step, with_indexes, with_requests
 from orders.api.mcp.order_status import status_fields
+from orders.api.mcp.prices import with_paid_prices
 from orders.api.problems import response_for
 from orders.api.protocols.buyer_advice import (
     DECLINES,
@@ -64,7 +65,7 @@ def complete_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     if repeat_of:  # not a part of the claim, so a retry can leave it out
         fields["repeat_of"] = str(repeat_of).partition(SEPARATOR)[0]
     claim = caller.claim("complete_checkout", key=key, checkout_id=checkout_id, body=arguments)
-    call = caller.call()
+    call, checkout = caller.call(), None
     try:
         with unless_lost(call, checkout_id):
             checkout, attempts = read_checkout_and_attempts(claim)
@@ -81,6 +82,8 @@ def complete_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
         result = _after_error(caller, checkout_id, _problem(caller, error))
     else:
         result = _result(caller, checkout_id, response)
+    if checkout and "order" in result:
+        result = with_paid_prices(result, checkout)
     return _with_budget_advice(caller, result) if uses_budget else result
 
 

@@ -12,6 +12,7 @@ from orders.api.authentication import Forbidden
 from orders.api.lost import lost_in_restore
 from orders.api.mcp.arguments import CHECKOUT_ID, ORDER_ID, Arguments, Caller
 from orders.api.mcp.authentication import guest
+from orders.api.mcp.cards.guest_keys import guest_of_card
 from orders.api.mcp.cart_defaults import account_email
 from orders.base.actor_names import connection_id_of, is_guest
 from orders.checkouts.guest_carts import join_account
@@ -54,7 +55,7 @@ def enter_cart(caller: Caller, tool: str, arguments: Arguments) -> tuple[Caller,
     # Drop the key: separate chats choose identical keys, and no guest call charges anything.
     keyless = {name: value for name, value in arguments.items() if name != "idempotency_key"}
     if not name:
-        return replace(caller, guest=actor), keyless
+        return guest_of_card(caller, tool, arguments) or (replace(caller, guest=actor), keyless)
     creator, owner = _actors(merchant_id, plain_id, secret)
     if is_guest(owner) and connection_id_of(actor):
         claim = caller.call().claim("update_checkout", plain_id)

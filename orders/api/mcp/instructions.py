@@ -14,7 +14,9 @@ from orders.base.actor_names import connection_id_of, is_guest
 START = """\
 These tools buy from the merchant {name}. Call find_products, then create_checkout. Use \
 update_checkout for the address, shipping option and discount codes. Amounts are integers in minor \
-units: 1500 usd is $15.00."""
+units: 1500 usd is $15.00. Quote a cart or an order from its `prices`. Send the buyer's language \
+to create_checkout as `locale`, such as de-AT. While the buyer has an unpaid cart, send its id to \
+find_products as `open_checkout_id`."""
 ORDERS = "To find an order, or to buy the same again, start with list_orders."
 WITH_TOKEN = (
     "If you have a payment token, call complete_checkout when the buyer agrees to the total."  # noqa: S105

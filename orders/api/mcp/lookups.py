@@ -16,10 +16,12 @@ from orders.api.mcp.arguments import (
     pop_key,
 )
 from orders.api.mcp.budgets import budgets_step
+from orders.api.mcp.cards.order_texts import order_meta
 from orders.api.mcp.checkout_results import can_complete, current_checkout
 from orders.api.mcp.order_details import DETAILS, request_step, with_requests
 from orders.api.mcp.order_numbers import ASK_FOR_EMAIL, EmailNeeded, with_order_id
 from orders.api.mcp.order_status import status_fields
+from orders.api.mcp.prices import order_prices
 from orders.api.mcp.shared_orders import as_shown_to, visible_order
 from orders.api.protocols.checkouts import unless_lost
 from orders.api.protocols.shops import shop_of
@@ -38,6 +40,7 @@ from orders.core.sent_keys import uses_of
 from orders.errors import NotFound
 from orders.models import CheckoutSession, Operation
 from orders.purchases.keys import key_as_seen_by
+from orders.purchases.purchase_facts import facts_of_orders
 from orders.purchases.purchases import merchant_order_document
 
 Status = CheckoutSession.Status
@@ -59,7 +62,9 @@ def get_order(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     document = (
         order_document(order) if caller.principal.is_agent else merchant_order_document(order)
     )
-    requests, status = results_by_order([order])[order.id], status_fields(caller, order)
+    facts = facts_of_orders([order])[order.id]
+    document |= order_prices(order) | {"_meta": order_meta(order, facts)}
+    requests, status = results_by_order([order])[order.id], status_fields(caller, order, facts)
     current = [*requests[:1], *(result for result in requests[1:] if result.waiting_for)]
     steps = [status["next_step"], *map(request_step, current), DETAILS]
     result = with_requests(document, requests) | status | {"next_step": " ".join(steps)}

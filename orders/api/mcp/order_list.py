@@ -9,6 +9,7 @@ from django.db.models import QuerySet
 from orders.api.mcp.arguments import Arguments, Caller, OrderListQuery
 from orders.api.mcp.order_details import DETAILS, with_requests
 from orders.api.mcp.order_status import order_link, status_of
+from orders.api.mcp.prices import order_prices
 from orders.api.mcp.shared_orders import UNVERIFIED, as_shown_to, shared_with
 from orders.api.validation.inputs import validated
 from orders.base.actor_names import connection_id_of
@@ -79,7 +80,7 @@ def list_orders(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     for order in orders:
         document, status = order_document(order), status_of(principal, order, facts[order.id])
         summary = {name: document[name] for name in FIELDS} | {"checkout_id": order.checkout_id}
-        summary = with_requests(summary, requests[order.id])
+        summary = with_requests(summary, requests[order.id]) | order_prices(order)
         summary |= status.fields | order_link(caller, order)
         summaries.append(as_shown_to(caller, order, summary))
     has_others = _has_other_orders(principal.actor, shared)

@@ -46,9 +46,11 @@ def status_of(principal: Principal, order: Order, facts: PurchaseFacts) -> Order
     return OrderStatus(state.code, state.word, state.headline.strip())
 
 
-def status_fields(caller: Caller, order: Order) -> dict[str, str]:
+def status_fields(
+    caller: Caller, order: Order, facts: PurchaseFacts | None = None
+) -> dict[str, str]:
     """Return an order's state, link and next step."""
-    status = status_of(caller.principal, order, facts_of_orders([order])[order.id])
+    status = status_of(caller.principal, order, facts or facts_of_orders([order])[order.id])
     is_complete = status.code in COMPLETE and not store_notice(order)
     next_step = advice.PAID if is_complete else f"{status.title}. {_advice(status.code, order)}"
     next_step += f" {number_step(order.number)}"

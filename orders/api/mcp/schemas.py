@@ -95,6 +95,7 @@ CART = {
     "shipping_address": ADDRESS,
     "shipping_option": _text("An `id` from `shipping_options`."),
     "discount_codes": _array(_text(), maxItems=10),
+    "locale": _text(),
 }
 PAYMENT = _object(
     {
@@ -114,6 +115,7 @@ FIND_PRODUCTS = _object(
         "min_price": {"type": "integer"},
         "max_price": {"type": "integer", "description": "Minor units: under $20 is 2000."},
         "in_stock": {"type": "boolean"},
+        "open_checkout_id": _text(),
         "limit": LIMIT,
         "cursor": CURSOR,
     }
@@ -186,6 +188,7 @@ GET_SHOP_INFO = _object({"topic": _text("returns, shipping or contact. Omit it f
 SIGN_IN = _object({"reason": _text()})  # unused; see `_object`
 
 ACTION_URL = _text("The page where the buyer approves the payment.")
+PRICES = {"type": "object", "description": "The lines and sums as the buyer pays them."}
 ORDER_STATUS = {
     "status_detail": _text("The order's current state, such as to_ship, cancelled or refunded."),
     "status_message": _text("That state in words for the buyer."),
@@ -207,6 +210,8 @@ CHECKOUT = _result(
     {
         "checkout_id": _text(),
         **_fields(CheckoutSessionDocument),
+        "prices": PRICES,
+        "payment_unconfirmed": {"type": "boolean"},
         "repeat_of": _text("Set if the buyer has just bought the same items."),
         "payment_handlers": PAYMENT_HANDLERS,
         **ORDER_STATUS,
@@ -222,6 +227,7 @@ COMPLETION = _result(
         "checkout_id": _text(),
         "order_id": _text(),
         "order": {"type": "object"},
+        "prices": PRICES,
         "buyer_url": _text("After an error: the buyer's page, to use as `next_step` says."),
         **ORDER_STATUS,
         "action_url": ACTION_URL,
@@ -231,7 +237,7 @@ COMPLETION = _result(
     }
 )
 REQUESTS = _array({"type": "object"}, description="The buyer's requests, newest first.")
-ORDER = _result(_fields(OrderDocument) | ORDER_STATUS | {"requests": REQUESTS})
+ORDER = _result(_fields(OrderDocument) | ORDER_STATUS | {"requests": REQUESTS, "prices": PRICES})
 ORDER_REQUEST = _result(
     {
         "order_id": _text(),

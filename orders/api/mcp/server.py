@@ -13,6 +13,7 @@ from django.http import HttpRequest
 from orders.api.mcp import schemas, sign_ins
 from orders.api.mcp.authentication import authenticate
 from orders.api.mcp.callers import GUEST_TOOLS, is_offered, run_tool
+from orders.api.mcp.cards.resource import CARDS, tool_meta
 from orders.api.mcp.instructions import instructions_for
 from orders.api.mcp.tools import TOOLS
 from orders.api.mcp_server.servers import Server, Tool
@@ -58,7 +59,11 @@ def _instructions(request: HttpRequest) -> str:
 def _listed(request: HttpRequest, tools: Sequence[Tool]) -> list[Tool]:
     principal = authenticate(request)
     return [
-        replace(tool, security_schemes=_security_schemes(tool.name, principal))
+        replace(
+            tool,
+            security_schemes=_security_schemes(tool.name, principal),
+            meta=tool_meta(tool.name),
+        )
         for tool in tools
         if is_offered(tool.name, principal)
     ]
@@ -82,4 +87,6 @@ SERVER = Server(
     instructions=_instructions,
     authenticate=_admit,
     listed=_listed,
+    resources=(CARDS,),
+    capabilities={"resources": {}, "extensions": {"io.modelcontextprotocol/ui": {}}},
 )

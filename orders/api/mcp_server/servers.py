@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any
@@ -17,6 +18,7 @@ class ToolCall:
     request: HttpRequest
     arguments: dict[str, Any]
     client: str = ""
+    locale: str = ""  # the user's, if the client sent one
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -52,11 +54,14 @@ class Tool:
     idempotent: bool = True
     security_schemes: Sequence[dict[str, Any]] = ()  # an extension that ChatGPT reads
     unlisted_arguments: dict[str, Any] = field(default_factory=dict)  # their schemas, by name
+    meta: dict[str, Any] = field(default_factory=dict)
 
     def describe(self) -> dict[str, Any]:
-        security = {"securitySchemes": self.security_schemes}
+        security = {"securitySchemes": self.security_schemes} if self.security_schemes else {}
+        meta = security | self.meta
         return {
-            **(security | {"_meta": security} if self.security_schemes else {}),
+            **security,
+            **({"_meta": meta} if meta else {}),
             "name": self.name,
             "title": self.title,
             "description": self.description,
@@ -73,6 +78,26 @@ class Tool:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class Resource:
+    """`versions` matches the URIs of other releases too, which clients keep in old chats."""
+
+    uri: str
+    versions: re.Pattern[str]
+    name: str
+    description: str
+    mime_type: str
+    read: Callable[[HttpRequest], dict[str, Any]]  # returns `text` and any `_meta`
+
+    def describe(self) -> dict[str, Any]:
+        return {
+            "uri": self.uri,
+            "name": self.name,
+            "description": self.description,
+            "mimeType": self.mime_type,
+        }
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Server:
     """`authenticate` guards every message except a tool's call, and raises to reject it.
 
@@ -82,6 +107,8 @@ class Server:
     name: str
     title: str
     tools: Sequence[Tool]
+    resources: Sequence[Resource] = ()
+    capabilities: dict[str, Any] = field(default_factory=dict)  # besides tools
     instructions: Callable[[HttpRequest], str]
     authenticate: Callable[[HttpRequest], object] = lambda request: None
     listed: Callable[[HttpRequest, Sequence[Tool]], Sequence[Tool]] = lambda request, tools: tools

@@ -16,6 +16,7 @@ from orders.api.mcp_server.servers import Server, Tool, ToolCall
 from orders.api.public_url import public_url
 
 MAX_BATCH_SIZE = 20
+RESOURCE_NOT_FOUND = -32002
 CAPABILITIES = {"tools": {"listChanged": False}}
 CACHING = {"ttlMs": 60_000, "cacheScope": "private"}
 
@@ -93,30 +94,43 @@ def _describe(
     has_handshake = version in versions.HANDSHAKE_VERSIONS
     release = settings.SPECTACULAR_SETTINGS["VERSION"]
     server_info = {"name": server.name, "title": server.title, "version": release}
+    capabilities, caching = CAPABILITIES | server.capabilities, {} if has_handshake else CACHING
     match message.method:
         case "initialize":
             return {
                 "protocolVersion": version,
-                "capabilities": CAPABILITIES,
+                "capabilities": capabilities,
                 "serverInfo": server_info,
                 "instructions": server.instructions(request),
             }
         case "server/discover" if not has_handshake:
             return {
                 "supportedVersions": versions.VERSIONS,
-                "capabilities": CAPABILITIES,
+                "capabilities": capabilities,
                 "instructions": server.instructions(request),
                 "_meta": {versions.SERVER_KEY: server_info},
                 **CACHING,
             }
         case "tools/list":
             tools = {"tools": [tool.describe() for tool in server.listed(request, server.tools)]}
-            return tools if has_handshake else tools | CACHING
+            return tools | caching
+        case "resources/list" if server.resources:
+            return {"resources": [resource.describe() for resource in server.resources], **caching}
+        case "resources/templates/list" if server.resources:
+            return {"resourceTemplates": [], **caching}
+        case "resources/read" if server.resources:
+            uri = str(message.params.get("uri"))
+            for resource in server.resources:
+                if resource.versions.fullmatch(uri):
+                    content = {"uri": uri, "mimeType": resource.mime_type, **resource.read(request)}
+                    return {"contents": [content], **caching}
+            code = RESOURCE_NOT_FOUND if has_handshake else jsonrpc.INVALID_PARAMS
+            raise RpcError(code, "Unknown resource. Use resources/list.")
         case "ping":
             return {}
     raise RpcError(
         jsonrpc.METHOD_NOT_FOUND,
-        "Unknown method. This server has only tools: use tools/list and tools/call.",
+        "Unknown method. Use tools/list and tools/call.",
         status=200 if has_handshake else 404,  # there, a 404 means that the session has ended
     )
 
@@ -132,8 +146,8 @@ def _read_call(request: HttpRequest, server: Server, message: Request) -> tuple[
         names = ", ".join(tool.name for tool in server.listed(request, server.tools))
         text = "`arguments` must be an object." if tool else f"Unknown tool. Use one of: {names}."
         raise RpcError(jsonrpc.INVALID_PARAMS, text)
-    client = versions.client_name(message)
-    return tool, ToolCall(request=request, arguments=arguments or {}, client=client)
+    client, locale = versions.client_name(message), versions.client_locale(message)
+    return tool, ToolCall(request=request, arguments=arguments or {}, client=client, locale=locale)
 
 
 def _result_response(message: Request, result: dict[str, Any], version: str) -> HttpResponse:

@@ -23,6 +23,8 @@ VERSION_KEY = f"{PREFIX}protocolVersion"
 CAPABILITIES_KEY = f"{PREFIX}clientCapabilities"
 CLIENT_KEY = f"{PREFIX}clientInfo"
 SERVER_KEY = f"{PREFIX}serverInfo"
+# MCP has no field for the user's language. ChatGPT sends the first, and used to send the second.
+LOCALE_KEYS = ("openai/locale", "webplus/i18n", "locale")
 
 HEADER_MISMATCH = -32020
 UNSUPPORTED_VERSION = -32022
@@ -64,6 +66,11 @@ def client_name(message: Request) -> str:
     client = _meta(message).get(CLIENT_KEY)
     name = client.get("name") if isinstance(client, dict) else None
     return name[:100].strip() if isinstance(name, str) and name.isprintable() else ""
+
+
+def client_locale(message: Request) -> str:
+    hints = map(_meta(message).get, LOCALE_KEYS)
+    return next((hint[:35] for hint in hints if hint and isinstance(hint, str)), "")
 
 
 def _meta(message: Request) -> dict[str, Any]:

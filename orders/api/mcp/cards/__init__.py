@@ -1,0 +1,1 @@
+"""Product, cart and order cards for chats that support MCP Apps."""

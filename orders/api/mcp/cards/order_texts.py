@@ -1,0 +1,28 @@
+"""The texts of an order's card, from the same source as the buyer's page."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django.conf import settings
+
+from orders.base.locales import use_locale
+from orders.core.purchase_status.flags import PurchaseFacts
+from orders.models import Order
+from orders.printing.contents import Dates, parcel_rows
+from orders.purchases.buyer_status import order_status
+
+
+def order_meta(order: Order, facts: PurchaseFacts) -> dict[str, Any]:
+    """Return a result's `_meta`. Without a locale, the card chooses among all languages."""
+    locale, dates, texts = order.checkout.locale, Dates.of(order), {}
+    for tag in [locale] if locale else dict(settings.LANGUAGES):
+        with use_locale(tag):
+            status = order_status(facts, dates.zone)
+            texts[tag.partition("-")[0]] = {
+                "title": status.title,
+                "tone": status.tone,
+                "message": f"{status.message} {status.advice}".strip(),
+                "parcels": parcel_rows(order, dates),
+            }
+    return {"sarvex/order": {"locale": locale, "texts": texts}}

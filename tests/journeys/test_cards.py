@@ -1,0 +1,122 @@
+"""A buyer shops with the cards in a chat."""
+
+import pytest
+
+from orders.models import CheckoutSession, Merchant, Product
+from tests.clothes_shop import DELIVERY, serve_drawing, stock_clothes
+from tests.journeys.chat_host import ChatHost
+from tests.shop import new_key
+from tests.stores import items
+
+MARKUP = '<img src=x onerror="alert(1)"> & </script>'
+CARD = {"handler": "stripe", "token": "pm_card_visa"}
+
+
+@pytest.fixture
+def open_chat(acme, web):
+    stock_clothes(acme, web)
+
+    def open_chat(visitor, **options):
+        visitor.page.route("**/drawings/*", serve_drawing)
+        return ChatHost(visitor, acme, **options)
+
+    return open_chat
+
+
+def carts(shop):
+    rows = CheckoutSession.objects.filter(merchant=shop.id).order_by("id")
+    return [{item["sku"]: item["quantity"] for item in row.line_items} for row in rows]
+
+
+def test_a_buyer_picks_a_size_and_follows_the_order(acme, visitor, open_chat):
+    chat = open_chat(visitor, token=acme.keys["agent"])
+    card = chat.card("find_products")
+    assert "On sale Stoneware mug €14.00 Regular price €18.00" in card.text
+    assert card.button("Sold out: Merino beanie").is_disabled()
+    assert chat.calls == []
+    card.examine()
+    card.show("card-products")
+
+    card.press("Choose options: Pocket shirt")
+    card.choose("Forest")
+    card.choose("XL (Not available)")
+    assert card.button("Sold out").is_disabled()
+    card.choose("M")
+    card.examine()
+    card.show("card-variants")
+    card.button("Add to cart").dblclick(delay=60)
+    card.press("Continue shopping")
+    card.press("Add to cart: Stoneware mug")
+    assert carts(acme) == [{"SHIRT-Forest-M": 1, "MUG": 1}]
+
+    checkout_id = chat.model_context["checkout_id"]
+    cart = chat.card("update_checkout", checkout_id=checkout_id, **DELIVERY)
+    cart.press("One more: Stoneware mug")
+    assert "€28.00 Shipping (DHL) €4.00 Total €47.00" in cart.text
+    assert cart.link("Go to checkout") == chat.model_context["buyer_url"]
+    cart.frame.wait_for_selector(".line img")
+    cart.show("card-cart")
+
+    order = chat.card("complete_checkout", checkout_id=checkout_id, payment=CARD)
+    order.see("Order confirmed")
+    path = f"/merchants/{acme.id}/orders/{order.result['structuredContent']['order_id']}/ship"
+    parcel = {"carrier": "DHL", "tracking_number": "00340434161094042557"}
+    assert acme.call("POST", path, parcel, role="merchant", key=new_key()).status == 200
+    order.press("Refresh")
+    assert parcel["tracking_number"] in order.link("Track this parcel")
+    order.examine()
+    order.show("card-order")
+
+    cart.press("One more: Stoneware mug")
+    assert "Order shipped" in cart.text
+    assert carts(acme) == [{"SHIRT-Forest-M": 1, "MUG": 2}]
+
+
+def test_a_guest_keeps_one_cart_across_retries_and_cards(acme, phone, open_chat):
+    Product.objects.filter(merchant=acme.id, sku="TOTE").update(name=MARKUP)
+    chat = open_chat(phone, locale="de-DE")
+    mug, tote = chat.card("find_products", sku="MUG"), chat.card("find_products", sku="TOTE")
+
+    for card, tool in ((mug, "create_checkout"), (tote, "update_checkout")):
+        chat.set(lose=tool)
+        card.press("In den Warenkorb")
+        card.see("nicht bestätigt")
+        card.press("In den Warenkorb")
+    assert carts(acme) == [{"MUG": 1, "TOTE": 1}]
+    assert f"{MARKUP} − 1 + 24,00 €" in tote.text
+
+    name = mug.frame.name
+    mug.close(), tote.close()
+    restored = chat.draw(mug.result, name=name)
+    restored.press("In den Warenkorb")
+    restored.close()
+    shirt = chat.card(
+        "find_products", q="shirt", limit=1, open_checkout_id=chat.model_context["checkout_id"]
+    )
+    shirt.choose("Navy"), shirt.choose("S")
+    shirt.show("card-variants-phone")
+    shirt.press("In den Warenkorb")
+    chat.change(locale="fr")
+    shirt.press("Menge erhöhen: Stoneware mug")
+    assert carts(acme) == [{"MUG": 3, "TOTE": 1, "SHIRT-Navy-S": 1}]
+    assert "nicht auf Lager" in shirt.text
+    shirt.show("card-cart-phone")
+    shirt.examine()
+
+
+def test_an_unknown_payment_is_neither_paid_nor_failed(acme, phone, open_chat, stripe):
+    Merchant.objects.filter(id=acme.id).update(currency="huf")
+    chat = open_chat(phone, token=acme.keys["agent"], locale="ja")
+    checkout_id = chat.call("create_checkout", line_items=items(TOTE=9), **DELIVERY)["id"]
+    stripe.fault("drop_after", account=acme.account, method="POST")
+    stripe.fault("error_before", account=acme.account, method="GET", times=None)
+
+    payment = chat.card("complete_checkout", checkout_id=checkout_id, payment=CARD)
+    products = chat.card("find_products", sku="TOTE")
+    assert "HUF 24.00" in products.text
+    products.press("Add to cart")
+
+    for card in (payment, products):
+        assert "may have gone through. Do not pay again." in card.text
+    assert carts(acme) == [{"TOTE": 9}]
+    assert chat.draw(None).text == "Nordlicht Ask your assistant for the current status."
