@@ -87,9 +87,13 @@ class Assistant(Mcp):
     def cart(self, mugs=2, **arguments):
         return self.create(items(MUG=mugs), **{"shipping_address": ADDRESS} | arguments)
 
-    def tab(self, checkout_id, *, signed_in=True):
+    def tab(self, checkout_id, *, signed_in=True, saved=False):
+        """Open the page. Unless `saved`, go on to enter a payment method."""
         buyer = self.connection.buyer if signed_in else None
-        return Tab(self.shop, checkout_id, self.connection.actor, buyer=buyer)
+        tab = Tab(self.shop, checkout_id, self.connection.actor, buyer=buyer)
+        if tab.can_pay and not saved:
+            tab.enter_method()
+        return tab
 
     def buyer_pays(self, checkout_id, behaviour="succeed", *, signed_in=True, **fields):
         tab = self.tab(checkout_id, signed_in=signed_in)

@@ -73,9 +73,16 @@ class Tab:
         if "Continue to payment" in self.text:
             self.submit(email=EMAIL, **ADDRESS)
 
+    def enter_method(self):
+        """Leave the saved method, if the page shows it, for the shop's first."""
+        self.enter_address()
+        if 'data-handler="saved"' in self.text:
+            other = re.search(r'href="(\?method=(?!saved)\w+)"', self.text)[1]
+            self.go(self.url.partition("?")[0] + other)
+
     def card(self, behaviour="succeed"):
         """Enter a card in Stripe's fields, and return its token."""
-        self.enter_address()
+        self.enter_method()
         config = json.loads(re.search(r'id="config"[^>]*>(.*?)</script>', self.text)[1])
         return enter_card(self.shop.provider("stripe").sandbox.base_url, config, behaviour)
 
@@ -89,6 +96,8 @@ class Tab:
             body["form_token"] = signed_in[1]
         if offer := re.search(r'id="card-offer" value="(.*?)"', self.text):
             body["card_offer"] = offer[1]
+        if consent := re.search(r'id="consent" value="(.*?)"', self.text):
+            body["consent"] = consent[1]
         if repeat := re.search(r'name="repeat_of" value="(.*?)"', self.text):
             body["repeat_of"] = repeat[1]
         body |= {"key": new_key(), "email": EMAIL} | ({"token": token} if token else {}) | fields

@@ -11,12 +11,14 @@ from typing import Any
 import structlog
 from django.db import connection as database
 from django.db.models import QuerySet
+from django.db.models.lookups import Exact
 
 from orders.buyers.consents import activate, vault_of
 from orders.clock import Stopwatch, database_now
 from orders.handlers.modes import is_in_current_mode
 from orders.handlers.vaults import SavedMethod, SavingCharge, Vault, VaultUnavailable
 from orders.models import Consent, Operation
+from orders.models.buyers import PayingAccount
 from orders.models.compiled import one_row
 from orders.payments.settle import pause_before_look
 
@@ -107,8 +109,12 @@ def _remove(consent: Consent) -> None:
 
 
 def _unfinished_charges(consent: Consent) -> QuerySet[Operation]:
-    charges = Operation.objects.filter(reservation__mandate=consent.mandate_id)
-    return charges.filter(handler_request__consent=consent.id).exclude(status__in=Operation.FINAL)
+    charges = Operation.objects.filter(handler_request__consent=consent.id)
+    unfinished = charges.exclude(status__in=Operation.FINAL)
+    by_buyer = Exact(PayingAccount("handler_request"), consent.connection.buyer_id)
+    return unfinished.filter(reservation__mandate=consent.mandate_id).union(
+        unfinished.filter(by_buyer), all=True
+    )
 
 
 def _vault(consent: Consent) -> Vault:

@@ -11,6 +11,7 @@ from idempotency.claims import ClaimedKey, unused_key
 from idempotency.guarded import NeedsLocks
 from idempotency.responses import Claim
 from idempotency.rows import Rows
+from orders.checkouts.approved_payment import lock_approved_method
 from orders.checkouts.completions import Completion
 from orders.checkouts.guest_holds import with_guest_limit
 from orders.checkouts.offers import Offer, new_quoter, read_offer, take_offer, withdraw_quote
@@ -92,7 +93,7 @@ class Charge(Completion):
         self, claim: Claim, operation_id: str
     ) -> UnlockedRead[ChargeSnapshot] | ClaimedKey:
         """Read an ordinary purchase without locks. Raises `NeedsLocks` for any other."""
-        if self.agent_wait or self.purchaser.repeat_of:
+        if self.agent_wait or self.purchaser.repeat_of or self.payment.is_approved:
             raise NeedsLocks
         found = read_unlocked_checkout(
             claim, handler=self.payment.handler, mandate_id=self.mandate_id
@@ -111,7 +112,7 @@ class Charge(Completion):
             hand_off_url=self._hand_off_url(claim),
             mandate=found.mandate,
             offer=self._read_offer(checkout, lock=False),
-            objection=self._objection(turn, checkout) if self.payment.is_saved else None,
+            objection=self._objection(turn, checkout),
         )
         return UnlockedRead(
             turn=turn, snapshot=snapshot, guard=found.guard(snapshot.planned_order_id)
@@ -126,6 +127,11 @@ class Charge(Completion):
         """
         claim, earlier = turn.claim, turn.earlier
         planned_order_id = earlier.planned_order_id if earlier else _planned_order_id(turn)
+        objection: Refusal | None = None
+        if self.payment.is_approved:  # a budget is locked before a checkout
+            objection = lock_approved_method(
+                self._consent_id(turn), merchant_id=claim.merchant, actor=claim.actor
+            )
         locked = locks.checkout_to_pay(
             merchant_id=claim.merchant,
             checkout_id=claim.subject,
@@ -154,7 +160,7 @@ class Charge(Completion):
             needs_recovery=needs_recovery,
             mandate=turn.mandate,
             offer=None if needs_recovery else self._read_offer(checkout),
-            objection=self._objection(turn, checkout) if self.payment.is_saved else None,
+            objection=objection or self._objection(turn, checkout),
         )
 
     def _hand_off_url(self, claim: Claim) -> str:
@@ -162,16 +168,20 @@ class Charge(Completion):
         return new_link(claim, base_url=base_url) if self.payment.return_url else ""
 
     def _objection(self, turn: Turn, checkout: CheckoutSession) -> Refusal | None:
+        if not self.payment.is_saved or self.payment.is_approved:
+            return None
         actor, mandate = turn.claim.actor, turn.mandate
         if mandate and (stopped := why_unusable(mandate, now=turn.key.told_at)):
             return stopped
-        # A retry repeats the first attempt's request, and so charges that attempt's method.
-        sent = turn.earlier.handler_request if turn.earlier else {}
-        consent_id = sent.get("consent", self.payment.consent_id)
         reason = why_unapproved(
-            checkout, consent_id, actor=actor, mandate=mandate, buyer=self.buyer
+            checkout, self._consent_id(turn), actor=actor, mandate=mandate, buyer=self.buyer
         )
         return BuyerRequired(reason) if reason else None
+
+    def _consent_id(self, turn: Turn) -> str:
+        """A retry repeats the first attempt's request, and so charges that attempt's method."""
+        sent = turn.earlier.handler_request if turn.earlier else {}
+        return str(sent.get("consent", self.payment.consent_id))
 
     def _read_offer(self, checkout: CheckoutSession, *, lock: bool = True) -> Offer | None:
         offer = read_offer(checkout, self.quoter, buyer=self.buyer, lock=lock, now=self.now)
@@ -244,7 +254,7 @@ class Charge(Completion):
             "order_reference": checkout.merchant_order_id or snapshot.planned_order_id,
             "browser": self.payment.browser and asdict(self.payment.browser),
             "needs_challenge": needs_challenge,
-            "signed_in": self.payment.is_signed_in,
+            "signed_in": self.payment.approves_address,
             "account": self.purchaser.account_id,
             "consent": self.payment.consent_id,
             "customer": self.payment.customer,

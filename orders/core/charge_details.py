@@ -27,7 +27,7 @@ class Payment:
     browser: Browser | None = None  # only from the buyer's page
     # The buyer is signed in, or the provider confirmed an entry on that page. No mandate applies.
     is_buyers_own: bool = False
-    # The buyer who connected the link's assistant is signed in, and so approves the address.
+    # The buyer who connected the link's assistant is signed in.
     is_signed_in: bool = False
     is_default_address: bool | None = None  # the buyer's choice, if the page asked
     # The consent under which this payment saves its method or, with `is_saved`, uses it.
@@ -35,6 +35,16 @@ class Payment:
     customer: str = ""
     is_saved: bool = False
     repeat_of: str = ""  # kept for compatibility; see `Purchaser.repeat_of`
+
+    @property
+    def is_approved(self) -> bool:
+        """Whether the signed-in buyer pays with the saved method, outside its budget."""
+        return self.is_saved and self.is_signed_in
+
+    @property
+    def approves_address(self) -> bool:
+        """With a saved method, the buyer has to ask for that."""
+        return self.is_signed_in and not (self.is_saved and self.is_default_address is None)
 
 
 def describe(checkout: CheckoutSession, order_id: str) -> str:

@@ -43,7 +43,7 @@ def order_placed(order: Order, charge: Operation | None, *, traceparent: str) ->
     """Queue the emails about a new order. Makes no query."""
     merchant = order.merchant
     rows: Rows = []
-    if charge and charge.uses_saved_method:
+    if charge and charge.is_budget_purchase:
         rows = saved_method_charged(charge, order, traceparent=traceparent)
     elif order.payment_status != Order.Payment.AUTHORIZED:
         rows = payment_captured(order, traceparent=traceparent)

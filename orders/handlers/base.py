@@ -146,8 +146,9 @@ class ChargeRequest:
     browser: Browser | None = None  # only for a payment on the buyer's page
     # The buyer has agreed to save the method for `customer`, for later charges in their absence.
     saves_method: bool = False
-    # `token` and `customer` are those of a `SavedMethod`, and the buyer is absent. If the bank
-    # wants the buyer, decline with `requires_action`.
+    # `token` and `customer` are those of a `SavedMethod`. With `browser`, the buyer is present, and
+    # the token is the form's `saved_token`. Otherwise, if the bank wants the buyer,
+    # decline with `requires_action`.
     is_saved_method: bool = False
     # The charge waives a mandate. Take a card's money only if the buyer completes a challenge.
     needs_challenge: bool = False

@@ -9,6 +9,8 @@ from datetime import datetime
 from typing import Any
 from urllib.parse import urlsplit
 
+from orders.handlers.vaults import SavedMethod
+
 
 class FormUnavailable(Exception):
     """The provider did not respond, or rejected the merchant's setup. The message is logged.
@@ -67,7 +69,7 @@ class Visit:
     # The buyer has agreed to save the method. Never set for `fields`, which runs before they do.
     saves_method: bool = False
     ip_address: str = ""  # the buyer's; set only for `fields`
-    customer: str = ""  # from `Vault.create_customer`, for `start` with `saves_method`
+    customer: str = ""  # from `Vault.create_customer`, for `saved_fields` or a saving `start`
     # False if only a bank's challenge can waive the agent's mandate. A wallet rarely gets one, and
     # the agent's own wallet token looks like the buyer's.
     takes_wallets: bool = False
@@ -114,6 +116,14 @@ class PaymentForm(ABC):
     @abstractmethod
     def check_token(self, token: str, visit: Visit) -> None:
         """Raise `TokenRejected` for a saved, delegated or older token. It must move no money."""
+
+    def saved_fields(self, visit: Visit) -> CardFields | None:
+        """Return a module to run before the buyer pays with a saved method, if one is needed."""
+        return None
+
+    def saved_token(self, method: SavedMethod, token: str) -> str:
+        """Return the token to charge, given any that the module sent. Raises `TokenRejected`."""
+        return method.token
 
 
 class CardForm(PaymentForm):

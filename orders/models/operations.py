@@ -514,8 +514,13 @@ class Operation(QuickTransitions, QuickInit):
 
     @property
     def uses_saved_method(self) -> bool:
-        """Whether it charges a buyer's saved method in their absence."""
+        """Whether it charges a buyer's saved method."""
         return "saved_method" in self.handler_request
+
+    @property
+    def is_budget_purchase(self) -> bool:
+        """Whether an assistant charges the saved method in the buyer's absence."""
+        return self.uses_saved_method and "browser" not in self.handler_request
 
     @property
     def hand_off_url(self) -> str:

@@ -21,7 +21,7 @@ def consent_of(charge: Operation) -> Consent | None:
 
 def limit_for(charge: Operation, consent: Consent) -> int | None:
     """Return the monthly limit when a saved method was charged. It can be below the consent's."""
-    if consent.mandate is None or not charge.uses_saved_method:
+    if consent.mandate is None or not charge.is_budget_purchase:
         return None
     return limit_at(consent.mandate, "max_per_month", charge.created_at)
 
@@ -34,6 +34,6 @@ def first_payment(consent: Consent) -> Operation | None:
 def notices_of(charge: Operation, consent: Consent) -> list[Mail]:
     """Return the buyer's emails about the budget and this charge, oldest first."""
     mails = Mail.objects.filter(checkout=consent.checkout_id, kind=Mail.Kind.BUDGET_GRANTED)
-    if charge.uses_saved_method:
+    if charge.is_budget_purchase:
         mails |= Mail.objects.filter(checkout=charge.checkout_id, kind=Mail.Kind.BUDGET_PURCHASE)
     return list(mails.order_by("created_at", "id"))

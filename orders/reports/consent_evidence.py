@@ -19,6 +19,7 @@ def consent_evidence(charge: Operation | None) -> dict[str, Any] | None:
     return {
         "id": consent.id,
         "used_saved_method": charge.uses_saved_method,
+        "approval": _approval(charge),
         "wording": consent.wording,
         "given_at": time_text(consent.given_at),
         "ended_at": time_text(consent.ended_at),
@@ -57,8 +58,21 @@ def missing_from(consent: dict[str, Any] | None) -> Iterator[str]:
     if consent["verified_email"] is None:
         yield "The consent's email address, IP address and user agent were erased."
     types = {notification["type"] for notification in consent["notifications"]}
-    if consent["used_saved_method"] and Mail.Kind.BUDGET_PURCHASE not in types:
+    was_absent = consent["used_saved_method"] and not consent.get("approval")
+    if was_absent and Mail.Kind.BUDGET_PURCHASE not in types:
         yield "There is no record of an email to the buyer about this purchase."
+
+
+def _approval(charge: Operation) -> dict[str, Any] | None:
+    if charge.is_budget_purchase or not charge.uses_saved_method:
+        return None
+    browser = charge.handler_request["browser"]
+    return {
+        "approved_at": time_text(charge.created_at),
+        "amount": charge.amount,
+        "ip_address": browser.get("ip_address") or None,
+        "user_agent": browser.get("user_agent") or None,
+    }
 
 
 def _first_payment(consent: Consent) -> dict[str, Any] | None:

@@ -148,7 +148,16 @@ def _consent(consent: dict[str, Any]) -> list[Block]:
         "Agreed limit": monthly("max_per_month"),
     }
     opening = "With this payment, the buyer agreed to save the payment method for an assistant."
-    if consent["used_saved_method"]:
+    if approval := consent.get("approval"):
+        opening = (
+            "The buyer was signed in, and approved this purchase with a payment method that they"
+            " had saved earlier."
+        )
+        facts["Purchase approved"] = _lines(
+            _time(approval["approved_at"]), approval["ip_address"], approval["user_agent"]
+        )
+        facts["First payment"] = _first_payment(consent)
+    elif consent["used_saved_method"]:
         opening = (
             "The buyer's assistant made this purchase with a payment method that the buyer had"
             " saved for it."

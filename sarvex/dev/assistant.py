@@ -50,7 +50,7 @@ class Assistant:
             raise Failed(f"create_checkout returned {cart}")
         browser, headers = Api(self.service_url, ""), {"Cookie": self.cookie}
         path = browser.send("GET", urlsplit(link).path, headers=headers).location
-        page = browser.send("GET", path, headers=headers).body.decode()
+        page = browser.send("GET", f"{path}?method=stripe", headers=headers).body.decode()
         attempt = {
             "key": secrets.token_hex(16),
             "total": int(_find(r'data-total="(\d+)"', page)),

@@ -1,7 +1,8 @@
 // The contract between the buyer's page and a handler's module.
 
 export interface Token {
-  token: string;
+  /** Only the module of a saved method can omit it. */
+  token?: string;
   /** Up to 32 KB of JSON, which the handler receives as `Browser.risk`. */
   risk?: Record<string, unknown>;
 }

@@ -113,7 +113,8 @@ async function pay(form, fields, billing) {
   }
   const repeat_of = input("repeat-of")?.value;
   const card_offer = input("card-offer")?.value || undefined;
-  const next = await post(form, { ...token, card_offer, repeat_of, email, budget, default_address, replaces, form_token: input("form-token")?.value });
+  const saved = { consent: input("consent")?.value, approve_address: input("approve-address")?.checked };
+  const next = await post(form, { ...token, ...saved, card_offer, repeat_of, email, budget, default_address, replaces, form_token: input("form-token")?.value });
   if (next?.url) {
     location.assign(next.url);
     return false;

@@ -6,7 +6,6 @@ from orders.api.buyer.account.sessions import cookie_name, cookie_value
 from orders.core.buyer_links import buyer_url
 from tests.budgets import Assistant, stocked
 from tests.journeys.test_assistant import buyer as buyer
-from tests.journeys.test_paying import GOOD, enter_card
 
 
 def test_the_page_stops_the_payment_and_then_buys_again(buyer, acme):
@@ -15,14 +14,12 @@ def test_the_page_stops_the_payment_and_then_buys_again(buyer, acme):
     session = {"name": cookie_name(acme.id), "value": cookie_value(assistant.connection.buyer)}
     buyer.page.context.add_cookies([session | {"url": buyer.url}])
     buyer.go(buyer_url(assistant.cart(), actor=assistant.connection.actor, base_url=""))
-    enter_card(buyer, GOOD)
     assistant.pay_saved(assistant.cart())
 
     buyer.press(re.compile("^Pay "))
 
     buyer.see("already ordered for you")
     assert len(acme.orders()) == 2
-    enter_card(buyer, GOOD)
     buyer.examine()
     buyer.press(re.compile("^Buy again"))
     buyer.see("Order confirmed")

@@ -11,11 +11,12 @@ import orjson
 from django.db import connection
 from django.http import HttpRequest
 from django.utils import timezone
+from django.utils.translation import gettext as _
 from rest_framework import serializers
 
 from idempotency.claims import read_key
 from idempotency.responses import Answer, Claim
-from orders.api.buyer.budget_box import is_signed_in, read_consent
+from orders.api.buyer.budget_box import SIGN_IN_AGAIN, BudgetInvalid, is_signed_in, read_consent
 from orders.api.buyer.buy_again import confirm_repeat
 from orders.api.buyer.mandate_fallback import falls_back_to_mandate
 from orders.api.buyer.open_purchases import OpenPurchase
@@ -31,13 +32,16 @@ from orders.base.client_address import client_address
 from orders.base.text import single_line
 from orders.buyers.consents import record_consent
 from orders.checkouts.delivery import lacks_recipient
+from orders.checkouts.saved_payment import BuyerRequired
 from orders.checkouts.seen_totals import Seen
 from orders.checkouts.terms import refuse_other_total
+from orders.core.charge_details import SAVED
 from orders.core.responses import done
 from orders.core.rules.checkout_rules import CheckoutNotReady
 from orders.core.rules.decline_limits import refuse_declined_address
 from orders.handlers.payment_forms import Browser, FormUnavailable, RedirectForm
 from orders.handlers.registry import default_method_of
+from orders.handlers.vaults import SavedMethod
 from orders.mails.credential_notices import notifying_if_rejected
 from orders.models import Consent
 from orders.payments.retries import keys
@@ -64,6 +68,8 @@ class AttemptInput(Members):
     default_address = Truth(required=False)
     budget = Text(required=False, max_length=30, allow_blank=True)  # a monthly limit, as typed
     replaces = Text(required=False, max_length=40)  # as in `Consent.replaces`
+    consent = Text(required=False, max_length=40)  # of the saved method that the page showed
+    approve_address = Truth(required=False)  # with the saved method; any other always does
 
     def validate_risk(self, risk: dict[str, Any]) -> dict[str, Any]:
         """Drop data that must not be stored. It is optional, so it never fails a payment."""
@@ -88,7 +94,9 @@ def complete_attempt(
     fields["repeat_of"] = attempt.get("repeat_of", "")
     account_id = (attempt.get(APPROVAL) or {}).get("account") or purchase.account_id
     page = replace(page, account_id=account_id)
-    if checkout.amount_total:
+    if handler == SAVED:
+        fields["payment"], page = _saved_payment(purchase, attempt, page)
+    elif checkout.amount_total:
         if (form := purchase.forms.get(handler)) is None:
             raise FormUnavailable("The handler is not offered.")
         refuse_unoffered_card(purchase, ticket, attempt)
@@ -118,7 +126,7 @@ def complete_attempt(
             is_default_address=approval.get("default_address"),
             consent=consent,
         )
-    return PaymentRequest(
+    payment_request = PaymentRequest(
         http=request,
         principal=purchase.principal,
         fields=fields,
@@ -126,7 +134,11 @@ def complete_attempt(
         default_return_url=public_url(request) + ticket.link.path,
         from_page=page,
         now=timezone.now(),
-    ).pay(purchase.claim(request, "complete_checkout", key))
+    )
+    try:
+        return payment_request.pay(purchase.claim(request, "complete_checkout", key))
+    except BuyerRequired as error:
+        raise _method_changed() from error
 
 
 def start_redirect(
@@ -161,7 +173,7 @@ def start_redirect(
     stored = {name: attempt[name] for name in names}
     stored |= {"key": ticket.id, "token": redirect.token, APPROVAL: approval}
     change = keys.Change(answer=done(stored))
-    keys.change_once(_storage(request, purchase, ticket), lambda _: change, now=timezone.now())
+    keys.change_once(_storage(request, purchase, ticket), lambda key: change, now=timezone.now())
     return redirect.url
 
 
@@ -174,6 +186,38 @@ def returned_attempt(
     stored = orjson.loads(key.answer.body) if key and key.answer else {}
     approval = {APPROVAL: stored.pop(APPROVAL, None)}
     return validated(AttemptInput, stored | {"email": request.GET.get("email")}) | approval
+
+
+def _saved_payment(
+    purchase: OpenPurchase, attempt: dict[str, Any], page: FromPage
+) -> tuple[dict[str, str], FromPage]:
+    """Return the payment that a budget's owner approves. The completion checks it again."""
+    if not is_signed_in(purchase, attempt):
+        raise BudgetInvalid(_(SIGN_IN_AGAIN))
+    consent, merchant_id = purchase.saved_method, purchase.checkout.merchant_id
+    if consent is None or consent.id != attempt.get("consent"):
+        raise _method_changed()
+    refuse_declined_address(merchant_id, page.browser.ip_address)
+    handler, method = consent.handler, SavedMethod(token=consent.token, customer=consent.customer)
+    connection.close()
+    with slow_request(merchant_id):
+        token = purchase.forms[handler].saved_token(method, attempt.get("token", ""))
+    is_default = attempt.get("default_address", False)
+    return {"handler": handler, "token": token, "method": default_method_of(handler)}, replace(
+        page,
+        browser=replace(page.browser, risk=attempt.get("risk", {})),
+        is_buyers_own=True,
+        is_signed_in=True,
+        is_default_address=is_default if is_default or attempt.get("approve_address") else None,
+        consent=consent,
+        is_saved=True,
+    )
+
+
+def _method_changed() -> BudgetInvalid:
+    return BudgetInvalid(
+        _("This saved method is no longer available. Reload the page. Your payment was not sent.")
+    )
 
 
 def _approval(

@@ -152,7 +152,8 @@ def _last_consent(connection: Connection, checkout: CheckoutSession) -> Consent 
     later = Operation.objects.filter(
         checkout=checkout, created_at__gt=consent.given_at, handler_request__has_key="browser"
     )
-    return None if later.exclude(handler_request__has_key="consent").exists() else consent
+    saving = (row.handler_request.get("consent") and not row.uses_saved_method for row in later)
+    return consent if all(saving) else None
 
 
 def _can_save(purchase: OpenPurchase, handler: str) -> bool:

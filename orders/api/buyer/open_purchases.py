@@ -15,6 +15,8 @@ from orders.api.buyer.tickets import Ticket
 from orders.api.protocols.calls import Call
 from orders.api.protocols.shops import shop_of
 from orders.base.actor_names import PEOPLE, connection_id_of, is_guest
+from orders.checkouts.approved_payment import is_approvable
+from orders.checkouts.saved_payment import Approval, read_saved_payment
 from orders.checkouts.terms import default_mandate
 from orders.core.access import Principal
 from orders.core.buyer_links import BuyerLink
@@ -26,7 +28,7 @@ from orders.errors import Invalid
 from orders.handlers.payment_forms import CardForm, PaymentForm, Visit
 from orders.handlers.registry import default_method_of
 from orders.merchants.providers import modes_of
-from orders.models import ApiKey, Buyer, CheckoutSession, Connection, Member, Merchant
+from orders.models import ApiKey, Buyer, CheckoutSession, Connection, Consent, Member, Merchant
 from orders.platforms.payment_settings import payment_forms_of
 from orders.purchases.buyer_status import BuyerStatus, buyer_status
 
@@ -59,6 +61,21 @@ class OpenPurchase:
         connections = Connection.objects.select_related("buyer")
         connection_id = connection_id_of(self.principal.actor)
         return connections.get(id=connection_id) if connection_id else self.offered
+
+    @cached_property
+    def approval(self) -> Approval | None:
+        """The consent of the newest budget of the link's assistant, even if it has ended."""
+        checkout, actor = self.checkout, self.principal.actor
+        can_apply = checkout.amount_total and connection_id_of(actor)
+        return read_saved_payment(checkout, actor).approval if can_apply else None
+
+    @cached_property
+    def saved_method(self) -> Consent | None:
+        """The consent whose method its buyer can pay with here, once they are signed in."""
+        consent = self.approval.consent if self.approval else None
+        if consent is None or consent.handler not in self.forms:
+            return None
+        return consent if is_approvable(consent, self.checkout.merchant) else None
 
     @property
     def account_id(self) -> str:

@@ -15,6 +15,7 @@ from django.utils.translation import gettext_noop
 from orders.api.buyer.card_fields import fields_context
 from orders.api.buyer.error_messages import message_for
 from orders.api.buyer.mandate_fallback import falls_back_to_mandate
+from orders.api.buyer.one_tap import approval_context, tap_context
 from orders.api.buyer.open_purchases import OpenPurchase
 from orders.api.buyer.tickets import Ticket
 from orders.api.capacity import slow_request
@@ -38,8 +39,9 @@ def payment_context(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket
     handler = chosen if chosen in ranked else ranked[0]
     cards = _cards(purchase, ranked)
     can_choose = _can_choose(purchase, cards)
-    context: dict[str, Any] = {}
-    if handler in cards:
+    if context := tap_context(request, purchase, ticket):
+        handler = context["handler"]
+    elif handler in cards:
         for name in [handler] if can_choose else cards:
             handler, context = name, _card_context(request, purchase, ticket, name)
             if "fields" in context:
@@ -54,8 +56,9 @@ def payment_context(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket
             labels[name] = _("Card (%(provider)s)") % {"provider": label_of(name)}
         elif name == (handler if handler in cards else cards[0]):
             labels[name] = _("Card")
-    is_test = provider_mode(handler, purchase.checkout.merchant) is False
-    return context | {"handler": handler, "methods": labels, "is_test": is_test}
+    if handler in ranked:
+        context["is_test"] = provider_mode(handler, purchase.checkout.merchant) is False
+    return context | {"handler": handler, "methods": labels} | approval_context(purchase, labels)
 
 
 def refuse_unoffered_card(purchase: OpenPurchase, ticket: Ticket, attempt: dict[str, Any]) -> None:

@@ -12,7 +12,7 @@ from django.db.models import QuerySet
 
 from orders.api.mcp import advice
 from orders.api.mcp.arguments import Caller
-from orders.api.protocols.buyer_advice import DECLINES
+from orders.api.protocols.buyer_advice import DECLINES, ONE_TAP
 from orders.api.protocols.shops import shop_of
 from orders.checkouts import saved_payment
 from orders.checkouts.saved_payment import BuyerRequired
@@ -47,8 +47,9 @@ REVOKED = (
 BY_CODE = {
     mandate_rules.MandateSuspended.code: PAUSED,
     mandate_rules.MandateRevoked.code: REVOKED,
-    mandate_rules.MandateLimitExceeded.code: f"Do not split the purchase. {advice.GIVE_LINK} While"
-    " paying there, they can raise the budget.",
+    mandate_rules.MandateLimitExceeded.code: f"Do not split the purchase. {advice.GIVE_LINK}"
+    f" {ONE_TAP} If they enter a method instead, they can raise the budget.",
+    mandate_rules.MandateExpired.code: f"{advice.GIVE_LINK} {ONE_TAP}",
     **dict.fromkeys(DECLINES, FAILED),
 }
 BY_REASON = {
@@ -58,8 +59,8 @@ BY_REASON = {
     saved_payment.NO_RECIPIENT: "Ask the buyer if you do not know them. Then call update_checkout"
     " with the whole `shipping_address`, including `name`.",
     saved_payment.NO_BUDGET: NO_BUDGET,
-    saved_payment.NEW_ADDRESS: f"{advice.GIVE_LINK} Paying there while signed in approves the"
-    " address for later orders.",
+    saved_payment.NEW_ADDRESS: f"{advice.GIVE_LINK} {ONE_TAP} They can also approve the"
+    " address for later orders there.",
     saved_payment.OTHER_EMAIL: 'Call update_checkout with ["buyer"] as `remove` to use the account'
     " email. If the order needs the other email, give the buyer `buyer_url` instead.",
 }

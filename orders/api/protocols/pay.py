@@ -51,7 +51,8 @@ class FromPage:
     is_buyers_own: bool = False
     is_signed_in: bool = False
     is_default_address: bool | None = None
-    consent: Consent | None = None  # to save the method
+    consent: Consent | None = None  # to save the method or, with `is_saved`, to use it
+    is_saved: bool = False
     account_id: str = ""  # of the signed-in buyer
 
     def applied_to(self, payment: Payment) -> Payment:
@@ -63,6 +64,7 @@ class FromPage:
             is_default_address=self.is_default_address,
             consent_id=self.consent.id if self.consent else "",
             customer=self.consent.customer if self.consent else "",
+            is_saved=self.is_saved,
         )
 
 

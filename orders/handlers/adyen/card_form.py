@@ -73,6 +73,9 @@ class AdyenCardForm(CardForm):
             needs_billing_address=True,
         )
 
+    def saved_fields(self, visit: Visit) -> CardFields:
+        return CardFields(module="sarvex/handlers/adyen/saved.js", config={}, scripts=())
+
     def check_token(self, token: str, visit: Visit) -> None:
         if not tokens.is_encrypted_card(token):
             raise TokenRejected(gettext_noop("Enter your card details on this page."))

@@ -58,4 +58,5 @@ def hand_off(response: dict[str, Any], request: ChargeRequest) -> Outcome | None
 
 def _can_hand_off(request: ChargeRequest) -> bool:
     """Earlier releases did not send the return URL, and their requests must not change."""
-    return bool(request.return_url) and request.order is not None and not request.is_saved_method
+    is_unattended = request.is_saved_method and request.browser is None
+    return bool(request.return_url) and request.order is not None and not is_unattended

@@ -54,10 +54,11 @@ def payment_fields(request: ChargeRequest) -> dict[str, Any]:
 
 
 def _consent_fields(request: ChargeRequest, interaction: str) -> dict[str, str]:
+    is_approved = request.is_saved_method and request.browser
     return {
         "shopperReference": request.customer,
         "shopperInteraction": interaction,
-        "recurringProcessingModel": "UnscheduledCardOnFile",
+        "recurringProcessingModel": "CardOnFile" if is_approved else "UnscheduledCardOnFile",
     }
 
 

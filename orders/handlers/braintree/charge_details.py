@@ -30,7 +30,9 @@ def optional_fields(request: ChargeRequest) -> dict[str, Any]:
     """Return the fields to add to `TransactionInput`."""
     if request.order is None:
         return {}
-    is_anonymous = request.browser is not None and not request.saves_method
+    is_anonymous = request.browser is not None and not (
+        request.saves_method or request.is_saved_method
+    )
     return _present(
         purchaseOrderNumber=_matching(ORDER_NUMBER, request.order.reference),
         **_contact(request.order.buyer, is_anonymous=is_anonymous),

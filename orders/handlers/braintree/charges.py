@@ -38,10 +38,11 @@ def prepare(client: Client, request: ChargeRequest, accounts: Mapping[str, str])
         message = f"The merchant has no Braintree merchant account for {request.currency.upper()}."
         return declined(AMOUNT_NOT_ALLOWED, message)
     if request.is_saved_method:
-        return ""  # a merchant-initiated charge has no 3-D Secure
-    if not NONCE.fullmatch(request.token):
+        if not request.browser:
+            return ""  # a merchant-initiated charge has no 3-D Secure
+    elif not NONCE.fullmatch(request.token):
         return errors.UNKNOWN_TOKEN
-    if request.token.startswith(VAULTED) or is_legacy_id_of_saved_card(request.token):
+    elif request.token.startswith(VAULTED) or is_legacy_id_of_saved_card(request.token):
         return declined(PAYMENT_METHOD_UNUSABLE, "Send a nonce, not a vaulted payment method.")
     try:
         with begun_within(request.begin_within):
@@ -105,7 +106,8 @@ def _vault_fields(request: ChargeRequest) -> Node:
     if request.saves_method:
         when = {"when": "ON_SUCCESSFUL_TRANSACTION"}
         return {"customerId": request.customer, "vaultPaymentMethodAfterTransacting": when}
-    return {"paymentInitiator": "UNSCHEDULED"} if request.is_saved_method else {}
+    is_unattended = request.is_saved_method and not request.browser
+    return {"paymentInitiator": "UNSCHEDULED"} if is_unattended else {}
 
 
 def _send(client: Client, request: ChargeRequest, fields: Node, decision: str) -> Node:
@@ -122,7 +124,8 @@ def _rejected(client: Client, request: ChargeRequest, failure: Failure) -> Outco
     rejection = errors.UNKNOWN_TOKEN if failure.is_missing else failure.outcome
     if rejection.code not in (PAYMENT_METHOD_UNKNOWN, PAYMENT_METHOD_UNUSABLE):
         return rejection
-    if request.is_saved_method:
+    is_nonce = request.browser and not request.token.startswith(VAULTED)
+    if request.is_saved_method and not is_nonce:
         response = failure.outcome.response
         if response.get("legacy_code") in errors.NOT_ACCEPTED_CODES:
             return replace(errors.SAVED_CARD_NOT_ACCEPTED, response=response)

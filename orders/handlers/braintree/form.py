@@ -12,7 +12,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from orders.handlers.amounts import InexactAmount
-from orders.handlers.braintree import queries
+from orders.handlers.braintree import queries, saved_cards
 from orders.handlers.braintree.charge_details import valid_ip
 from orders.handlers.braintree.charges import NONCE
 from orders.handlers.braintree.client import Client
@@ -28,6 +28,7 @@ from orders.handlers.payment_forms import (
     Visit,
     origin_of,
 )
+from orders.handlers.vaults import SavedMethod
 
 SCRIPT_HOST, VERSION = "https://js.braintreegateway.com", "3.144.0"
 COMPONENTS = ("client", "hosted-fields", "data-collector")
@@ -65,7 +66,7 @@ class BraintreeForm(CardForm):
     verifies_entry = False
 
     def fields(self, visit: Visit) -> CardFields:
-        """Create a client token. It has no customer, so it cannot reach saved cards."""
+        """Create a client token. Without `visit.customer`, it cannot reach saved cards."""
         client, account = self.new_client(), self.accounts.get(visit.currency)
         if account is None:
             raise FormUnavailable(f"No Braintree merchant account has {visit.currency.upper()}.")
@@ -73,6 +74,8 @@ class BraintreeForm(CardForm):
             amount = AMOUNTS.to_text(visit.amount, visit.currency)
             has_3ds = account_has_3ds(client, account)
             options = {"clientToken": {"merchantAccountId": account}}
+            if visit.customer and not visit.saves_method:
+                options["clientToken"]["customerId"] = visit.customer
             token = client.read(
                 queries.CLIENT_TOKEN, "createClientToken.clientToken", input=options
             )
@@ -101,6 +104,12 @@ class BraintreeForm(CardForm):
             policy=self._policy(has_3ds=has_3ds),
             needs_billing_address=has_3ds,
         )
+
+    def saved_fields(self, visit: Visit) -> CardFields | None:
+        return saved_cards.without_inputs(self.fields(visit))
+
+    def saved_token(self, method: SavedMethod, token: str) -> str:
+        return saved_cards.token_to_charge(self.new_client(), method, token)
 
     def check_token(self, token: str, visit: Visit) -> None:
         """Accept a card's nonce, unless Braintree shows it to be saved, a wallet's or older."""

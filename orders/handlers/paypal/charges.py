@@ -91,7 +91,9 @@ def charge(client: Client, request: ChargeRequest) -> Outcome:
             )
         return _response_outcome(client, response, request)
     except PayPalError as error:
-        if error.needs_check or (error.is_denied and not request.browser):
+        if error.needs_check or (
+            error.is_denied and (request.is_saved_method or not request.browser)
+        ):
             return _check_rejection(client, request, error)
         if request.is_saved_method and error.issue == saved_orders.NOT_ELIGIBLE:
             return saved_orders.not_enabled(error)

@@ -61,7 +61,8 @@ def _missing_data(order: Order, request: ChargeRequest) -> list[Patch]:
         return []
     unit = order.units[0]
     patches = []
-    if request.browser is None:  # the page's order already has all that PayPal accepted
+    # An order that the page created already has all that PayPal accepted.
+    if request.browser is None or request.is_saved_method:
         basket = order_data.basket(request.order, request.amount, request.currency)
         patches = [_items(unit, basket), _address(unit, request.shipping)]
     invoice_id = text(unit, "invoice_id")

@@ -53,6 +53,8 @@ def behaviour_of(account: Account, body: dict[str, Any]) -> str:
         body.get("shopperInteraction") == "ContAuth"
         and body["recurringProcessingModel"] != "CardOnFile"
     )
+    if behaviour == "authentication_required" and not is_unattended:
+        return "challenge"
     return "succeed" if behaviour == "challenge" and is_unattended else behaviour
 
 

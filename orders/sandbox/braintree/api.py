@@ -112,8 +112,11 @@ class Resolvers:
         return {"clientMutationId": None}
 
     def _client_token(self, fields: Record) -> Record:
-        merchant_account = (fields.get("clientToken") or {}).get("merchantAccountId", "shop_usd")
-        token = client_api.client_token(self.account, self.request.origin, merchant_account)
+        options = fields.get("clientToken") or {}
+        merchant_account = options.get("merchantAccountId", "shop_usd")
+        token = client_api.client_token(
+            self.account, self.request.origin, merchant_account, options.get("customerId", "")
+        )
         return {"clientToken": token}
 
     def _mutation(self, field: str, run: Callable[[Record], Record]) -> Callable[..., Record]:

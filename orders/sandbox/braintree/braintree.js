@@ -19,11 +19,11 @@ async function createClient({ authorization }) {
   return {
     getConfiguration: () => ({ gatewayConfiguration: configuration }),
     behaviours: new Map(), // by nonce
-    async post(path, fields) {
+    async post(path, fields, result = "nonce") {
       const body = JSON.stringify({ authorizationFingerprint, merchantAccountId, ...fields });
       const response = await fetch(`${clientApiUrl}/${path}`, { method: "POST", body });
       if (!response.ok) throw failure("CLIENT_REQUEST_ERROR");
-      return (await response.json()).nonce;
+      return (await response.json())[result];
     },
   };
 }
@@ -106,6 +106,17 @@ async function createThreeDSecure({ client, version }) {
   };
 }
 
+async function createVaultManager({ client }) {
+  const { customerId } = client.getConfiguration().gatewayConfiguration;
+  return {
+    async fetchPaymentMethods() {
+      const cards = await client.post("saved", { customerId }, "cards");
+      for (const { nonce, behaviour } of cards) client.behaviours.set(nonce, behaviour);
+      return cards.map(({ nonce }) => ({ nonce, details: { bin: "411111" } }));
+    },
+  };
+}
+
 async function createDataCollector() {
   return { deviceData: JSON.stringify({ correlation_id: Date.now().toString(16) }) };
 }
@@ -115,6 +126,7 @@ const [component, create] = {
   "hosted-fields.min.js": ["hostedFields", createHostedFields],
   "three-d-secure.min.js": ["threeDSecure", createThreeDSecure],
   "data-collector.min.js": ["dataCollector", createDataCollector],
+  "vault-manager.min.js": ["vaultManager", createVaultManager],
   "songbird.min.js": [],
 }[scriptUrl.split("/").pop()];
 if (component) window.braintree = { ...window.braintree, [component]: { create } };

@@ -11,12 +11,17 @@ import orjson
 from ..scripts import provider_script
 from ..simulator import Account, Request, Response
 from ..state import derived_secret
-from . import nonces
+from . import nonces, vault
 from .records import MERCHANT_ACCOUNTS, ApiError, Record
 
-TOKENIZE, VERIFY = PATHS = ("/client_api/tokenize", "/client_api/verify")
+TOKENIZE, VERIFY, SAVED = PATHS = (
+    "/client_api/tokenize",
+    "/client_api/verify",
+    "/client_api/saved",
+)
 SCRIPT = re.compile(
-    r"/web/[0-9.]+/js/(client|hosted-fields|three-d-secure|data-collector|songbird)\.min\.js"
+    r"/web/[0-9.]+/js/(client|hosted-fields|three-d-secure|data-collector|vault-manager|songbird)"
+    r"\.min\.js"
 )
 CORS = {"Access-Control-Allow-Origin": "*"}
 
@@ -26,7 +31,7 @@ def script() -> Response:
     return Response(200, body, CORS, "text/javascript")
 
 
-def client_token(account: Account, origin: str, merchant_account: str) -> str:
+def client_token(account: Account, origin: str, merchant_account: str, customer: str = "") -> str:
     if merchant_account not in MERCHANT_ACCOUNTS:
         raise ApiError("The merchant account does not exist.", "92807")
     token = {
@@ -36,6 +41,8 @@ def client_token(account: Account, origin: str, merchant_account: str) -> str:
         "threeDSecureEnabled": account.options["three_d_secure"],
         "challenges": ["cvv", "postal_code"] if account.options["postal_code"] else ["cvv"],
     }
+    if customer:
+        token["customerId"] = customer
     return base64.b64encode(orjson.dumps(token)).decode()
 
 
@@ -48,6 +55,10 @@ def authenticate(request: Request) -> str | None:
 def handle(account: Account, request: Request) -> Response:
     body = request.json() or {}
     try:
+        if request.path == SAVED:
+            return Response.json(
+                200, {"cards": vault.card_nonces(account, str(body["customerId"]))}, CORS
+            )
         if request.path == TOKENIZE:
             nonce = nonces.create(account, str(body["behaviour"]))
         else:

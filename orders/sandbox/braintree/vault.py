@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 from ..simulator import Account
-from . import nodes, records
+from . import nodes, nonces, records
 from .records import CARD, CUSTOMER, ApiError, Record
+
+# The outcome of a vaulted card's charges, by the behaviour of the card that was saved.
+LATER = {"challenge_later": "challenge", "decline_later": "expired"}
 
 
 def create_customer(account: Account) -> Record:
@@ -35,6 +38,17 @@ def store(account: Account, transaction: Record) -> None:
     transaction["customer"] = customer["id"]
     if account.options["links_vaulted_cards"]:
         transaction["card"] = card["id"]
+
+
+def card_nonces(account: Account, customer_id: str) -> list[Record]:
+    """Create a nonce for each of a customer's cards, as the browser's vault manager does."""
+    customer, cards = customer_of(account, customer_id), []
+    for card_id in customer["cards"]:
+        saved = account[CARD][card_id]["behaviour"]
+        behaviour = LATER.get(saved, saved)
+        nonce = nonces.create(account, behaviour, customer=customer["id"])
+        cards.append({"nonce": nonce, "behaviour": behaviour})
+    return cards
 
 
 def find_card(account: Account, card_id: str) -> Record | None:

@@ -73,8 +73,8 @@ def attach(account: Account, order: Record, source: Record) -> None:
         raise reject(403, "PERMISSION_DENIED")
     if token["status"] == "cancelled":
         raise reject(422, "AGREEMENT_ALREADY_CANCELLED")
-    is_unattended = wallet.get("stored_credential", {}).get("payment_initiator") == "MERCHANT"
-    behaviour = token["behaviour"] if is_unattended else "payer_action"
+    initiator = wallet.get("stored_credential", {}).get("payment_initiator")
+    behaviour = token["behaviour"] if initiator in ("MERCHANT", "CUSTOMER") else "payer_action"
     order |= {"source": "paypal", "status": "APPROVED", "behaviour": behaviour}
 
 

@@ -43,12 +43,14 @@ def consent_of_purchase(checkout: CheckoutSession, viewer: Viewer) -> list[Shown
         return []
     charge, facts = charges[0], _facts(consent, viewer, on_page_of=checkout.id)
     summary = "The buyer was signed in, and gave this consent with the payment."
-    if charge.uses_saved_method:
+    if charge.is_budget_purchase:
         summary = "The assistant used the buyer's saved payment method under this consent."
         if limit := limit_for(charge, consent):
             facts.append(("Limit at this payment", _monthly(limit, consent)))
         if charge.status == Operation.Status.SUCCEEDED:
             facts.append(("Email about this purchase", _notice(charge, consent)))
+    elif charge.uses_saved_method:
+        summary = "The buyer was signed in, and approved this payment with the saved method."
     return [ShownConsent(summary=summary, wording=consent.wording, facts=facts)]
 
 

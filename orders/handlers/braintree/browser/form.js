@@ -74,7 +74,7 @@ export const mount = async (container, config) => {
  * @param {Config} config
  * @param {import("../../../../static/sarvex/pay").Attempt} attempt
  */
-async function verify(threeDSecure, card, config, attempt) {
+export async function verify(threeDSecure, card, config, attempt) {
   /** @type {Promise<{hasChallenge: boolean, next: () => void, result: Promise<{nonce: string}>}>} */
   const lookUp = new Promise((resolve, reject) => {
     /** @type {Promise<{nonce: string}>} */

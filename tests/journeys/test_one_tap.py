@@ -1,0 +1,38 @@
+"""A buyer follows a link from a chat on another site, and the bank challenges the saved card."""
+
+import re
+
+import pytest
+from django.http import HttpResponse
+
+from orders.api.buyer.account.sessions import start_session
+from orders.core.buyer_links import buyer_url
+from tests.budgets import Assistant, stocked
+from tests.journeys.test_assistant import buyer as buyer
+from tests.orders.buyers.test_budgets import ELSEWHERE
+from tests.shop import open_shop
+
+
+@pytest.mark.parametrize("handler", ["adyen", "braintree"])
+def test_one_tap_leads_through_3d_secure(buyer, handler):
+    shop, page = stocked(open_shop("acme", handlers=(handler,))), buyer.page
+    assistant, response = Assistant.of(shop), HttpResponse()
+    assistant.grant("20", "challenge_later")
+    if handler == "adyen":
+        shop.provider().configure(needs_browser_info=True)
+    start_session(response, assistant.connection.buyer)
+    [session] = response.cookies.values()
+    cookie = {"name": session.key, "value": session.value, "sameSite": session["samesite"]}
+    page.context.add_cookies([cookie | {"url": buyer.url}])
+    cart = assistant.cart(shipping_address=ELSEWHERE)
+    link = buyer_url(cart, actor=assistant.connection.actor, base_url=buyer.url)
+    page.goto(f'data:text/html,<a href="{link}">Open</a>')
+
+    page.get_by_role("link").click()
+    buyer.see("Visa ending in")
+    buyer.examine()
+    buyer.press(re.compile("^Pay "))
+    buyer.press("Complete authentication")
+
+    buyer.see("Order confirmed")
+    assert len(shop.orders()) == 2
