@@ -23,6 +23,7 @@ from orders.mails.credential_notices import credentials_failed
 from orders.mails.held_payments import held_payment
 from orders.mails.notices import manager_emails
 from orders.mails.order_facts import awaits_number
+from orders.mails.order_links import with_order_links
 from orders.mails.write import ACTOR, Letter, buyer_language, write_mail
 from orders.models import Buyer, Consent, ExternalMovement, Mail, Operation, Order
 from orders.payments.movements.card_status import lock_card
@@ -104,7 +105,7 @@ def _write_budget_notice(event: OutboxEvent) -> None:
     if event.payload["kind"] == Mail.Kind.BUDGET_PURCHASE:
         order = locks.order(event.payload["order_id"])
         with buyer_language(order):
-            content = budget_notices.purchase(order, consent)
+            content = with_order_links(budget_notices.purchase(order, consent), order)
         checkout_id, cause = order.checkout_id, order.id
     else:
         with use_locale(consent.checkout.locale, buyer.locale, buyer.merchant.locale):

@@ -9,7 +9,7 @@ from django.utils.translation import gettext as _
 
 from orders.base.locales import local_time
 from orders.clock import database_now
-from orders.core.buyer_links import account_path, buyer_url
+from orders.core.buyer_links import account_path
 from orders.core.mandate_usage import amount_left, read_usage
 from orders.core.operation_messages import saved_method_name
 from orders.currencies import local_amount
@@ -60,7 +60,6 @@ def purchase(order: Order, consent: Consent) -> Letter:
             "is_only_authorised": order.payment_status == Order.Payment.AUTHORIZED,
             "method": saved_method_name(consent.payment_method),
             "budget": _budget_state(consent.mandate),
-            "order_url": link(buyer_url(order.checkout_id, actor=order.actor, base_url="")),
             "account_url": link(account_path(merchant.id)),
         },
     )

@@ -12,14 +12,14 @@ from django.utils.module_loading import import_string
 
 from orders.base.order_items import BOUNCED, ItemRefund, Parcel
 from orders.checkouts.delivery import destinations
-from orders.core.buyer_links import buyer_url
 from orders.core.order_units import parcels_of
 from orders.core.rules import request_rules
 from orders.core.shipments import shipments_of
 from orders.mails import order_updates, request_updates
 from orders.mails.order_facts import store_kind
+from orders.mails.order_links import with_order_links
 from orders.mails.receipts import receipt
-from orders.mails.write import Letter, buyer_language, link, was_written
+from orders.mails.write import Letter, buyer_language, was_written
 from orders.models import ExternalMovement, Mail, Operation, Order, StoreOrder
 
 Kind = Mail.Kind
@@ -37,11 +37,10 @@ def buyer_mail(payload: dict[str, Any], order: Order) -> Due | None:
         if due is None:
             return None
         content, cause = due
-        url = link(buyer_url(order.checkout_id, actor=order.actor, base_url=""))
-        context = {**content.context, "order_url": url}
-        if "destinations" not in context:
-            context["destinations"] = destinations(order.checkout.pricing, order.shipping_address)
-    return replace(content, context=context), cause
+        if "destinations" not in content.context:
+            addresses = destinations(order.checkout.pricing, order.shipping_address)
+            content = replace(content, context={**content.context, "destinations": addresses})
+    return with_order_links(content, order), cause
 
 
 def awaits_store(payload: dict[str, Any], order: Order) -> bool:

@@ -13,6 +13,7 @@ from orders.base.emails import validate_email
 from orders.core import audit_lines
 from orders.core.responses import done
 from orders.errors import Invalid, Refusal
+from orders.mails.order_links import with_order_links
 from orders.mails.receipts import receipt
 from orders.mails.write import buyer_language, write_mail
 from orders.models import Mail, Order
@@ -59,6 +60,8 @@ def send_receipt(*, recipient: str, claim: Claim, now: datetime) -> Answer:
             raise NothingPaid(reason) if settings.SENDS_MAIL else Invalid(reason)
         with buyer_language(order):
             content = receipt(order)
+        if recipient.lower() == order.buyer.get("email", "").lower():
+            content = with_order_links(content, order)
         rows = write_mail(
             content,
             recipients=[recipient],

@@ -11,7 +11,7 @@ from orders.base.colours import text_on
 from orders.base.legal_links import labelled_links
 from orders.models import AgentSettings, Merchant
 
-_FIELDS = ("logo_url", "colour", "links", "texts__contact")
+_FIELDS = ("logo_url", "colour", "links", "texts__contact", "sells_to_eu")
 
 
 def merchants_with_profiles() -> QuerySet[Merchant]:
@@ -21,11 +21,15 @@ def merchants_with_profiles() -> QuerySet[Merchant]:
     return Merchant.objects.annotate(stored_profile=Subquery(values[:1]))
 
 
-def shop_profile(merchant: Merchant) -> dict[str, Any]:
-    """Return the templates' `profile`, with its labels in the active language."""
+def stored_profile(merchant: Merchant) -> dict[str, Any]:
     if "stored_profile" not in vars(merchant):
         merchant = merchants_with_profiles().get(id=merchant.id)
-    stored = vars(merchant)["stored_profile"] or {}
+    return vars(merchant)["stored_profile"] or {}
+
+
+def shop_profile(merchant: Merchant) -> dict[str, Any]:
+    """Return the templates' `profile`, with its labels in the active language."""
+    stored = stored_profile(merchant)
     colour = stored.get("colour", "")
     return {
         "logo_url": stored.get("logo_url", ""),

@@ -1,0 +1,22 @@
+"""The links from an email to its order. They grant access, so only the buyer may get them."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from orders.core.buyer_links import buyer_url
+from orders.core.eu_purchases import withdrawal_path
+from orders.mails.shop_profile import stored_profile
+from orders.mails.write import Letter, link
+from orders.models import Mail, Order
+
+Kind = Mail.Kind
+_WITH_WITHDRAWAL = (Kind.RECEIPT, Kind.ORDER_PLACED, Kind.BUDGET_PURCHASE, Kind.SHIPMENT)
+
+
+def with_order_links(letter: Letter, order: Order) -> Letter:
+    links = {"order_url": link(buyer_url(order.checkout_id, actor=order.actor, base_url=""))}
+    if letter.kind in _WITH_WITHDRAWAL:
+        path = withdrawal_path(order, stored_profile(order.merchant).get("sells_to_eu"))
+        links["withdrawal_url"] = path and link(path)
+    return replace(letter, context={**letter.context, **links})
