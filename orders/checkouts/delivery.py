@@ -5,9 +5,6 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import Any
-
-from django.utils.translation import gettext_noop
 
 from orders.base.addresses import (
     POSTAL_FIELDS,
@@ -16,7 +13,7 @@ from orders.base.addresses import (
     store_address,
     wrong_fields,
 )
-from orders.core.wording import address_lines
+from orders.core.destinations import destinations as destinations  # the released name
 from orders.models import CheckoutSession
 from orders.stores import quotes
 from orders.stores.quotes import Cart, Message, Quote
@@ -72,23 +69,6 @@ def delivery_method(quote: Quote) -> str:
     if not has_goods(quote):
         return "digital"
     return "pickup" if quote.is_pickup else "shipping"
-
-
-def destinations(
-    pricing: Mapping[str, Any] | None, address: Mapping[str, str] | None
-) -> dict[str, list[str]]:
-    """Return the lines to show for a checkout's `pricing` and address, by English heading."""
-    quote = Quote.load(pricing["quote"]) if pricing else None
-    if quote is None or is_parcel(quote):
-        sections = {gettext_noop("Ship to"): address_lines(address)}
-    else:
-        chosen = [rate for rate in quote.shipping_options if rate.id == quote.shipping_option]
-        pickup = [text for rate in chosen for text in (rate.name, rate.description) if text]
-        sections = {
-            gettext_noop("Pickup"): pickup if quote.is_pickup else [],
-            gettext_noop("Buyer's address"): address_lines(address),
-        }
-    return {heading: lines for heading, lines in sections.items() if lines}
 
 
 def named_field(text: str) -> str:

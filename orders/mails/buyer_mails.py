@@ -11,7 +11,7 @@ from django.utils import timezone
 from django.utils.module_loading import import_string
 
 from orders.base.order_items import BOUNCED, ItemRefund, Parcel
-from orders.checkouts.delivery import destinations
+from orders.core.destinations import destinations
 from orders.core.order_units import parcels_of
 from orders.core.rules import request_rules
 from orders.core.shipments import shipments_of

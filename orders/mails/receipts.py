@@ -8,8 +8,8 @@ from zoneinfo import ZoneInfo
 from django.utils.translation import gettext as _
 
 from orders.base.locales import local_date
-from orders.checkouts.delivery import destinations
 from orders.core.charged_prices import charged_prices
+from orders.core.destinations import destinations
 from orders.core.fees import charged, credited, fees_of
 from orders.core.line_items import line_name, line_subtotal
 from orders.core.money import money_position

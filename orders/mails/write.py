@@ -100,7 +100,7 @@ def _render(letter: Letter, merchant: Merchant | None) -> tuple[str, str, str]:
         "is_about_order": "destinations" in letter.context,
     }
     engine, values = Engine.get_default(), Context(context, use_l10n=False)
-    text = engine.get_template(f"mails/{letter.template}.txt").render(values)
+    text: str = engine.get_template(f"mails/{letter.template}.txt").render(values)
     if profile:
         text = f"{text.strip()}\n\n{engine.get_template('mails/contact.txt').render(values)}"
     return subject, text, engine.get_template(f"mails/{letter.template}.html").render(values)

@@ -7,7 +7,7 @@ from typing import Any
 from django.utils.translation import gettext_noop
 
 from orders.base.locales import active_locale
-from orders.checkouts.delivery import destinations
+from orders.core.destinations import destinations
 from orders.core.line_items import line_name, shop_sku
 from orders.core.order_units import digital_lines, parcels_of
 from orders.core.shipments import paid_option

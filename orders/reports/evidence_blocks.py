@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 from zoneinfo import ZoneInfo
 
-from orders.checkouts.delivery import destinations
+from orders.core.destinations import destinations
 from orders.core.operation_messages import payment_method_name
 from orders.core.price_rows import price_rows
 from orders.currencies import format_amount

@@ -8,7 +8,7 @@ from django import forms
 from django.utils import timezone
 
 from idempotency.responses import Answer, Claim
-from orders.checkouts.delivery import destinations
+from orders.core.destinations import destinations
 from orders.core.money import is_settling, money_position
 from orders.core.purchase_status.warnings import fraud_warning
 from orders.core.rules.transitions import obstacles

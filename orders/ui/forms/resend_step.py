@@ -8,7 +8,7 @@ from django import forms
 from django.utils import timezone
 
 from idempotency.responses import Answer, Claim
-from orders.checkouts.delivery import destinations
+from orders.core.destinations import destinations
 from orders.core.line_items import line_name
 from orders.core.purchase_status.labels import EXCLUDED
 from orders.core.replacements import resendable_units

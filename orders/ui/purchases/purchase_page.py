@@ -10,7 +10,7 @@ from django.urls import reverse
 from django.views.decorators.http import require_safe
 
 from orders.anomalies.likely_duplicates import intended_repeats_of
-from orders.checkouts.delivery import destinations
+from orders.core.destinations import destinations
 from orders.core.money import MoneyPosition, money_position
 from orders.core.purchase_status.flags import Sign
 from orders.core.purchase_status.states import PurchaseState

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from orders.checkouts.delivery import destinations
+from orders.core.destinations import destinations
 from orders.core.fees import charged, credited, fees_of
 from orders.core.line_items import with_options
 from orders.core.payment_approvals import checkout_of
