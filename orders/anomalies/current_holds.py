@@ -17,7 +17,8 @@ from orders.core.pending import IS_UNKNOWN
 from orders.core.purchase_status.warnings import duplicate_warning, fraud_warning
 from orders.core.refunds_owed import amounts_owed
 from orders.core.rules.order_rules import WAITING_DISPUTE
-from orders.core.rules.request_rules import order_closure
+from orders.core.rules.request_rules import is_open, order_closure
+from orders.core.shipments import item_names
 from orders.core.shipping_holds import MAY_BE_REPAID, REQUEST_HOLDS, Code, Hold, shipping_holds
 from orders.core.wording import provider_name
 from orders.currencies import format_amount
@@ -33,6 +34,9 @@ from orders.models.compiled import all_rows, ids_parameter
 from orders.search.merchant_scope import IsAnyOf
 
 _WAITING_REFUNDS = RefundRequest.objects.filter(status=Inline(RefundRequest.Status.WAITING))
+_WITHDRAWALS = OrderRequest.objects.filter(
+    status=Inline(OrderRequest.Status.PENDING), withdrawal__holds_order=True
+)
 
 
 def current_holds(orders: Iterable[Order], *, resending: bool = False) -> dict[str, list[Hold]]:
@@ -83,9 +87,28 @@ def find_holds(orders: Sequence[Order], *, resending: bool = False) -> dict[str,
             money = format_amount(request.amount, request.currency)
             detail = f"A refund of {money} is awaiting approval."
             found[request.order_id][Code.REFUND_TO_APPROVE] = detail
+    _name_withdrawals(found, by_id)
     for order_id, duplicates in unresolved_duplicates(by_id.values()).items():
         found[order_id][Code.LIKELY_DUPLICATE] = duplicate_warning(duplicates)
     return found
+
+
+def _name_withdrawals(found: dict[str, dict[str, str]], orders: dict[str, Order]) -> None:
+    """Describe the holds that withdrawals cause, and drop those whose items are settled."""
+    code = Code.CANCELLATION_REQUESTED
+    if not (held := [order_id for order_id in found if code in found[order_id]]):
+        return
+    pending = OrderRequest.objects.filter(status=Inline(OrderRequest.Status.PENDING))
+    requests = _WITHDRAWALS | pending.filter(type=OrderRequest.Type.CANCEL)
+    for order_id in held:
+        del found[order_id][code]
+    for request in requests.filter(order__in=held).order_by("id"):
+        order = request.order = orders[request.order_id]
+        if not request.withdrawal:
+            found[order.id].setdefault(code, "")
+        elif is_open(request):
+            items = ", ".join(item_names(order, request.line_items))
+            found[order.id][code] = f"The buyer has withdrawn from the contract for {items}."
 
 
 def hold_sources(orders: QuerySet[Order]) -> QuerySet[Any, Any]:
@@ -93,14 +116,16 @@ def hold_sources(orders: QuerySet[Order]) -> QuerySet[Any, Any]:
     refunds = Operation.objects.filter(type=Inline(Operation.Type.REFUND))
     has_failed = Q(reversed_at__isnull=False) | Q(status=Inline(Operation.Status.FAILED))
     movements = ExternalMovement.objects
+    whole_requests = OrderRequest.objects.filter(received_items__isnull=True)
     sources: list[tuple[Code, QuerySet[Any]]] = [
         (Code.BEING_CHECKED, refunds.filter(IS_UNKNOWN)),
         (Code.REFUND_FAILED, refunds.filter(has_failed)),
         (Code.REFUND_FAILED, movements.filter(status=Inline(ExternalMovement.Status.FAILED))),
         (Code.INQUIRY, movements.filter(status=Inline(ExternalMovement.Status.INQUIRY))),
         (Code.REFUND_TO_APPROVE, _WAITING_REFUNDS),
+        (Code.CANCELLATION_REQUESTED, _WITHDRAWALS),
         *(
-            (code, OrderRequest.objects.filter(type=kind, status=Inline(status)))
+            (code, whole_requests.filter(type=kind, status=Inline(status)))
             for (kind, status), code in REQUEST_HOLDS.items()
         ),
     ]

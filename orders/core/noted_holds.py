@@ -6,7 +6,7 @@ notes every other change.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from django.db.models import F, Func, JSONField, QuerySet, Value
 from django.db.models.functions import Coalesce
@@ -36,13 +36,22 @@ def note_holds(order: Order, codes: Iterable[str], *, origin: Origin) -> Rows:
     return [order] if shipping_holds(order) == before else order_updated(order, origin=origin)
 
 
-def note_request(request: OrderRequest, *, origin: Origin) -> Rows:
-    """Update the holds for a request that is new or has just been decided."""
+def note_request(
+    request: OrderRequest, *, others: Sequence[OrderRequest] = (), origin: Origin
+) -> Rows:
+    """Update the holds for a request that is new or decided. `others` are still pending."""
     codes = set(request.order.noted_holds or ())
-    codes.discard(REQUEST_HOLDS.get((request.type, OrderRequest.Status.PENDING)))
-    if code := REQUEST_HOLDS.get((request.type, request.status)):
-        codes.add(code)
+    codes.discard(_hold_of(request, OrderRequest.Status.PENDING))
+    codes.update(filter(None, (_hold_of(row, row.status) for row in (request, *others))))
     return note_holds(request.order, codes, origin=origin)
+
+
+def _hold_of(request: OrderRequest, status: str) -> Code | None:
+    if status != OrderRequest.Status.PENDING and request.received_items:
+        return None
+    if status == OrderRequest.Status.PENDING and request.statement.get("holds_order"):
+        return Code.CANCELLATION_REQUESTED
+    return REQUEST_HOLDS.get((request.type, status))
 
 
 def note_refund_request(order: Order, *, is_waiting: bool, origin: Origin) -> Rows:

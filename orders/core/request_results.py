@@ -7,22 +7,28 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import Final, Literal
+from zoneinfo import ZoneInfo
 
 from django.db.models import F, QuerySet
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
 
 from orders.base.inline import Inline
+from orders.base.locales import local_time, use_locale
 from orders.core.address_confirmations import can_email_link
 from orders.core.rules.address_request_rules import needs_buyer
 from orders.core.rules.item_rules import quantities_of
 from orders.core.rules.request_rules import (
+    Closure,
     closure_message,
     closure_of,
     is_open,
     units_to_return,
 )
+from orders.core.rules.withdrawal_rules import units_to_send_back
 from orders.core.shipments import item_names
 from orders.core.wording import address_lines
-from orders.currencies import format_amount
+from orders.currencies import local_amount
 from orders.models import Operation, Order, OrderRequest
 
 Type, Status = OrderRequest.Type, OrderRequest.Status
@@ -35,13 +41,41 @@ NOUNS: dict[str, str] = {
     Type.RETURN: "return",
     Type.ADDRESS: "address change",
 }
+# Other messages use these as `request`. In each language, all three must have the same gender.
+SUBJECTS: dict[str, str] = {
+    Type.CANCEL: gettext_noop("cancellation request for order %(order)s"),
+    Type.RETURN: gettext_noop("return request for order %(order)s"),
+    Type.ADDRESS: gettext_noop("address change request for order %(order)s"),
+}
+# By `RequestResult.stage`.
+STAGE_MESSAGES = {
+    "pending": gettext_noop("The merchant has not decided on the %(request)s yet."),
+    "approved": gettext_noop("The merchant approved the %(request)s."),
+    "accepted": gettext_noop("The merchant accepted the %(request)s."),
+    "declined": gettext_noop("The merchant declined the %(request)s."),
+    CLOSED: gettext_noop("The %(request)s is closed."),
+}
+_RECEIVED = gettext_noop("The merchant received the withdrawal from order %(order)s on %(time)s.")
+WITHDRAWAL_MESSAGES = {
+    "pending": _RECEIVED,
+    "approved": _RECEIVED,
+    "accepted": gettext_noop("The merchant accepted the withdrawal from order %(order)s."),
+    "declined": gettext_noop("The merchant declined the withdrawal from order %(order)s."),
+    CLOSED: gettext_noop("The withdrawal from order %(order)s is closed."),
+}
 PAYMENT_MESSAGES = {
-    ("refund", "pending"): "A refund of {money} has been started, and is not confirmed yet.",
-    ("refund", "succeeded"): "{money} was refunded. Banks take 5 to 10 days to show it.",
-    ("refund", "failed"): "Its refund of {money} did not go through.",
-    ("void", "pending"): "The release of the {money} on hold is not confirmed yet.",
-    ("void", "succeeded"): "The order is cancelled, and the {money} on hold was released.",
-    ("void", "failed"): "The release of the {money} on hold did not go through.",
+    ("refund", "pending"): gettext_noop(
+        "A refund of {money} has been started, and is not confirmed yet."
+    ),
+    ("refund", "succeeded"): gettext_noop(
+        "{money} was refunded. Banks take 5 to 10 days to show it."
+    ),
+    ("refund", "failed"): gettext_noop("Its refund of {money} did not go through."),
+    ("void", "pending"): gettext_noop("The release of the {money} on hold is not confirmed yet."),
+    ("void", "succeeded"): gettext_noop(
+        "The order is cancelled, and the {money} on hold was released."
+    ),
+    ("void", "failed"): gettext_noop("The release of the {money} on hold did not go through."),
 }
 
 
@@ -65,7 +99,10 @@ class PaymentAction:
 
 @dataclass(frozen=True, slots=True)
 class RequestResult:
-    """A request with its `order` loaded, and the refund or void that accepting it started."""
+    """A request with its `order` loaded, and the refund or void that accepting it started.
+
+    Its messages are in the active language, except for `status_message`.
+    """
 
     request: OrderRequest
     payment_action: PaymentAction | None = None
@@ -76,7 +113,20 @@ class RequestResult:
 
     @property
     def noun(self) -> str:
-        return NOUNS[self.request.type]
+        return "withdrawal" if self.request.withdrawal else NOUNS[self.request.type]
+
+    @property
+    def subject(self) -> str:
+        return _(SUBJECTS[self.request.type]) % {"order": self.request.order.name}
+
+    @property
+    def stage(self) -> str:
+        return "approved" if self.waiting_for == "items" else self.status
+
+    @property
+    def received_at(self) -> str:
+        zone = ZoneInfo(self.request.order.merchant.time_zone)
+        return local_time(self.request.created_at.astimezone(zone))
 
     @property
     def waiting_for(self) -> Literal["merchant", "buyer", "items"] | None:
@@ -98,34 +148,45 @@ class RequestResult:
     @property
     def closure_message(self) -> str:
         closure = closure_of(self.request)
-        return closure_message(closure, self.request.type, self.request.order) if closure else ""
+        if closure == Closure.ITEMS_REFUNDED and self.request.withdrawal:  # or never captured
+            return _("These items are already cancelled or refunded.")
+        return _(closure_message(closure, self.request.type, self.request.order)) if closure else ""
 
     @property
     def shortfall_message(self) -> str:
         request, received = self.request, self.request.received_items
         if not received or quantities_of(received) == quantities_of(request.line_items):
             return ""
-        return f"It is accepted only for {', '.join(item_names(request.order, received))}."
+        items = ", ".join(item_names(request.order, received))
+        return _("It is accepted only for %(items)s.") % {"items": items}
 
     @property
     def status_message(self) -> str:
+        """The API's text, which is also stored during a buyer's own request."""
+        with use_locale("en"):
+            return self.buyer_message
+
+    @property
+    def buyer_message(self) -> str:
         """The status text for the buyer. It quotes none of their text, so erasure leaves it."""
-        subject = f"{self.noun} request for order {self.request.order.name}"
-        if closure := self.closure_message:
-            return f"The {subject} is closed. {closure}"
         if self.waiting_for == "items":
-            return (
-                f"The merchant approved the {subject}. Send the items back: they are refunded once"
-                " they have arrived."
-            )
+            details = [_("Send the items back: they are refunded once they have arrived.")]
+        elif self.waiting_for != "buyer":
+            details = [self.closure_message, self.shortfall_message, self.payment_message]
+        elif can_email_link(self.request.order):
+            details = [_("Use the link in the merchant's email to confirm the address.")]
+        else:
+            details = [_("Contact the merchant to confirm the address.")]
+        return " ".join(filter(None, [self.stage_message, *details]))
+
+    @property
+    def stage_message(self) -> str:
+        if self.request.withdrawal:
+            values = {"order": self.request.order.name, "time": self.received_at}
+            return _(WITHDRAWAL_MESSAGES[self.stage]) % values
         if self.waiting_for == "buyer":
-            is_emailed = can_email_link(self.request.order)
-            hint = "Use the link in the merchant's email" if is_emailed else "Contact the merchant"
-            return f"The {subject} needs your confirmation. {hint} to confirm the address."
-        if self.request.status == Status.PENDING:
-            return f"The merchant has not decided on the {subject} yet."
-        decision = f"The merchant {self.request.status} the {subject}."
-        return " ".join(filter(None, [decision, self.shortfall_message, self.payment_message]))
+            return _("The %(request)s needs your confirmation.") % {"request": self.subject}
+        return _(STAGE_MESSAGES[self.stage]) % {"request": self.subject}
 
     @property
     def payment_message(self) -> str:
@@ -133,18 +194,23 @@ class RequestResult:
         if self.request.type == Type.ADDRESS:
             return ""
         if action is None:
-            text = f"There is nothing {'more ' if order.amount_refunded else ''}to pay back."
+            text = (
+                _("There is nothing more to pay back.")
+                if order.amount_refunded
+                else _("There is nothing to pay back.")
+            )
             return text if self.request.status == Status.ACCEPTED else ""
-        money = format_amount(action.amount, order.currency)
-        message = PAYMENT_MESSAGES[action.type, action.status].format(money=money)
+        money = local_amount(action.amount, order.currency)
+        message = _(PAYMENT_MESSAGES[action.type, action.status]).format(money=money)
         if action.status != "failed":
             return message
         if order.status == Order.Status.CANCELLED:
-            return "The order is cancelled."
+            return _("The order is cancelled.")
         if paid_back := order.amount_refunded + order.amount_refunded_offline:
-            total = format_amount(paid_back, order.currency)
-            return f"{message} Other refunds of this order come to {total}."
-        return f"{message} The merchant must try again."
+            total = local_amount(paid_back, order.currency)
+            others = _("Other refunds of this order come to %(total)s.") % {"total": total}
+            return f"{message} {others}"
+        return " ".join([message, _("The merchant must try again.")])
 
 
 def operation_key(request: OrderRequest, operation_type: str) -> str:
@@ -184,8 +250,12 @@ def results_by_order(orders: Sequence[Order]) -> dict[str, list[RequestResult]]:
 
 def units_in_open_return(order: Order) -> Counter[int]:
     """Return the units, by line, that the buyer is asking to return."""
-    request = order.requests.filter(type=Type.RETURN, status=Status.PENDING).first()
-    return Counter(units_to_return(request) if request and is_open(request) else {})
+    units: Counter[int] = Counter()
+    for request in filter(is_open, order.requests.filter(status=Status.PENDING)):
+        units |= Counter(
+            units_to_send_back(request) if request.withdrawal else units_to_return(request)
+        )
+    return units
 
 
 def pending_requests() -> QuerySet[OrderRequest]:

@@ -105,6 +105,17 @@ def erase_mentions(
     yield "comments", erase(Comment.objects.filter(merchant=merchant_id), "text")
     yield "shipment batches", erase(ShipmentBatch.objects.filter(actor__in=users), "source")
     yield "shipment batches", erase(ShipmentLine.objects.filter(batch__actor__in=users), "text")
+    requests = OrderRequest.objects.filter(merchant=merchant_id)
+    statements = [
+        request
+        for request in locked(requests.filter(quoting("withdrawal__buyer__email")))
+        if by_email.is_quoted_in(request.withdrawal)
+    ]
+    mail_ids = [mail_id for request in statements for mail_id in request.statement["mails"]]
+    acknowledgements = locked(Mail.objects.filter(id__in=mail_ids))
+    yield "emails", rewrite(acknowledgements, lambda mail: _erased_mail(mail, now=now))
+    count = rewrite(statements, lambda row: {"withdrawal": by_email.document(row.withdrawal)})
+    yield "order requests", count
     to_buyers = Mail.objects.filter(merchant=merchant_id, kind__in=TO_BUYERS)
     received = [
         mail

@@ -15,6 +15,7 @@ NAMES: dict[str, str] = {
     Mail.Kind.REFUND_REVERSED: "Notice of the failed refund",
     Mail.Kind.ITEMS_REMOVED: "Notice of removed items",
     Mail.Kind.REQUEST_DECIDED: "Decision email",
+    Mail.Kind.WITHDRAWAL: "Acknowledgement of the withdrawal",
 }
 TITLES = {
     Status.QUEUED: "{name} to {to} is queued",

@@ -26,7 +26,10 @@ def new_request(order: Order, request: OrderRequest) -> Letter | None:
     name = result.noun
     summary = f"The buyer has requested a {name} for order {order.name}."
     advice = "Accept or decline it on the order's page. Nothing is refunded until you accept."
-    if result.waiting_for == "buyer":
+    if request.withdrawal:
+        summary = f"The buyer withdrew from order {order.name} on {result.received_at}, for:"
+        advice = f"Do not ship these items. A refund is usually due within 14 days. {advice}"
+    elif result.waiting_for == "buyer":
         summary = f"Another address was requested for order {order.name}."
         advice = (
             "The buyer has not confirmed it yet. Wait for that, or decline it, before you ship."
@@ -36,5 +39,6 @@ def new_request(order: Order, request: OrderRequest) -> Letter | None:
         advice = "Accept or decline it on the order's page before you ship."
     reasons = [f"Reason: {request.reason}"] if request.reason else []
     paragraphs = [summary, *result.items, *reasons, advice]
-    subject = f"{name.capitalize()} requested for order {order.name}"
+    verb = "received" if request.withdrawal else "requested"
+    subject = f"{name.capitalize()} {verb} for order {order.name}"
     return order_notice(Mail.Kind.ORDER_REQUEST, order, subject, paragraphs)

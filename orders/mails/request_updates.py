@@ -4,24 +4,41 @@ from __future__ import annotations
 
 from typing import Any
 
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
 from orders.core.address_confirmations import can_email_link, confirmation_path
 from orders.core.request_results import RequestResult
-from orders.core.rules.request_rules import closure_of
 from orders.mails.write import Letter, link
 from orders.models import Mail, OrderRequest
+
+# By `RequestResult.stage`.
+SUBJECTS = {
+    "approved": gettext_noop("Your %(request)s was approved"),
+    "accepted": gettext_noop("Your %(request)s was accepted"),
+    "declined": gettext_noop("Your %(request)s was declined"),
+    "closed": gettext_noop("Your %(request)s was closed"),
+}
+SUMMARIES = {
+    "approved": gettext_noop("%(shop)s has approved your %(request)s."),
+    "accepted": gettext_noop("%(shop)s has accepted your %(request)s."),
+    "declined": gettext_noop("%(shop)s has declined your %(request)s."),
+    "closed": gettext_noop("Your %(request)s is closed."),
+}
 
 
 def address_to_confirm(request: OrderRequest) -> Letter | None:
     order, result = request.order, RequestResult(request)
     if result.waiting_for != "buyer" or not can_email_link(order):
         return None
+    names = {"shop": order.merchant.name, "order": order.name}
     return _letter(
         request,
-        f"Confirm the new address for your order {order.name}",
-        summary=f"{order.merchant.name} was asked to send your order {order.name} to this address:",
+        _("Confirm the new address for your order %(order)s") % names,
+        summary=_("%(shop)s was asked to send your order %(order)s to this address:") % names,
         paragraphs=[
             "\n".join(result.address),
-            "If you did not ask for this, reject it. Do not give this link to your assistant.",
+            _("If you did not ask for this, reject it. Do not give this link to your assistant."),
         ],
         confirmation_url=link(confirmation_path(request.id)),
     )
@@ -30,22 +47,22 @@ def address_to_confirm(request: OrderRequest) -> Letter | None:
 def decided(request: OrderRequest) -> Letter:
     """Return the notice of a decision, of a closure, or of a return's approval."""
     order, result = request.order, RequestResult(request)
-    shop, name = order.merchant.name, f"{result.noun} request for order {order.name}"
-    is_approval = result.waiting_for == "items"
-    status = "approved" if is_approval else result.status
-    summary = f"{shop} has {status} your {name}."
-    if closure_of(request):
-        summary = f"Your {name} is closed. {result.closure_message}"
+    names = {"shop": order.merchant.name, "order": order.name, "request": result.subject}
+    if request.withdrawal:
+        subject, summary = _("Your withdrawal from order %(order)s"), result.stage_message
+    else:
+        subject, summary = _(SUBJECTS[result.stage]), _(SUMMARIES[result.stage]) % names
+    is_approval, heading = result.stage == "approved", _("Message from %(shop)s:") % names
     paragraphs = [
-        "\n".join(["Requested address:", *result.address]) if result.address else "",
-        "Send the items back. You are refunded once they have arrived." if is_approval else "",
+        "\n".join([_("Requested address:"), *result.address]) if result.address else "",
+        _("Send the items back. You are refunded once they have arrived.") if is_approval else "",
         result.shortfall_message,
-        f"Message from {shop}:\n{request.message}" if request.message else "",
+        f"{heading}\n{request.message}" if request.message else "",
     ]
     return _letter(
         request,
-        f"Your {name} was {status}",
-        summary=summary,
+        subject % names,
+        summary=f"{summary} {result.closure_message}".strip(),
         items=result.items,
         paragraphs=list(filter(None, paragraphs)),
     )

@@ -54,6 +54,7 @@ class Mail(QuickInit):
         MISSING_CREDENTIALS = "missing_credentials"
         BUDGET_PAUSED = "budget_paused"
         ITEMS_REMOVED = "items_removed"
+        WITHDRAWAL = "withdrawal"
 
     # These come from the shop's name, and replies go to the shop.
     TO_BUYERS = (
@@ -68,6 +69,7 @@ class Mail(QuickInit):
         Kind.ITEMS_REMOVED,
         Kind.REFUND_REVERSED,
         Kind.REQUEST_DECIDED,
+        Kind.WITHDRAWAL,
     )
 
     # A user or a payment waits for these, so they are sent before any backlog.

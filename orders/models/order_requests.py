@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 import uuid6
 from django.db import models
 from django.db.models import Q
@@ -28,6 +30,10 @@ class OrderRequest(ConcurrentTransitionMixin, models.Model):
     A return stays pending from `approved_at` until its items arrive. `received_items` has the units
     that were accepted, if the merchant named them. `confirmed_at` is null until the buyer has
     approved the requested `shipping_address`.
+
+    A cancellation or return with a `withdrawal` is the buyer's withdrawal from the contract. It
+    always has `line_items`, shipped or not, each with the number of units that are `kept`.
+    `orders.order_requests.receive_withdrawal` writes its keys.
     """
 
     class Type(models.TextChoices):
@@ -60,13 +66,14 @@ class OrderRequest(ConcurrentTransitionMixin, models.Model):
     received_items = models.JSONField(null=True)
     shipping_address = models.JSONField(null=True)
     confirmed_at = models.DateTimeField(null=True)
+    withdrawal = models.JSONField(null=True)
 
     class Meta:
         constraints = [
             models.UniqueConstraint(
                 fields=["order", "type"],
-                condition=Q(status="pending"),
-                name="one_pending_request_per_type",
+                condition=Q(status="pending", withdrawal__isnull=True),
+                name="one_pending_ordinary_request_per_type",
             ),
         ]
         indexes = [
@@ -80,6 +87,11 @@ class OrderRequest(ConcurrentTransitionMixin, models.Model):
 
     def __str__(self) -> str:
         return self.id
+
+    @property
+    def statement(self) -> dict[str, Any]:
+        """The `withdrawal`, which is empty for an ordinary request."""
+        return self.withdrawal or {}
 
     @transition(field=status, source=Status.PENDING, target=Status.ACCEPTED)
     def accept(self) -> None:

@@ -161,6 +161,11 @@ def _check_received(request: OrderRequest, options: Options) -> None:
         if quantity > (limit := expected.get(index, 0)):
             message = f"The request has {limit} of line {index} left to return, not {quantity}."
             raise Invalid(message, errors={"line_items": [message]})
+    is_authorised = request.order.payment_status == Order.Payment.AUTHORIZED
+    if is_authorised and options.received and options.received != expected:
+        raise RequestRefused(
+            "A void releases every item. Capture the payment first.", request.order
+        )
 
 
 @dataclass(frozen=True, slots=True)

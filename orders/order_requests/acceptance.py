@@ -21,16 +21,22 @@ from orders.core.rules.item_rules import (
 from orders.core.rules.order_rules import settling
 from orders.core.rules.request_rules import (
     CLOSURE_MESSAGES,
+    Closure,
     closure_message,
     closure_of,
     order_closure,
     units_to_return,
 )
+from orders.core.rules.withdrawal_rules import delivery_owed, leaves_nothing, units_to_send_back
 from orders.models import Operation, Order, OrderRequest
 
 Type, Status = OrderRequest.Type, OrderRequest.Status
 
 ANOTHER_REFUND = "Another refund for these items is in progress. Wait for its result."
+CAPTURE_THE_REST = (
+    "The payment is only authorised. Capture the items that the buyer keeps, which releases the"
+    " others and closes this withdrawal."
+)
 UNCONFIRMED = (
     "The buyer has not confirmed this address. If they confirm it to you directly, correct the"
     " order's address yourself, and then accept."
@@ -43,12 +49,14 @@ class Options:
 
     `refund_shipping` is for a return, as is `received`: the units that arrived, by line.
     `deduct` says whether unassigned money was for the items; None if the merchant has not chosen.
+    A withdrawal that leaves the buyer nothing refunds the shipping, unless it `keeps_shipping`.
     """
 
     restock: bool | None = None
     refund_shipping: bool = False
     deduct: bool | None = None
     received: Mapping[int, int] | None = None
+    keeps_shipping: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -78,12 +86,15 @@ def plan_acceptance(
 ) -> Acceptance:
     """Return the refund or void for a request. A refund that was not sent keeps its options."""
     order = request.order
-    if request.type == Type.ADDRESS:
+    if request.type == Type.ADDRESS or _needs_capture(request):
         return Acceptance()
     if order.payment_status == Order.Payment.AUTHORIZED:
         return Acceptance(action=Operation.Type.VOID, amount=order.amount_total)
     if held := earlier and earlier.handler_request.get("items"):
-        options = Options(restock=held["restock"], refund_shipping=bool(held["shipping_amount"]))
+        has_shipping = bool(held["shipping_amount"])
+        options = Options(
+            restock=held["restock"], refund_shipping=has_shipping, keeps_shipping=not has_shipping
+        )
     if (items := _items(request, options)) is None:
         return Acceptance()
     if items.is_everything or order.is_free:
@@ -96,6 +107,12 @@ def plan_acceptance(
     # 0.4.0 stored neither `paid` nor what it had deducted.
     owed = price - sum(covers.values()) if "paid" in held else min(price, earlier.amount)
     return _refund(min(max(owed, 0), order.amount_refundable), replace(items, covers=covers))
+
+
+def _needs_capture(request: OrderRequest) -> bool:
+    """A void would also cancel the items that the buyer keeps."""
+    is_authorised = request.order.payment_status == Order.Payment.AUTHORIZED
+    return bool(is_authorised and request.withdrawal and not leaves_nothing(request))
 
 
 def _refund(amount: int, items: ItemChoice) -> Acceptance:
@@ -113,7 +130,7 @@ def _less_unassigned(
     doubtful: dict[str, int] = {}
     for refund in unassigned:
         amount, is_uncaptured = refund.unassigned, refund.id == UNCAPTURED
-        if is_uncaptured and request.type == Type.RETURN:
+        if is_uncaptured and request.type == Type.RETURN and not request.withdrawal:
             amount -= _unshipped_value(order)
         if (amount := min(amount, remaining)) > 0:
             is_certain = is_uncaptured and request.type == Type.CANCEL
@@ -154,8 +171,17 @@ def acceptance_obstacle(request: OrderRequest, latest: Operation | None) -> str:
     if request.type == Type.ADDRESS:
         obstacle = address_obstacle(order, request.shipping_address)
         return obstacle or (UNCONFIRMED if needs_buyer(request) else "")
+    return _payment_obstacle(request)
+
+
+def _payment_obstacle(request: OrderRequest) -> str:
+    order = request.order
     if not order.amount_captured and settling(order):
         return "A capture or void of this payment is in progress. Wait for its result."
+    if _needs_capture(request):
+        return CAPTURE_THE_REST
+    if order_closure(order, request.type) == Closure.DISPUTED:  # only a withdrawal is still open
+        return CLOSURE_MESSAGES[Closure.DISPUTED]
     if order.amount_captured and not (order.amount_refundable and _items(request, Options())):
         return ANOTHER_REFUND
     return ""
@@ -163,7 +189,7 @@ def acceptance_obstacle(request: OrderRequest, latest: Operation | None) -> str:
 
 def _retry_obstacle(request: OrderRequest, failed: Operation) -> str:
     order = request.order
-    if closure := order_closure(order, request.type):
+    if closure := order_closure(order, Type.RETURN if request.withdrawal else request.type):
         return f"The request is already accepted. {CLOSURE_MESSAGES[closure]}"
     if failed.type == Operation.Type.VOID and order.amount_captured:
         # The payment was captured first, so it is refunded instead.
@@ -179,14 +205,35 @@ def _retry_obstacle(request: OrderRequest, failed: Operation) -> str:
     return ""
 
 
+def _accepted_units(request: OrderRequest, options: Options) -> dict[int, int]:
+    units = units_to_return(request)
+    if received := quantities_of(request.received_items or ()) or options.received:
+        return {i: min(count, received[i]) for i, count in units.items() if i in received}
+    return units
+
+
+def _withdrawn_items(request: OrderRequest, options: Options) -> ItemChoice | None:
+    order, units = request.order, _accepted_units(request, options)
+    if not units and order.amount_refund_pending:  # its items are owed again if that refund fails
+        return None
+    shipping = 0
+    if options.refund_shipping:
+        shipping = amounts_left(order)[-1]
+    elif units == units_to_return(request) and not options.keeps_shipping:
+        shipping = delivery_owed(request)
+    restock = not units_to_send_back(request) if options.restock is None else options.restock
+    choice = ItemChoice(quantities=units, shipping=shipping, restock=restock, skips_bounced=True)
+    return choice if units or shipping else None
+
+
 def _items(request: OrderRequest, options: Options) -> ItemChoice | None:
     """Return None if no unit is left. An empty choice would mean the whole order."""
+    if request.withdrawal:
+        return _withdrawn_items(request, options)
     order, is_return = request.order, request.type == Type.RETURN
     restock = not is_return if options.restock is None else options.restock
     if is_return:
-        units = units_to_return(request)
-        if received := quantities_of(request.received_items or ()) or options.received:
-            units = {i: min(count, received[i]) for i, count in units.items() if i in received}
+        units = _accepted_units(request, options)
         shipping = amounts_left(order)[-1] if options.refund_shipping else 0
         choice = ItemChoice(
             quantities=units, returned=units, shipping=shipping, restock=restock, skips_bounced=True

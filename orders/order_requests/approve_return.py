@@ -8,6 +8,7 @@ from idempotency.responses import Answer, Claim
 from orders.core.api_objects.request_documents import request_document
 from orders.core.request_results import RequestResult
 from orders.core.responses import done
+from orders.core.rules.withdrawal_rules import units_to_send_back
 from orders.models import OrderRequest
 from orders.order_requests.records import RequestRefused, origin_of, recorded, request_of
 from orders.payments.modify import order_of
@@ -41,8 +42,10 @@ def approve_return(*, claim: Claim, request_id: str, message: str, now: datetime
 
 
 def approval_obstacle(result: RequestResult) -> str:
-    if result.request.type != OrderRequest.Type.RETURN:
+    if result.request.type != OrderRequest.Type.RETURN and not result.request.withdrawal:
         return "Only a return can be approved. Accept or decline this request."
     if result.status != OrderRequest.Status.PENDING:
         return f"The request is already {result.status}."
+    if result.request.withdrawal and not units_to_send_back(result.request):
+        return "The buyer has nothing to send back. Accept or decline the withdrawal."
     return "The return is already approved." if result.request.approved_at else ""

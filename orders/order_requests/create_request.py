@@ -7,6 +7,8 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Any
 
+from django.utils.translation import gettext_noop
+
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from orders.base.actor_names import connection_id_of
@@ -29,6 +31,16 @@ from orders.order_requests.close_requests import close_if_overtaken, withdraw
 from orders.order_requests.records import RequestRefused, recorded
 from orders.payments.modify import order_of
 from orders.payments.retries import keys
+
+
+class TooManyUnits(RequestRefused):
+    """Keeps its values, so that the buyer's page can translate the message."""
+
+    template = gettext_noop("%(limit)s of %(name)s can be returned, not %(quantity)s.")
+
+    def __init__(self, order: Order, **values: int | str) -> None:
+        super().__init__(self.template % values, order)
+        self.values = values
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -76,7 +88,7 @@ def create_request(
             requested_by=claim.actor,
             created_at=now,
         )
-        last = next((row for row in earlier if row.type == new.type), None)
+        last = next((row for row in earlier if row.type == new.type and not row.withdrawal), None)
         if last and _repeats(request, new.quantities, last, retry_window):
             response = done(request_document(results_of([last])[0]))
             return keys.Change(answer=response, result_id=last.id)
@@ -141,14 +153,16 @@ def _check_address(order: Order, address: dict[str, str]) -> None:
             "Add the street.", errors={"shipping_address.line1": ["This field is required."]}
         )
     if address == store_address(order.shipping_address or {}):
-        raise RequestRefused("The order already has this address.", order)
+        raise RequestRefused(gettext_noop("The order already has this address."), order)
 
 
 def _replace_pending(last: OrderRequest | None, request: OrderRequest, origin: Origin) -> None:
     if last is None or not is_open(last):
         return
     if last.confirmed_at and not request.confirmed_at:
-        message = "The buyer has approved another address. Wait for the merchant's decision."
+        message = gettext_noop(
+            "The buyer has approved another address. Wait for the merchant's decision."
+        )
         raise RequestRefused(message, request.order)
     withdraw(last, origin=origin)
 
@@ -160,8 +174,7 @@ def _returned_lines(order: Order, quantities: Mapping[int, int]) -> list[dict[st
         line = lines[index]
         if quantity > line.returnable:
             name = line_name(order.line_items[index])
-            message = f"{line.returnable} of {name} can be returned, not {quantity}."
-            raise RequestRefused(message, order)
+            raise TooManyUnits(order, limit=line.returnable, name=name, quantity=quantity)
         returned_before = line.shipped - line.returnable
         items.append({"index": index, "quantity": quantity, "returned_before": returned_before})
     return items

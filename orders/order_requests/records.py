@@ -68,7 +68,9 @@ def recorded(
         handler_response={"order_request": request.id, "type": request.type},
     )
     event = events.request_event(order, request_document(result), traceparent=origin.traceparent)
-    rows: Rows = [request, order, entry, event, *note_request(request, origin=origin)]
+    pending = order.requests.filter(status=OrderRequest.Status.PENDING).exclude(id=request.id)
+    holds = note_request(request, others=list(pending) if order.noted_holds else [], origin=origin)
+    rows: Rows = [request, order, entry, event, *holds]
     if closure_of(request) not in (None, Closure.SHIPPED, Closure.CANCELLED):
-        return rows  # a refund has its own email, and the buyer knows of a dispute or withdrawal
+        return rows  # a refund has its own email, and the buyer knows of the other closures
     return [*rows, *mail_events.order_request(request, traceparent=origin.traceparent)]

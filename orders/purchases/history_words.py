@@ -104,6 +104,7 @@ OTHERS = {
     "request_return": "Return requested",
     "approve_return": "Return approved",
     "request_address_change": "Address change requested",
+    "request_withdrawal": "Withdrawal received",
     "confirm_address": "New address confirmed by the buyer",
     "accept_request": "Buyer's request accepted",
     "decline_request": "Buyer's request declined",

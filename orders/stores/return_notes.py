@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from django.db.models import Q
+
 from orders.core.order_units import parcels_of
 from orders.core.request_results import RequestResult
 from orders.models import Order, OrderRequest
@@ -9,10 +11,11 @@ from orders.stores.records import Note
 
 
 def return_notes(order: Order, url: str) -> list[Note]:
-    """Describe the current stage of each return. An unshipped order costs no query."""
-    if not parcels_of(order):
+    """Describe the current stage of each return and withdrawal. A new order costs no query."""
+    if not (parcels_of(order) or order.noted_holds):
         return []
-    requests = order.requests.filter(type=OrderRequest.Type.RETURN).order_by("id")
+    is_noted = Q(type=OrderRequest.Type.RETURN) | Q(withdrawal__isnull=False)
+    requests = order.requests.filter(is_noted).order_by("id")
     return [_note(RequestResult(request), url) for request in requests]
 
 
@@ -22,11 +25,16 @@ def _note(result: RequestResult, url: str) -> Note:
     if result.waiting_for == "items":
         stage = "approved"
         text = f"The return of {items} is approved. When it arrives, accept it in Sarvex."
+    elif result.waiting_for and result.request.withdrawal:
+        text = (
+            f"On {result.received_at}, the buyer withdrew from the contract for {items}."
+            " Settle the withdrawal in Sarvex."
+        )
     elif result.waiting_for:
         text = f"The buyer asks to return {items}. Decide on the request in Sarvex."
     else:
         detail = result.closure_message or result.shortfall_message
-        text = f"The return of {items} was {stage}. {detail}".strip()
+        text = f"The {result.noun} of {items} was {stage}. {detail}".strip()
         if stage == OrderRequest.Status.ACCEPTED:
             text += " Enter no refund here: Sarvex records any that it pays."
     return Note(reference=f"return {result.request.id} {stage}", text=text, url=url)

@@ -231,6 +231,7 @@ def test_a_form_that_cannot_be_parsed_is_the_senders_error(acme, content_type):
     others = [
         link,
         f"{link}/end-authentication",
+        f"{link}/withdrawal",
         "/oauth/token",
         "/oauth/authorize",
         "/orders/sign-in",

@@ -3,20 +3,17 @@
 from __future__ import annotations
 
 from django.http import HttpRequest, HttpResponse
-from django.utils import timezone
 from django.views.decorators.http import require_http_methods
 
 from orders.api.buyer.buyer_responses import failure_page, page, redirect, shop_context
+from orders.api.buyer.languages import choose_language
 from orders.api.buyer.request_forms import FORM_POLICY
-from orders.api.problems import request_id_of
+from orders.api.buyer.request_view import buyer_origin
 from orders.core.address_confirmations import is_confirmation_secret
-from orders.core.audit_lines import Origin
 from orders.core.request_results import RequestResult
 from orders.core.wording import address_lines
 from orders.models import OrderRequest
 from orders.order_requests.confirm_address import confirm_address
-
-ACTOR = "buyer:page"
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
@@ -27,18 +24,13 @@ def address_confirmation(request: HttpRequest, request_id: str, secret: str) -> 
         row = OrderRequest.objects.select_related("order", "merchant").filter(id=request_id).first()
         if row is None:  # the signature proves that it existed, so a restore has lost it
             return page("unavailable", status=503)
+        choose_language(request, row.merchant, row.order.checkout)
         if (action := request.POST.get("action")) in ("confirm", "reject"):
-            origin = Origin(
-                actor=ACTOR,
-                request_id=request_id_of(request),
-                traceparent=getattr(request, "traceparent", ""),
-                now=timezone.now(),
-            )
             confirm_address(
                 order_id=row.order_id,
                 request_id=row.id,
                 is_wanted=action == "confirm",
-                origin=origin,
+                origin=buyer_origin(request),
             )
             return redirect(request.path)
         context = {

@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Any
 
 from django import forms
 from django.http import QueryDict
+from django.utils.translation import gettext as _
 
 from orders.api.buyer.delivery import AddressForm
+from orders.api.protocols.shops import shop_of
 from orders.base.addresses import POSTAL_FIELDS
 from orders.core.buyer_links import BuyerLink
+from orders.core.eu_purchases import withdrawal_path
 from orders.core.line_items import line_name
 from orders.core.order_units import units_of
-from orders.core.request_results import NOUNS, results_by_order
+from orders.core.request_results import results_by_order
 from orders.core.rules.request_rules import MAX_REQUESTS, request_obstacle
 from orders.core.shipments import is_pickup
 from orders.models import Order, OrderRequest
@@ -22,6 +26,33 @@ Type = OrderRequest.Type
 
 FORM_POLICY = {"form-action": ("'self'",)}
 QUANTITY = "quantity_"
+
+
+def quantity_fields(
+    form: forms.Form, order: Order, limits: Mapping[int, int], *, selects_all: bool = False
+) -> dict[str, forms.Field]:
+    """A sent form may exceed the limits, so that its repeat is valid after a refund."""
+    fields: dict[str, forms.Field] = {}
+    for index, item in enumerate(order.line_items):
+        name, limit = f"{QUANTITY}{index}", limits.get(index, 0)
+        if limit or name in form.data:
+            fields[name] = forms.IntegerField(
+                label=line_name(item),
+                help_text=_("How many, up to %(limit)s") % {"limit": limit},
+                initial=limit if selects_all else None,
+                required=False,
+                min_value=0,
+                max_value=item["quantity"] if form.is_bound else limit,
+            )
+    return fields
+
+
+def entered_quantities(form: forms.Form) -> dict[int, int]:
+    return {
+        int(name.removeprefix(QUANTITY)): quantity
+        for name, quantity in form.cleaned_data.items()
+        if name.startswith(QUANTITY) and quantity
+    }
 
 
 class RequestForm(forms.Form):
@@ -34,29 +65,26 @@ class RequestForm(forms.Form):
     ) -> None:
         super().__init__(data, initial={"position": position}, auto_id=f"{request_type}_%s")
         self.type, lines = request_type, units_of(order)
-        self.title, self.noun = "Return items", NOUNS[request_type]
         if request_type == Type.ADDRESS:
-            self.title = "Change the address"
+            self.title, self.button = _("Change the address"), _("Request address change")
             fields = AddressForm().fields
             self.fields |= {name: fields[name] for name in POSTAL_FIELDS}
             current = order.buyer | (order.shipping_address or {})
             self.initial.update({name: current.get(name) for name in POSTAL_FIELDS})
-        if request_type == Type.CANCEL:
-            has_shipped = any(line.shipped for line in lines)
-            adjective = "uncollected" if is_pickup(order) else "unshipped"
-            self.title = f"Cancel the {adjective} items" if has_shipped else "Cancel this order"
-        for line in lines if request_type == Type.RETURN else ():
-            name = f"{QUANTITY}{line.index}"
-            if line.returnable or name in self.data:
-                self.fields[name] = forms.IntegerField(
-                    label=line_name(order.line_items[line.index]),
-                    help_text=f"How many, up to {line.returnable}",
-                    required=False,
-                    min_value=0,
-                    max_value=line.ordered if self.is_bound else line.returnable,
+        elif request_type == Type.CANCEL:
+            self.title, self.button = _("Cancel this order"), _("Request cancellation")
+            if any(line.shipped for line in lines):
+                self.title = (
+                    _("Cancel the uncollected items")
+                    if is_pickup(order)
+                    else _("Cancel the unshipped items")
                 )
+        else:
+            self.title, self.button = _("Return items"), _("Request return")
+            limits = {line.index: line.returnable for line in lines}
+            self.fields |= quantity_fields(self, order, limits)
         self.fields["reason"] = forms.CharField(
-            label="Reason (optional)",
+            label=_("Reason (optional)"),
             required=False,
             max_length=500,
             widget=forms.Textarea({"rows": 3}),
@@ -64,20 +92,15 @@ class RequestForm(forms.Form):
 
     def clean(self) -> dict[str, Any]:
         if self.type == Type.RETURN and not (self.errors or self.new_request().quantities):
-            raise forms.ValidationError("Enter how many of an item you want to return.")
+            raise forms.ValidationError(_("Enter how many of an item you want to return."))
         return self.cleaned_data
 
     def new_request(self, buyer_id: str = "") -> NewRequest:
-        quantities = {
-            int(name.removeprefix(QUANTITY)): quantity
-            for name, quantity in self.cleaned_data.items()
-            if name.startswith(QUANTITY) and quantity
-        }
         values = self.cleaned_data
         address = {name: values[name] for name in POSTAL_FIELDS if values.get(name)}
         return NewRequest(
             type=self.type,
-            quantities=quantities,
+            quantities=entered_quantities(self),
             address=address,
             buyer_id=buyer_id,
             reason=values["reason"],
@@ -88,13 +111,15 @@ def requests_context(order: Order, link: BuyerLink) -> dict[str, Any]:
     """Return the order's requests, and a form for each request that the buyer can make."""
     results = results_by_order([order])[order.id]
     earlier = [result.request for result in results]
+    position = sum(not request.withdrawal for request in earlier)
     # A checkout with the merchant's own prices does not say whether it is a parcel.
     is_delivered = order.shipping_address or order.checkout.pricing
     return {
         "requests": results,
         "order_path": link.path,
+        "withdrawal_path": withdrawal_path(order, shop_of(order.merchant_id).sells_to_eu),
         "request_forms": [
-            RequestForm(order, request_type, position=len(earlier))
+            RequestForm(order, request_type, position=position)
             for request_type in (Type.values if is_delivered else [Type.CANCEL, Type.RETURN])
             if not request_obstacle(order, request_type, earlier)
         ],

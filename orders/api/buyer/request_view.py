@@ -5,9 +5,13 @@ The buyer's session also confirms a new address. Its cookie is `SameSite`, which
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 from django.http import HttpRequest, HttpResponse
 from django.utils import timezone
 from django.utils.crypto import salted_hmac
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
 from django.views.decorators.http import require_http_methods
 
 from idempotency.fingerprints import fingerprint
@@ -15,41 +19,64 @@ from idempotency.responses import Claim
 from orders.api.buyer.account.pages import is_from_other_origin
 from orders.api.buyer.account.sessions import signed_in_buyer
 from orders.api.buyer.buyer_responses import failure_page, page, redirect, shop_context
+from orders.api.buyer.languages import choose_language
 from orders.api.buyer.request_forms import FORM_POLICY, RequestForm
 from orders.api.problems import request_id_of
+from orders.base.locales import active_formats
+from orders.core.audit_lines import Origin
 from orders.core.buyer_links import BuyerLink, read_link
 from orders.errors import Invalid
 from orders.models import CheckoutSession, Order, OrderRequest
-from orders.order_requests.create_request import NewRequest, create_request
+from orders.order_requests.create_request import NewRequest, TooManyUnits, create_request
 from orders.order_requests.records import RequestRefused
 from orders.payments.retries.keys import KeyReused
 from orders.purchases.purchases import order_of_checkout
 
 ACTOR, ROUTE = "buyer:page", "create_request"
-STALE = "You have already sent a request from this page. Go back to your order to see it."
+STALE = gettext_noop(
+    "You have already sent a request from this page. Go back to your order to see it."
+)
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
 def send_request(request: HttpRequest, link: str) -> HttpResponse:
+    if request.method != "POST" and (verified := read_link(link)):
+        return redirect(verified.path)
+    return serve_order(request, link, _send)
+
+
+def serve_order(
+    request: HttpRequest, link: str, view: Callable[[HttpRequest, Order, BuyerLink], HttpResponse]
+) -> HttpResponse:
+    """Call the view with the link's own order, in the buyer's language."""
     verified = read_link(link)
     if verified is None:
         return page("not_found", status=404)
-    if request.method != "POST":
-        return redirect(verified.path)
     try:
         checkout = CheckoutSession.objects.filter(id=verified.checkout_id).first()
         if checkout is None:  # the signature proves that it existed, so a restore has lost it
             return page("unavailable", status=503)
         order = order_of_checkout(checkout)
-        is_known = request.POST.get("type") in OrderRequest.Type.values
-        if order is None or not (verified.is_for(order.actor) and is_known):
+        if order is None or not verified.is_for(order.actor):
             return page("not_found", status=404)
-        return _send(request, order, verified)
+        choose_language(request, order.merchant, checkout)
+        return view(request, order, verified)
     except Exception as error:  # noqa: BLE001 (logged; a buyer must not get a problem document)
         return failure_page(error, request)
 
 
+def buyer_origin(request: HttpRequest) -> Origin:
+    return Origin(
+        actor=ACTOR,
+        request_id=request_id_of(request),
+        traceparent=getattr(request, "traceparent", ""),
+        now=timezone.now(),
+    )
+
+
 def _send(request: HttpRequest, order: Order, link: BuyerLink) -> HttpResponse:
+    if request.POST.get("type") not in OrderRequest.Type.values:
+        return page("not_found", status=404)
     form = RequestForm(order, str(request.POST["type"]), request.POST)
     if form.is_valid():
         buyer = signed_in_buyer(request, order.merchant_id)
@@ -58,17 +85,31 @@ def _send(request: HttpRequest, order: Order, link: BuyerLink) -> HttpResponse:
         try:
             create_request(claim=claim, new=new, now=timezone.now())
         except Invalid as error:
-            for path, messages in error.members["errors"].items():
-                name = path.removeprefix("shipping_address.")
-                form.add_error(name if name in form.fields else None, messages)
+            _add_address_errors(form, error)
+        except TooManyUnits as error:
+            form.add_error(None, _(error.template) % error.values)
         except RequestRefused as error:
-            form.add_error(None, error.detail)
+            form.add_error(None, _(error.detail))
         except KeyReused:
-            form.add_error(None, STALE)
+            form.add_error(None, _(STALE))
         else:
             return redirect(f"{link.path}#requests")
     context = {**shop_context(order.merchant), "form": form, "order_path": link.path}
     return page("request_error", context, status=422, policies=[FORM_POLICY])
+
+
+def _add_address_errors(form: RequestForm, error: Invalid) -> None:
+    """The API's messages are English, so other languages get a general one."""
+    for path, messages in error.members["errors"].items():
+        name = path.removeprefix("shipping_address.")
+        general = (
+            _("This does not match the rest of the address.")
+            if form.data.get(name)
+            else _("Fill in this field.")
+        )
+        form.add_error(
+            name if name in form.fields else None, general if active_formats() else messages
+        )
 
 
 def _claim(request: HttpRequest, order: Order, form: RequestForm, new: NewRequest) -> Claim:

@@ -11,6 +11,7 @@ from orders.api.buyer.challenges import end_challenge
 from orders.api.buyer.disconnected_links import unless_disconnected
 from orders.api.buyer.languages import translated
 from orders.api.buyer.request_view import send_request
+from orders.api.buyer.withdrawal_view import withdrawal
 
 VISIT = r"^buyer/pay/(?P<checkout_id>\w+)/visit_secret_(?P<secret>[0-9a-f]+)"
 CHECK = r"^buyer/check/run_secret_(?P<secret>[0-9a-f]+)"
@@ -30,6 +31,7 @@ urlpatterns = [
         translated(address_confirmation),
     ),
     re_path(r"^buyer/(?P<link>\w+)/requests$", translated(unless_disconnected(send_request))),
+    re_path(r"^buyer/(?P<link>\w+)/withdrawal$", translated(unless_disconnected(withdrawal))),
     re_path(
         r"^buyer/(?P<link>\w+)/end-authentication$", translated(unless_disconnected(end_challenge))
     ),

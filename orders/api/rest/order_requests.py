@@ -129,6 +129,7 @@ class AcceptRequest(Endpoint):
             options=Options(
                 restock=fields.get("restock"),
                 refund_shipping=fields.get("refund_shipping", False),
+                keeps_shipping=fields.get("refund_shipping") is False,
                 deduct=fields.get("deduct_unassigned"),
                 received=quantities_of(fields.get("line_items", ())),
             ),

@@ -44,7 +44,9 @@ class AcceptRequestInput(DeclineRequestInput):
         required=False, help_text="Defaults to true for a cancellation, and false for a return."
     )
     refund_shipping = Truth(
-        required=False, help_text="For a return: refund the shipping and any fees too."
+        required=False,
+        help_text="For a return: refund the shipping and any fees too. Defaults to true"
+        " for a withdrawal that leaves the buyer no items.",
     )
     deduct_unassigned = Truth(
         required=False,

@@ -23,6 +23,13 @@ class PaymentActionDocument(Document):
     amount: Amount
 
 
+class WithdrawalDocument(Document):
+    """A buyer's withdrawal from the contract under EU consumer law."""
+
+    received_at: datetime = source("created_at")
+    is_whole_order: Annotated[bool, "Whether the buyer keeps none of the items."] = GIVEN
+
+
 class OrderRequestDocument(Document):
     """A buyer's request to cancel or redirect an order or to return items, and the decision."""
 
@@ -54,10 +61,17 @@ class OrderRequestDocument(Document):
     created_at: datetime
     approved_at: datetime | None
     decided_at: datetime | None
+    withdrawal: Annotated[
+        WithdrawalDocument | None,
+        "Set if the request is a withdrawal. Its `line_items` can include unshipped units.",
+    ] = GIVEN
 
 
 def request_document(result: RequestResult) -> dict[str, Any]:
     request, action = result.request, result.payment_action
+    withdrawal = request.withdrawal and WithdrawalDocument.of(
+        request, is_whole_order=request.statement["is_whole_order"]
+    )
     return OrderRequestDocument.of(
         request,
         status=result.status,
@@ -70,4 +84,5 @@ def request_document(result: RequestResult) -> dict[str, Any]:
         reason=request.reason or None,
         message=request.message or None,
         payment_action=PaymentActionDocument.of(action) if action else None,
+        withdrawal=withdrawal,
     )

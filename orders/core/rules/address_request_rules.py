@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from django.utils.translation import gettext_noop
+
 from orders.base.addresses import place_of
 from orders.base.countries import fold
 from orders.base.erased import is_known_address
@@ -11,7 +13,7 @@ from orders.core.order_units import digital_lines
 from orders.core.shipments import paid_option
 from orders.models import Order, OrderRequest
 
-OTHER_COUNTRY = (
+OTHER_COUNTRY = gettext_noop(
     "The order's tax and shipping were priced for another country. Cancel it and order again."
 )
 
@@ -20,9 +22,9 @@ def address_obstacle(order: Order, address: Mapping[str, str] | None = None) -> 
     """Return why the order cannot be sent to `address`, or to any other; "" if it can."""
     current, option = order.shipping_address, paid_option(order.checkout)
     if (option and option.pickup) or len(digital_lines(order)) == len(order.line_items):
-        return "The order is not delivered to an address."
+        return gettext_noop("The order is not delivered to an address.")
     if not all(map(is_known_address, filter(None, [current, dict(address or {})]))):
-        return "The buyer's personal data was erased."
+        return gettext_noop("The buyer's personal data was erased.")
     country = place_of(current).get("country")
     return OTHER_COUNTRY if address and country not in (None, place_of(address)["country"]) else ""
 

@@ -13,6 +13,7 @@ from orders.core.line_items import line_name
 from orders.core.order_account import account_of
 from orders.core.request_results import latest_operations
 from orders.core.rules.request_rules import is_open, units_to_return
+from orders.core.rules.withdrawal_rules import delivery_owed, units_to_send_back
 from orders.currencies import format_amount
 from orders.models import Operation, Order, OrderRequest
 from orders.order_requests.accept_request import Decision, accept_request
@@ -66,7 +67,7 @@ class AcceptForm(MessageForm):
         label = f"Refund the {shipping_label(action.row.checkout).lower()} too"
         self.fields["refund_shipping"].label = f"{label}: {total} in total"
         self.expected = units_to_return(action.request)
-        has_several = is_new and sum(self.expected.values()) > 1
+        has_several = is_new and action.plan.action != VOID and sum(self.expected.values()) > 1
         if has_several or action.plan.needs_choice:  # the total depends on other fields
             shipping = action.money(action.with_shipping - action.plan.amount)
             self.fields["refund_shipping"].label = f"{label}: {shipping}"
@@ -86,7 +87,14 @@ class AcceptForm(MessageForm):
         can_matter = action.plan.needs_choice or (has_several and action.plan.doubtful > 0)
         self.fields["deduct"].required = action.plan.needs_choice
         self.ask_only_if("deduct", is_asked=can_matter and not action.obstacles())
-        self.order_fields([*names, "deduct", "restock", "refund_shipping", "message"])
+        if action.request.withdrawal:
+            label = f"Do not refund the {shipping_label(action.row.checkout).lower()}"
+            self.fields["keep_shipping"] = forms.BooleanField(label=label, required=False)
+            has_delivery = action.plan.action == REFUND and delivery_owed(action.request) > 0
+            self.ask_only_if("keep_shipping", is_asked=is_new and has_delivery)
+        self.order_fields(
+            [*names, "deduct", "restock", "refund_shipping", "keep_shipping", "message"]
+        )
 
     def _offer_deduction(self, plan: Acceptance) -> None:
         self.fields["deduct"].widget.choices = [
@@ -103,7 +111,7 @@ class AcceptForm(MessageForm):
             if name.startswith(RECEIVED) and count is not None
         }
         received = {index: count for index, count in counts.items() if count}
-        if counts and not (received or self.errors):
+        if counts and self.expected and not (received or self.errors):
             raise forms.ValidationError("If no item has arrived, decline the return instead.")
         values["received"] = [] if received == self.expected else [*map(list, received.items())]
         if not self.errors and (plan := self.step.adjusted_plan(values)):
@@ -118,6 +126,7 @@ def _options(form_data: dict[str, Any]) -> Options:
         refund_shipping=form_data["refund_shipping"],
         deduct={"yes": True, "no": False}.get(form_data["deduct"]),
         received=dict(form_data["received"]),
+        keeps_shipping=form_data.get("keep_shipping", False),
     )
 
 
@@ -142,7 +151,7 @@ class AcceptRequest(RequestStep):
     def adjusted_plan(self, form_data: dict[str, Any]) -> Acceptance | None:
         """Return the plan for fewer units or a deduction, whose amount the button must confirm."""
         options = _options(form_data)
-        if not (options.received or options.deduct is not None):
+        if not (options.received or options.keeps_shipping or options.deduct is not None):
             return None
         return plan_acceptance(self.request, options, earlier=self.latest)
 
@@ -215,7 +224,13 @@ class AcceptRequest(RequestStep):
         sentences.append(
             f"{money} goes back to the original payment method. This cannot be undone."
         )
-        if self.request.type == OrderRequest.Type.RETURN and self.result.waiting_for == "merchant":
+        has_goods = self.request.type == OrderRequest.Type.RETURN
+        if self.request.withdrawal:
+            has_goods = bool(units_to_send_back(self.request))
+            if self.plan.items and self.plan.items.shipping:
+                delivery = self.money(self.plan.items.shipping)
+                sentences.append(f"It includes {delivery} for delivery, if you refund every item.")
+        if has_goods and self.result.waiting_for == "merchant":
             sentences.append("The refund is sent now. To see the items first, approve the return.")
         return sentences
 

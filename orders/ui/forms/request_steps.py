@@ -74,7 +74,8 @@ class RequestStep(OrderStep):
 
     def facts(self) -> list[tuple[str, Any]]:
         requested = [
-            ("To return", ", ".join(self.result.items)),
+            ("Withdrawal received", self.result.received_at if self.request.withdrawal else ""),
+            ("Withdrawn" if self.request.withdrawal else "To return", ", ".join(self.result.items)),
             ("Requested address", ", ".join(self.result.address)),
             ("Reason", self.request.reason),
         ]
@@ -114,6 +115,11 @@ class DeclineRequest(MessageStep):
         return [] if is_open(self.request) else [f"The request is already {self.result.status}."]
 
     def sentences(self) -> list[str]:
+        if self.request.withdrawal:
+            return [
+                "A valid withdrawal needs no consent.",
+                "Decline only if the right does not apply or has expired, and tell the buyer why.",
+            ]
         if self.request.approved_at:
             return ["You approved this return. Tell the buyer why nothing is refunded."]
         return ["The order and its payment do not change."]

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from orders.core.refunds_owed import amounts_owed
 from orders.core.request_results import RequestResult, results_by_order
-from orders.core.rules.request_rules import CLOSURE_MESSAGES, Closure, closure_of
+from orders.core.rules.request_rules import Closure, closure_of
 from orders.core.shipments import is_pickup
 from orders.models import Order, OrderRequest
 from orders.ui.forms.accept_request_step import AcceptRequest
@@ -48,7 +48,7 @@ def _card(viewer: Viewer, result: RequestResult) -> RequestCard:
     title = f"{result.noun.capitalize()} {result.status}"
     if closure := closure_of(request):
         state = "was collected" if is_pickup(request.order) else "has shipped"
-        note = f"The order {state}." if closure == Closure.SHIPPED else CLOSURE_MESSAGES[closure]
+        note = f"The order {state}." if closure == Closure.SHIPPED else result.closure_message
         return RequestCard(
             result=result, title=f"{result.noun.capitalize()} request closed", note=note
         )
@@ -69,6 +69,16 @@ def _card(viewer: Viewer, result: RequestResult) -> RequestCard:
     )
 
 
+def _pending_title(result: RequestResult) -> str:
+    request = result.request
+    if not request.withdrawal:
+        return WAITS.get(result.waiting_for, ASKS[request.type])
+    if request.approved_at:
+        return "Withdrawal: waiting for the items"
+    scope = "this order" if request.statement["is_whole_order"] else "part of this order"
+    return f"The buyer has withdrawn from {scope}"
+
+
 def _pending(viewer: Viewer, result: RequestResult) -> RequestCard:
     request = result.request
     accept = AcceptRequest.of(viewer, request.order, request.id)
@@ -85,7 +95,7 @@ def _pending(viewer: Viewer, result: RequestResult) -> RequestCard:
         offers.append(Offer(words="Decline", address=decline.url))
     return RequestCard(
         result=result,
-        title=WAITS.get(result.waiting_for, ASKS[request.type]),
+        title=_pending_title(result),
         note=" ".join(notes),
         needs_action=True,
         offers=tuple(offers),

@@ -29,7 +29,7 @@ def changed(*changes):
 
 
 VIOLATIONS = [
-    Violation("one_pending_request_per_type", "two", lambda: a_request(a_request().order)),
+    Violation("one_pending_ordinary_request_per_type", "two", lambda: a_request(a_request().order)),
     Violation(FORWARD, "beginning accepted", partial(a_request, status="accepted")),
     *(
         Violation(FORWARD, f"{old} to {new}", partial(changed, {"status": old}, {"status": new}))

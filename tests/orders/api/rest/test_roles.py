@@ -145,6 +145,7 @@ OPEN_TO_ALL = {
     r"^buyer/address/(?P<request_id>\w+)_secret_(?P<secret>[0-9a-f]+)$",  # likewise
     r"^buyer/(?P<link>\w+)/requests$",  # likewise
     r"^buyer/(?P<link>\w+)/receipt$",  # likewise
+    r"^buyer/(?P<link>\w+)/withdrawal$",  # likewise
     r"^buyer/(?P<link>\w+)/end-authentication$",  # likewise
     f"{CHECK}$",  # likewise
     *(f"{CHECK_STEP}/{action}$" for action in ("card", "return", "skip")),  # likewise
