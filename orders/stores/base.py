@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
@@ -47,11 +48,16 @@ class UnknownProducts(Exception):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ProductFilter:
-    """Inclusive bounds on `unit_amount`, and whether to leave out sold-out products."""
+    """Inclusive bounds on `unit_amount`, and whether to leave out sold-out products.
+
+    A product must be in one of the `categories`, if there are any. "Clothing > Hoodies, Sale" is in
+    each of those three, and in "Clothing > Hoodies".
+    """
 
     min_price: int | None = None
     max_price: int | None = None
     in_stock: bool = False
+    categories: tuple[str, ...] = ()
 
     def __bool__(self) -> bool:
         return self != NO_FILTER
@@ -61,7 +67,12 @@ class ProductFilter:
             (self.min_price is None or product.unit_amount >= self.min_price)
             and (self.max_price is None or product.unit_amount <= self.max_price)
             and (not self.in_stock or product.stock is None or product.stock > 0)
+            and (not self.categories or self._has_category(product.category))
         )
+
+    def _has_category(self, category: str) -> bool:
+        names = "|".join(map(re.escape, self.categories))
+        return bool(re.search(rf"(^|[,>]) *({names}) *($|[,>])", category, re.IGNORECASE))
 
 
 NO_FILTER = ProductFilter()
@@ -106,6 +117,15 @@ class FilteredProducts(Protocol):
         filters: ProductFilter = NO_FILTER,
     ) -> ProductPage:
         """Also leave out products that fail `filters`. Sarvex removes any that remain."""
+        ...
+
+
+@runtime_checkable
+class GroupedProducts(Protocol):
+    """An optional method of a `Storefront` whose products have a `group`."""
+
+    def find_variants(self, groups: Sequence[str]) -> list[ListedProduct]:
+        """Return these groups' products, except hidden ones. Raises `StoreUnavailable`."""
         ...
 
 

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import re
-from contextlib import ExitStack
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
 from functools import partial
 from typing import Any
 
@@ -21,8 +22,9 @@ from orders.models import Merchant
 from orders.stores.allowance import count_store_call
 from orders.stores.base import ProductFilter, StoreUnavailable
 from orders.stores.feeds.short_ids import full_sku
-from orders.stores.filtered_pages import batch_reader, filtered_page
+from orders.stores.filtered_pages import filtered_page
 from orders.stores.listed_stock import less_held
+from orders.stores.product_groups import ProductReader
 from orders.stores.quotes import ListedProduct
 from orders.stores.registry import storefront_for
 from orders.stores.transport import time_limit
@@ -39,6 +41,25 @@ def product_page(principal: Principal, parameters: dict[str, str]) -> dict[str, 
         Invalid, StoreNotReached, ServiceUnavailable, RateLimited
     """
     limit, filters = limit_of(parameters), _filters(parameters)
+    with reading_products(principal) as reader:
+        sku = full_sku(principal.merchant_id, parameters.get("sku", ""))
+        read = reader.batches(filters, query=parameters.get("q", ""), sku=sku)
+        cursor = parameters.get("cursor", "")
+        page = filtered_page(read, filters, cursor=cursor, limit=limit, is_remote=reader.is_remote)
+    return {
+        "data": [_document(product) for product in page.products],
+        "next_cursor": page.next_cursor,
+        "near": page.near,
+    }
+
+
+@contextmanager
+def reading_products(principal: Principal) -> Iterator[ProductReader]:
+    """Read the caller's store within the limits for one request, outside a transaction.
+
+    Raises:
+        StoreNotReached, ServiceUnavailable, RateLimited
+    """
     merchant = Merchant.objects.select_related("store").get(id=principal.merchant_id)
     counted_at = database_now() if merchant.store else None
     try:
@@ -47,24 +68,16 @@ def product_page(principal: Principal, parameters: dict[str, str]) -> dict[str, 
                 count_store_call()
                 stack.enter_context(capacity.slow_request(merchant.id))
                 stack.enter_context(time_limit(TIMEOUT))
-            read = batch_reader(
-                storefront_for(merchant),
-                filters,
-                query=parameters.get("q", ""),
-                sku=full_sku(principal.merchant_id, parameters.get("sku", "")),
+            yield ProductReader(
+                storefront=storefront_for(merchant),
+                is_remote=bool(merchant.store),
+                merchant_currency=merchant.currency,
                 less_held=partial(less_held, merchant, counted_at=counted_at),
             )
-            cursor, is_remote = parameters.get("cursor", ""), bool(merchant.store)
-            page = filtered_page(read, filters, cursor=cursor, limit=limit, is_remote=is_remote)
     except StoreUnavailable as error:
         log.warning("store_listing_failed", merchant=merchant.id, error=str(error))
         cause = "" if principal.is_agent else f" {error}"
         raise StoreNotReached(f"The merchant's store did not list its products.{cause}") from error
-    return {
-        "data": [_document(product) for product in page.products],
-        "next_cursor": page.next_cursor,
-        "near": page.near,
-    }
 
 
 def _document(product: ListedProduct) -> dict[str, Any]:

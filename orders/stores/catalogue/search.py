@@ -12,6 +12,7 @@ The other products are spread over the rest in runs of ids, which share disk pag
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from datetime import datetime
 from functools import partial
 from typing import Any
@@ -106,14 +107,24 @@ def find_products(
     )
 
 
+def find_variants(merchant: Merchant, groups: Sequence[str]) -> list[ListedProduct]:
+    """Return them in the order of their creation, which keeps S, M and L in theirs."""
+    rows = search_products(merchant).filter(group__in=groups, is_active=True, is_hidden=False)
+    now = timezone.now()
+    return [_listed(product, merchant.currency, now) for product in rows.order_by("id")]
+
+
 def _condition(filters: ProductFilter, now: datetime) -> Q:
-    """The caller subtracts held stock, as it does for every store."""
+    """The caller subtracts held stock and matches whole categories, as for every store."""
     condition = Q(stock=None) | Q(stock__gt=0) if filters.in_stock else Q()
     if filters.min_price is not None:
         condition &= Q(GreaterThanOrEqual(current_price_sql(now), filters.min_price))
     if filters.max_price is not None:
         condition &= Q(LessThanOrEqual(current_price_sql(now), filters.max_price))
-    return condition
+    categories = Q()
+    for name in filters.categories:
+        categories |= Q(category__icontains=name)
+    return condition & categories
 
 
 class _Selection:

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import ClassVar, Literal
 
 from orders.models import Merchant
 from orders.stores.base import NO_FILTER, ProductFilter
-from orders.stores.catalogue.search import find_products, search_products
+from orders.stores.catalogue.search import find_products, find_variants, search_products
 from orders.stores.catalogue.snapshots import read_snapshot
-from orders.stores.quotes import Cart, ProductPage, Quote
+from orders.stores.quotes import Cart, ListedProduct, ProductPage, Quote
 
 __all__ = ["Catalogue", "search_products"]
 
@@ -33,6 +34,9 @@ class Catalogue:
         return find_products(
             self._merchant, query=query, sku=sku, cursor=cursor, limit=limit, filters=filters
         )
+
+    def find_variants(self, groups: Sequence[str]) -> list[ListedProduct]:
+        return find_variants(self._merchant, groups)
 
     def quote(self, cart: Cart) -> Quote:
         """Price a cart with one query."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import replace
 from datetime import timedelta
@@ -13,7 +13,7 @@ from orders.base.order_items import ItemQuantity
 from orders.stores.base import NO_FILTER, ProductFilter, UnknownProducts
 from orders.stores.cache import StoreCache
 from orders.stores.overlap import Overlap
-from orders.stores.quotes import Cart, ProductPage, Quote
+from orders.stores.quotes import Cart, ListedProduct, ProductPage, Quote
 from orders.stores.records import (
     Changes,
     HoldsUpdate,
@@ -70,6 +70,10 @@ class WooCommerce:
             return product_list.find(
                 client, query=query, sku=sku, cursor=cursor, limit=limit, filters=filters
             )
+
+    def find_variants(self, groups: Sequence[str]) -> list[ListedProduct]:
+        with self._reading() as client:
+            return product_list.find_variants(client, groups)
 
     def quote(self, cart: Cart) -> Quote:
         with self._reading() as client:

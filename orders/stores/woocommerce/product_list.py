@@ -9,7 +9,7 @@ from __future__ import annotations
 import html
 import math
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -81,6 +81,24 @@ def find(
     with own_cursors_only():
         offset = int(position or 0)
     return page_from(_parents(client, query.strip(), offset, limit, prices))
+
+
+def find_variants(client: Client, groups: Sequence[str]) -> list[ListedProduct]:
+    """Return the variations of the variable products with these SKUs."""
+    records, parents = records_by_sku(client, groups, LIST_FIELDS, containers=True), {}
+    for group in groups:
+        record = records.get(group)
+        if record is None and (product_id := skus.product_id(group)):
+            record = record_by_id(client, product_id, LIST_FIELDS)
+        if record and record["type"].startswith("variable") and not _is_left_out(record, NO_FILTER):
+            parents[record["id"]] = record
+            client.ahead(_variation_page, record, 0)
+    return [
+        product
+        for parent in parents.values()
+        for _, variation in _variations(client, parent, 0)
+        for product in listed_variants(variation, parent, _currency(client))
+    ]
 
 
 def _search_page(

@@ -186,7 +186,9 @@ def record_by_id(client: Client, product_id: int, fields: str) -> dict[str, Any]
     return None if reply.error else dict(reply.body)
 
 
-def records_by_sku(client: Client, skus: Iterable[str], fields: str) -> dict[str, dict[str, Any]]:
+def records_by_sku(
+    client: Client, skus: Iterable[str], fields: str, *, containers: bool = False
+) -> dict[str, dict[str, Any]]:
     """The store's filter ignores case and accents, so its results are matched again here."""
     wanted, found = dict.fromkeys(skus), dict[str, dict[str, Any]]()
     for sku_filter in _filters(list(wanted)):
@@ -194,7 +196,7 @@ def records_by_sku(client: Client, skus: Iterable[str], fields: str) -> dict[str
         for record in client.get_list("products", query):
             for sku in {record["sku"], html.unescape(record["sku"])} & wanted.keys():
                 is_better = sku not in found or not is_published(found[sku])
-                if record["type"] not in CONTAINERS and is_better:
+                if (record["type"] in CONTAINERS) == containers and is_better:
                     found[sku] = record
     return found
 
