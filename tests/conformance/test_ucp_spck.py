@@ -20,13 +20,47 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 from django.core.handlers.wsgi import WSGIHandler
 
 from orders.api.ucp.capabilities import LATEST, ORDER, PREVIOUS
+from orders.api.ucp.catalogue import MAX_IDS
 from orders.api.ucp.fulfillment import DEFAULT_OPTION
 from tests.orders.webhooks.sending import sending
-from tests.protocols.ucp import Ucp, payment, profile, stock_shop
+from tests.protocols.ucp import Ucp, add_hoodies, payment, profile, stock_shop
 from tests.signing import Signer, p256
+from tests.stores import add_product
 from tests.timeouts import TEST_TIMEOUT
 
 SPCK = "https://spck.dev/agent"
+CATALOGUE_CHECKS = (
+    "search_shape",
+    "search_requires_input",
+    "empty_search",
+    "pagination_default_limit",
+    "pagination_cursor_walk",
+    "lookup_inputs",
+    "lookup_by_variant",
+    "lookup_dedup",
+    "lookup_unknown_partial",
+    "lookup_batch_too_large",
+    "endpoints_available",
+    "getproduct_both_id_kinds",
+    "getproduct_variant_first",
+    "getproduct_not_found",
+    "getproduct_selected",
+)
+CART_CHECKS = {
+    LATEST: ("response_shape", "line_item_shape"),
+    PREVIOUS: (
+        "response_shape",
+        "line_item_shape",
+        "update_full_replacement",
+        "response_body_valid_json",
+        "https_tls13_minimum",
+        "conversion_uses_cart_contents",
+        "conversion_carries_codes",
+        "conversion_idempotent",
+        "cancel_returns_state",
+        "idempotency_conflict",
+    ),
+}
 # Runs the suite, and stops it before it looks up or contacts another host.
 RUNNER = """
 import os, sys
@@ -107,12 +141,23 @@ def config(acme, version):
     new, old = Signer("new", p256()), Signer("old", p256())
     keys = [new.jwk, old.jwk, {"kid": "rsa", "kty": "RSA", "n": "AQAB", "e": "AQAB"}]
     Ucp.of(acme, profile(version, keys=keys), url=SPCK).register("spck", "none")
+    add_hoodies(acme)
+    for number in range(13):
+        add_product(acme, f"PENCIL-{number}")
     with socket.socket() as closed, serving(not_a_profile) as malformed:
         closed.bind(("127.0.0.1", 0))
         yield {
             "product_id": "MUG",
             "out_of_stock_id": "SOLD-OUT",
             "currency": "USD",
+            "cart": {"second_product_id": "TEE-M"},
+            "catalog": {
+                "variant_id": "Z-BM",
+                "configurable_product_id": "group:hoodie",
+                "max_batch": MAX_IDS,
+                "paginated_query": "pencil",
+                "paginated_total": 13,
+            },
             "discount": {
                 "valid_code": "WELCOME10",
                 "second_valid_code": "FIVE",
@@ -160,6 +205,9 @@ def run_suite(acme, version, settings, tmp_path):
         checks = [check for check in report["checks"] if "out of scope" not in check["status"]]
         broken = {c["id"]: c["observed"] for c in checks if c["status"] == "deviation"}
         assert (broken, result.returncode, report["spec_version"]) == ({}, 0, version)
+        for area, names in (("catalog.", CATALOGUE_CHECKS), ("cart.", CART_CHECKS[version])):
+            results = {c["id"]: c["status"] for c in checks if c["id"].startswith(area)}
+            assert results == {area + name: "clean-pass" for name in names}
         return Counter(check["status"].partition(" ")[0] for check in checks)
 
     return run
@@ -168,8 +216,8 @@ def run_suite(acme, version, settings, tmp_path):
 @pytest.mark.parametrize(
     ("version", "expected"),
     [
-        (LATEST, {"clean-pass": 26, "not-applicable": 21}),
-        (PREVIOUS, {"clean-pass": 83, "not-applicable": 63, "not-tested": 35}),
+        (LATEST, {"clean-pass": 47}),
+        (PREVIOUS, {"clean-pass": 114, "not-applicable": 32, "not-tested": 35}),
     ],
 )
 def test_a_store_that_needs_no_address(acme, config, run_suite, expected):
@@ -189,7 +237,7 @@ def test_a_store_that_needs_no_address(acme, config, run_suite, expected):
     assert run_suite(config | payments) == expected
 
 
-@pytest.mark.parametrize(("version", "passed"), [(LATEST, 21), (PREVIOUS, 63)])
+@pytest.mark.parametrize(("version", "passed"), [(LATEST, 42), (PREVIOUS, 94)])
 def test_a_store_that_ships(acme, config, run_suite, passed):
     """The suite's address has no street, so such a store rightly refuses its payments."""
     stock_shop(acme)

@@ -4,11 +4,11 @@ import json
 
 import pytest
 
-from orders.api.ucp.capabilities import VERSIONS
+from orders.api.ucp.capabilities import CART, VERSIONS
 from orders.api.ucp.tools import TOOLS
-from tests.conformance.test_ucp import FOLDER, checked, validator
+from tests.conformance.test_ucp import ERROR, FOLDER, checked, validator
 from tests.orders.api.ucp.test_tools import UcpTools
-from tests.protocols.ucp import ADDRESS, Ucp, cart, payment, profile, stock_shop
+from tests.protocols.ucp import ADDRESS, Ucp, add_hoodies, cart, payment, profile, stock_shop
 from tests.shop import Reply
 
 
@@ -18,7 +18,6 @@ def test_the_tools_have_the_published_names_and_arguments(version):
     published = {
         method["name"]: [param["name"] for param in method["params"] if param["required"]]
         for method in json.loads(path.read_text())["methods"]
-        if method["name"].endswith(("_checkout", "_order"))
     }
 
     assert {tool.name: tool.input_schema["required"] for tool in TOOLS} == published
@@ -54,3 +53,36 @@ def test_results_in_every_state(acme, version):
         "requires_3ds",
     )
     check(complete(create(), "e", "pm_sandbox_error_before"), "complete_in_progress")
+
+
+@pytest.mark.parametrize("version", VERSIONS)
+def test_the_catalogue_and_the_cart(acme, version):
+    stock_shop(acme)
+    add_hoodies(acme)
+    tools = UcpTools(Ucp.of(acme, profile(version)))
+    lookups, carts = "shopping/catalog_lookup.json#/$defs/", f"shopping/discount.json#/$defs/{CART}"
+
+    def check(schema, tool, key=None, **arguments):
+        document = tools.call(tool, key, **arguments)
+        validator(version, schema).validate(document)
+        return document
+
+    for query in ("*", "hodie", "zzz"):
+        body = {"query": query, "pagination": {"limit": 2}}
+        check("shopping/catalog_search.json#/$defs/search_response", "search_catalog", catalog=body)
+    ids = ["group:hoodie", "Z-BM", "MUG"]
+    check(f"{lookups}lookup_response", "lookup_catalog", catalog={"ids": [*ids, "nothing"]})
+    for id_ in ids:
+        check(f"{lookups}get_product_response", "get_product", catalog={"id": id_})
+    check(ERROR[version], "get_product", catalog={"id": "nothing"})
+
+    paid, canceled = (check(carts, "create_cart", cart=cart())["id"] for _ in range(2))
+    abroad = cart(codes=["FIVE", "NOPE"], MUG=1001) | {"context": {"address_country": "DE"}}
+    for body in (abroad, cart(NOTHING=1)):
+        assert check(carts, "update_cart", id=canceled, cart=body)["messages"]
+    check(carts, "cancel_cart", "a", id=canceled)
+    check(ERROR[version], "get_cart", id=canceled)
+    conversion = cart(address=ADDRESS) | {"cart_id": paid}
+    check("shopping/cart.json#/$defs/checkout", "create_checkout", checkout=conversion)
+    tools.call("complete_checkout", "b", id=paid, checkout=payment())
+    assert check(carts, "get_cart", id=paid)["messages"]

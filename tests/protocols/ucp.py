@@ -14,7 +14,7 @@ from requests.structures import CaseInsensitiveDict
 
 from orders.api.protocols import caches
 from orders.api.ucp.capabilities import CAPABILITIES, LATEST, ORDER
-from orders.models import AgentSettings, DiscountCode, Platform, ShippingOption, TaxRate
+from orders.models import AgentSettings, DiscountCode, Platform, Product, ShippingOption, TaxRate
 from orders.platforms.profiles import enter_profile
 from tests.orders.platforms.commands import run
 from tests.shop import Reply, Shop, new_key
@@ -94,6 +94,27 @@ def stock_shop(shop: Shop, *, ships=True) -> dict[str, str]:
         ).id
         for name, amount in (("Standard", 500), ("Express", 1200))
     }
+
+
+def add_hoodies(shop: Shop) -> None:
+    """Add one product whose SKUs sort far apart. Red S is sold out, and there is no Blue S."""
+    for sku, colour, size, fields in (
+        ("A-RS", "Red", "S", {"stock": 0}),
+        ("N-RM", "Red", "M", {"gtin": "4006381333931"}),
+        ("Z-BM", "Blue", "M", {"unit_amount": 5000}),
+        ("HIDDEN", "Gold", "M", {"is_hidden": True}),
+        ("INACTIVE", "Pink", "M", {"is_active": False}),
+    ):
+        Product.objects.create(
+            merchant_id=shop.id,
+            sku=sku,
+            name=f"Hoodie - {colour} / {size}",
+            group="hoodie",
+            options={"Colour": colour, "Size": size},
+            category="Clothing > Women's 100% wool",
+            image_url=f"https://acme.example/{colour} hoodie.png",
+            **{"unit_amount": 4000} | fields,
+        )
 
 
 @dataclass
@@ -187,6 +208,21 @@ class Ucp:
 
     def cancel(self, checkout_id: str, *, key: str = "") -> Reply:
         return self.call("POST", f"/checkout-sessions/{checkout_id}/cancel", key=key or new_key())
+
+    def catalogue(self, operation: str, **body: Any) -> dict:
+        return self.call("POST", f"/catalog/{operation}", body).json()
+
+    def create_cart(self, body: Any = None, *, key: str = "") -> Reply:
+        return self.call("POST", "/carts", body or cart(), key=key or new_key())
+
+    def get_cart(self, cart_id: str) -> Reply:
+        return self.call("GET", f"/carts/{cart_id}")
+
+    def update_cart(self, cart_id: str, body: Any, *, key: str = "") -> Reply:
+        return self.call("PUT", f"/carts/{cart_id}", body, key=key or new_key())
+
+    def cancel_cart(self, cart_id: str, *, key: str = "") -> Reply:
+        return self.call("POST", f"/carts/{cart_id}/cancel", key=key or new_key())
 
     def order(self, order_id: str) -> Reply:
         return self.call("GET", f"/orders/{order_id}")

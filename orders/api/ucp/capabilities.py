@@ -14,8 +14,13 @@ CHECKOUT = "dev.ucp.shopping.checkout"
 FULFILLMENT = "dev.ucp.shopping.fulfillment"
 DISCOUNT = "dev.ucp.shopping.discount"
 ORDER = "dev.ucp.shopping.order"
-CHECKOUT_EXTENSIONS = (FULFILLMENT, DISCOUNT)
-CAPABILITIES = (CHECKOUT, *CHECKOUT_EXTENSIONS, ORDER)
+CART = "dev.ucp.shopping.cart"
+SEARCH = "dev.ucp.shopping.catalog.search"
+LOOKUP = "dev.ucp.shopping.catalog.lookup"
+# The capabilities that each extension extends. It is active only with one of them.
+PARENTS = {FULFILLMENT: (CHECKOUT,), DISCOUNT: (CHECKOUT, CART)}
+CHECKOUT_EXTENSIONS = tuple(PARENTS)
+CAPABILITIES = (CHECKOUT, *CHECKOUT_EXTENSIONS, ORDER, CART, SEARCH, LOOKUP)
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,6 +29,15 @@ class Agreement:
 
     version: str
     capabilities: tuple[str, ...]
+
+    def envelope(self, capability: str) -> dict[str, Any]:
+        """Return a response's `ucp`, which names its capability and the active extensions."""
+        relevant = {
+            name: [{"version": self.version}]
+            for name in self.capabilities
+            if capability in PARENTS.get(name, (name,))
+        }
+        return {"version": self.version, "status": "success", "capabilities": relevant}
 
 
 def negotiate(profile: Mapping[str, Any]) -> Agreement:
@@ -41,6 +55,5 @@ def negotiate(profile: Mapping[str, Any]) -> Agreement:
         for name in CAPABILITIES
         if any(entry.get("version") == version for entry in offered.get(name, ()))
     ]
-    if CHECKOUT not in names:
-        names = [name for name in names if name not in CHECKOUT_EXTENSIONS]
-    return Agreement(version, tuple(names))
+    active = (name for name in names if set(PARENTS.get(name, (name,))).intersection(names))
+    return Agreement(version, tuple(active))

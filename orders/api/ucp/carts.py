@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
@@ -9,12 +10,18 @@ from django.db.models import Exists
 
 from orders.api.ucp import addresses
 from orders.api.ucp.amounts import item_id, line_ids, remembered
+from orders.api.ucp.errors import ProtocolError
 from orders.api.ucp.fields import Field
 from orders.api.ucp.fulfillment import Shipping, read_shipping, shipping_of
 from orders.api.validation.cart_inputs import MAX_ITEMS
+from orders.base.locales import supported_locale
 from orders.models import CheckoutSession, Merchant, ShippingOption, TaxRate
 
 BUYER_LENGTHS = {"first_name": 99, "last_name": 100, "email": 254, "phone_number": 40}
+REGION_LENGTHS = {
+    name: addresses.MAX_LENGTHS[name]
+    for name in ("address_country", "address_region", "postal_code")
+}
 MAX_CODES, MAX_QUANTITY = 10, 1_000_000
 
 
@@ -28,24 +35,92 @@ class CartRequest:
 def read_cart(body: Any, *, merchant_id: str, current: CheckoutSession | None) -> CartRequest:
     """Raises `ProtocolError`, but never because of `current`: a retry must reach its replay."""
     root = Field(body)
+    fields, kept = _read_contents(root, current)
+    delivery, shipping = _read_delivery(
+        root, merchant_id, shipping_of(current) if current else Shipping()
+    )
+    return _request(fields | delivery, kept, shipping)
+
+
+def read_estimate(body: Any, *, merchant_id: str, current: CheckoutSession | None) -> CartRequest:
+    """Read a request of the cart capability. It keeps a delivery that was chosen at checkout."""
+    root = Field(body)
+    if current and root["line_items"].value == []:
+        raise root["line_items"].error("Must have at least one item. Cancel the cart to empty it.")
+    fields, kept = _read_contents(root, current)
+    region = addresses.native_address(root["context"].texts(REGION_LENGTHS))
+    shipping = shipping_of(current) if current else Shipping()
+    if not (shipping.destinations or shipping.pickup_id):
+        can_estimate = "country" in region and not _needs_no_address(merchant_id)
+        fields["shipping_address"] = region if can_estimate else None
+    return _request(fields, kept, shipping)
+
+
+def read_conversion(body: Any, cart: CheckoutSession) -> CartRequest:
+    """Read a create with `cart_id`. It can only add a buyer, delivery or codes that the cart lacks.
+
+    The region of an estimate is dropped: it is a hint, and must not decide the tax.
+    """
+    assert cart.pricing is not None
+    root, kept, shipping = Field(body), remembered(cart), shipping_of(cart)
+    buyer, codes = root["buyer"].texts(BUYER_LENGTHS), _read_codes(root)
+    delivery, sent_shipping = _read_delivery(root, cart.merchant_id, Shipping())
+    fields: dict[str, Any] = {} if cart.locale else _read_locale(root)
+    if _native_buyer(buyer).keys() - cart.buyer.keys():
+        fields["buyer"] = _native_buyer(buyer) | cart.buyer
+        kept = kept | {"buyer": buyer | kept.get("buyer", {})}
+    if codes and not cart.pricing["discount_codes"]:
+        fields["discount_codes"] = codes
+    if not (shipping.destinations or shipping.pickup_id):
+        fields, shipping = fields | delivery, sent_shipping
+    return _request(fields, kept, shipping)
+
+
+def _request(fields: dict[str, Any], kept: dict[str, Any], shipping: Shipping) -> CartRequest:
+    return CartRequest(
+        fields=fields, client_data={"ucp": kept | shipping.dump()}, shipping=shipping
+    )
+
+
+def _read_contents(
+    root: Field, current: CheckoutSession | None
+) -> tuple[dict[str, Any], dict[str, Any]]:
+    """Return the native fields that carts and checkouts share, and those to remember."""
     items, ids = _read_items(root["line_items"], current)
     buyer = root["buyer"].texts(BUYER_LENGTHS)
-    shipping, option = read_shipping(
-        root["fulfillment"], shipping_of(current) if current else Shipping()
-    )
-    address = None if shipping.problem else shipping.address or None
-    if address and "line1" not in address and _needs_no_address(merchant_id):
-        address = None  # there is nothing to estimate, and platforms pay without sending more
-    codes = [code.text(100) for code in root["discounts"]["codes"].items(MAX_CODES)]
     fields = {
         "line_items": items,
         "buyer": _native_buyer(buyer),
+        "discount_codes": _read_codes(root),
+    }
+    return fields | _read_locale(root), {"line_ids": ids, "buyer": buyer}
+
+
+def _read_delivery(
+    root: Field, merchant_id: str, current: Shipping
+) -> tuple[dict[str, Any], Shipping]:
+    shipping, option = read_shipping(root["fulfillment"], current)
+    address = None if shipping.problem else shipping.address or None
+    if address and "line1" not in address and _needs_no_address(merchant_id):
+        address = None  # there is nothing to estimate, and platforms pay without sending more
+    fields = {
         "shipping_address": address,
         "shipping_option": option if option and (address or shipping.pickup_id) else None,
-        "discount_codes": list(filter(None, codes)),
     }
-    ucp = {"line_ids": ids, "buyer": buyer, **shipping.dump()}
-    return CartRequest(fields=fields, client_data={"ucp": ucp}, shipping=shipping)
+    return fields, shipping
+
+
+def _read_codes(root: Field) -> list[str]:
+    codes = (code.text(100) for code in root["discounts"]["codes"].items(MAX_CODES))
+    return list(filter(None, codes))
+
+
+def _read_locale(root: Field) -> dict[str, str]:
+    """The language is only a hint, so a malformed one does not stop a purchase."""
+    with suppress(ProtocolError):
+        if locale := supported_locale(root["context"]["language"].text(100)):
+            return {"locale": locale}
+    return {}
 
 
 def _needs_no_address(merchant_id: str) -> bool:

@@ -1,4 +1,4 @@
-"""Render a checkout in UCP's form."""
+"""Render a checkout in UCP's form, as a checkout or as a cart."""
 
 from __future__ import annotations
 
@@ -8,11 +8,12 @@ from typing import Any
 from orders.api.protocols.sessions import Session, Status
 from orders.api.protocols.shops import Shop
 from orders.api.ucp import addresses, amounts
-from orders.api.ucp.capabilities import DISCOUNT, FULFILLMENT, ORDER, Agreement
+from orders.api.ucp.capabilities import CART, CHECKOUT, DISCOUNT, FULFILLMENT, Agreement
 from orders.api.ucp.fulfillment import render_fulfillment, shipping_of
-from orders.api.ucp.messages import session_messages
+from orders.api.ucp.messages import cart_messages, session_messages
 from orders.api.ucp.payments import payment_handlers
 from orders.base.json_documents import time_text
+from orders.base.legal_links import LINK_NAMES
 
 STATUSES: dict[str, str] = {
     Status.COMPLETING: "complete_in_progress",
@@ -38,11 +39,7 @@ def render_checkout(
     kept = amounts.remembered(checkout) if session.status == Status.COMPLETED else {}
     document: dict[str, Any] = {
         "ucp": {
-            "version": version,
-            "status": "success",
-            "capabilities": {
-                name: [{"version": version}] for name in agreement.capabilities if name != ORDER
-            },
+            **agreement.envelope(CHECKOUT),
             "payment_handlers": kept.get("handlers") or payment_handlers(shop),
         },
         "id": checkout.id,
@@ -51,11 +48,7 @@ def render_checkout(
         "line_items": line_items,
         "totals": amounts.totals(quote),
         "messages": [*session_messages(session, shipping, shop), *errors],
-        "links": [
-            {"type": kind, "url": shop.links[name]}
-            for name, kind in LINK_TYPES.items()
-            if shop.links.get(name)
-        ],
+        "links": render_links(shop),
         "expires_at": time_text(checkout.expires_at),
     }
     if session.buyer:
@@ -80,6 +73,24 @@ def render_checkout(
         if session.order_number:
             document["order"]["label"] = session.order_number
     return document
+
+
+def render_cart(session: Session, *, shop: Shop, agreement: Agreement) -> dict[str, Any]:
+    document = render_checkout(session, shop=shop, agreement=agreement)
+    for name in ("status", "fulfillment", "order"):
+        document.pop(name, None)
+    return document | {"ucp": agreement.envelope(CART), "messages": cart_messages(session)}
+
+
+def render_links(shop: Shop) -> list[dict[str, str]]:
+    """A platform shows the title of a link whose type UCP does not define."""
+    return [
+        {"type": LINK_TYPES[name], "url": url}
+        if name in LINK_TYPES
+        else {"type": name, "url": url, "title": title}
+        for name, title in LINK_NAMES.items()
+        if (url := shop.links.get(name))
+    ]
 
 
 def _status(session: Session, *, is_incomplete: bool) -> str:

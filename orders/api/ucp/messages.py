@@ -39,6 +39,16 @@ CONTENTS = {
     "amount_changed": "The prices have changed. Nothing was charged. Update the checkout to get"
     " the new prices, then complete it with a new idempotency key.",
 }
+CART_WARNINGS: dict[str, tuple[str, str]] = {
+    Status.COMPLETING: (
+        "checkout_in_progress",
+        "A payment for this cart has begun, and may have succeeded. Do not pay again.",
+    ),
+    Status.COMPLETED: (
+        "checkout_already_completed",
+        "This cart has been ordered. Do not pay again.",
+    ),
+}
 ADDRESS_NAMES = {native: ucp for ucp, native in NATIVE_NAMES.items()}
 PATHS = {
     "buyer.name": "$.buyer",
@@ -102,6 +112,23 @@ def session_messages(
     if session.awaits_buyer:
         content = "The buyer must authenticate the payment at continue_url. Do not pay again."
         messages.append(error("requires_3ds", content, INSTRUMENTS, "requires_buyer_input"))
+    return messages
+
+
+def cart_messages(session: Session) -> list[dict[str, Any]]:
+    """Return the messages of a cart, which needs no contact details or delivery yet."""
+    messages = []
+    for message in session.messages:
+        if message.code == "address_undeliverable":
+            content = _in_ucp_terms(message.message)
+            messages.append({"type": "warning", "code": message.code, "content": content})
+        elif CODES.get(message.code) != "missing" and not message.field.startswith("shipping_"):
+            messages.append(_store_message(message, session, Shipping()))
+    if session.status in CART_WARNINGS:
+        code, content = CART_WARNINGS[session.status]
+        messages.append({"type": "warning", "code": code, "content": content})
+    if session.has_late_payment:
+        messages.append(error("payment_under_review", LATE_PAYMENT, severity=REVIEW))
     return messages
 
 

@@ -16,18 +16,22 @@ from typing import Any, Concatenate, ParamSpec
 from rest_framework.exceptions import ValidationError
 
 from idempotency.responses import Answer
+from orders import models
+from orders.api.buyer.languages import browser_locale
 from orders.api.problems import flat_errors
 from orders.api.protocols import checkouts, completion
 from orders.api.protocols.buyer_advice import NO_TOKEN, buyer_advice, cause_of
 from orders.api.protocols.calls import Call
-from orders.api.protocols.sessions import Session
+from orders.api.protocols.sessions import Session, Status
 from orders.api.public_url import public_url
 from orders.api.ucp import messages, webhooks
+from orders.api.ucp.amounts import remembered
 from orders.api.ucp.callers import Caller
-from orders.api.ucp.capabilities import CHECKOUT, ORDER
-from orders.api.ucp.carts import CartRequest, read_cart
+from orders.api.ucp.capabilities import CART, CHECKOUT, ORDER
+from orders.api.ucp.carts import CartRequest, read_cart, read_conversion
 from orders.api.ucp.checkouts import render_checkout
 from orders.api.ucp.errors import ProtocolError, invalid_field
+from orders.api.ucp.fields import Field
 from orders.api.ucp.fulfillment import Shipping
 from orders.api.ucp.orders import render_order
 from orders.api.ucp.payments import UnknownHandler, payment_handlers, read_payment
@@ -37,12 +41,15 @@ from orders.core.responses import done
 from orders.core.rules.checkout_rules import CheckoutInProgress, OutOfStock
 from orders.errors import NotFound, Refusal
 from orders.mails.credential_notices import notify_if_missing
+from orders.models import CheckoutSession
 
 Arguments = ParamSpec("Arguments")
 Operation = Callable[Concatenate[Caller, Arguments], Answer]
 
 KEY_WINDOW = timedelta(hours=48)
 CHECKOUT_LIFETIME = 6 * 3600  # seconds
+# In `client_data`: the key of a cart's first conversion, which alone gets a 201.
+CONVERSION_KEY = "conversion_key"
 # These codes are protocol errors, as are those that ask for a retry of the same request.
 PROTOCOL_CODES = frozenset(
     {
@@ -56,10 +63,12 @@ PROTOCOL_CODES = frozenset(
 )
 # Retryable errors that are about the checkout, and so belong in its messages.
 WAITING_CODES = (CheckoutInProgress.code, "approval_required")
+GONE_CODES = ("checkout_canceled", "checkout_expired")
+PAID_CODES = ("checkout_already_completed", CheckoutInProgress.code)
 NOT_READY_CODES = ("out_of_stock", "checkout_not_ready")
 
 
-def _operation(capability: str) -> Callable[[Operation[Arguments]], Operation[Arguments]]:
+def requires(capability: str) -> Callable[[Operation[Arguments]], Operation[Arguments]]:
     """Require a capability, and report a missing resource in the error envelope."""
 
     def decorate(function: Operation[Arguments]) -> Operation[Arguments]:
@@ -80,7 +89,7 @@ def _operation(capability: str) -> Callable[[Operation[Arguments]], Operation[Ar
                 errors = [messages.error(error.code, error.detail)]
                 return _failure(caller, errors, severity=messages.REVIEW)
             except Refusal as error:
-                if _is_protocol_error(error):
+                if is_protocol_error(error):
                     raise
                 return _failure(caller, messages.refusal_messages(error))
 
@@ -89,43 +98,38 @@ def _operation(capability: str) -> Callable[[Operation[Arguments]], Operation[Ar
     return decorate
 
 
-@_operation(CHECKOUT)
+@requires(CHECKOUT)
 def create(caller: Caller, checkout: Any, *, key: str, content: str) -> Answer:
+    call, field = new_call(caller, "create", key, content), Field(checkout)["cart_id"]
+    # A platform without the capability can use the field for an id of its own.
+    is_ours = CART in caller.agreement.capabilities or str(field.value).startswith("cs_")
+    if is_ours and (cart_id := field.text(200)):
+        return _convert(caller, call, cart_id, checkout)
     cart = read_cart(checkout, merchant_id=caller.shop.id, current=None)
-    call = _call(caller, "create", key, content)
-    call = replace(call, render=partial(_render_unless_sold_out, call.render))
-    fields = cart.fields | {"expires_in": CHECKOUT_LIFETIME}
-    try:
-        return checkouts.create(call, fields, client_data=_client_data(caller, cart))
-    except ValidationError as error:
-        raise _invalid(error, cart.shipping) from error
+    return open_session(caller, call, cart, lifetime=CHECKOUT_LIFETIME)
 
 
-@_operation(CHECKOUT)
+@requires(CHECKOUT)
 def get(caller: Caller, checkout_id: str) -> Answer:
-    return checkouts.show(_call(caller), _resource_id(checkout_id))
+    return checkouts.show(new_call(caller), _resource_id(checkout_id))
 
 
-@_operation(CHECKOUT)
+@requires(CHECKOUT)
 def update(caller: Caller, checkout_id: str, checkout: Any, *, key: str, content: str) -> Answer:
-    call = _call(caller, "update", key, content)
+    call = new_call(caller, "update", key, content)
     with checkouts.unless_lost(call, checkout_id):
         current = access.checkout(caller.principal, _resource_id(checkout_id))
     cart = read_cart(checkout, merchant_id=caller.shop.id, current=current)
     try:
-        return checkouts.update(
-            call, checkout_id, cart.fields, client_data=_client_data(caller, cart)
-        )
-    except ValidationError as error:
-        raise _invalid(error, cart.shipping) from error
+        return change_session(caller, call, current, cart)
     except Refusal as error:
         # The checkout is not what the platform asked for, so it must not look ready.
         return _reject(caller, call, checkout_id, error, is_incomplete=current.pricing is not None)
 
 
-@_operation(CHECKOUT)
+@requires(CHECKOUT)
 def complete(caller: Caller, checkout_id: str, checkout: Any, *, key: str, content: str) -> Answer:
-    call, checkout_id = _call(caller, "complete", key, content), _resource_id(checkout_id)
+    call, checkout_id = new_call(caller, "complete", key, content), _resource_id(checkout_id)
     try:
         fields = read_payment(checkout, caller.shop)
     except UnknownHandler as error:
@@ -158,18 +162,18 @@ def complete(caller: Caller, checkout_id: str, checkout: Any, *, key: str, conte
         return _reject(caller, call, checkout_id, error, is_incomplete=is_incomplete)
 
 
-@_operation(CHECKOUT)
+@requires(CHECKOUT)
 def cancel(caller: Caller, checkout_id: str, *, key: str) -> Answer:
-    call, checkout_id = _call(caller, "cancel", key), _resource_id(checkout_id)
+    call, checkout_id = new_call(caller, "cancel", key), _resource_id(checkout_id)
     try:
         return checkouts.cancel(call, checkout_id)
     except Refusal as error:
         return _reject(caller, call, checkout_id, error)
 
 
-@_operation(ORDER)
+@requires(ORDER)
 def get_order(caller: Caller, order_id: str) -> Answer:
-    with checkouts.unless_lost(_call(caller), order_id):
+    with checkouts.unless_lost(new_call(caller), order_id):
         order = access.order(caller.principal, _resource_id(order_id))
     version, base_url = caller.agreement.version, public_url(caller.request)
     return done(
@@ -177,12 +181,71 @@ def get_order(caller: Caller, order_id: str) -> Answer:
     )
 
 
+def open_session(caller: Caller, call: Call, cart: CartRequest, *, lifetime: int) -> Answer:
+    call = replace(call, render=partial(_render_unless_sold_out, call.render))
+    fields = _header_locale(caller) | cart.fields | {"expires_in": lifetime}
+    try:
+        return checkouts.create(call, fields, client_data=_client_data(caller, cart))
+    except ValidationError as error:
+        raise _invalid(error, cart.shipping) from error
+
+
+def change_session(
+    caller: Caller, call: Call, current: CheckoutSession, cart: CartRequest
+) -> Answer:
+    fields = cart.fields if current.locale else _header_locale(caller) | cart.fields
+    client_data = _client_data(caller, cart)
+    if CONVERSION_KEY in remembered(current):
+        client_data["ucp"][CONVERSION_KEY] = remembered(current)[CONVERSION_KEY]
+    try:
+        return checkouts.update(call, current.id, fields, client_data=client_data)
+    except ValidationError as error:
+        raise _invalid(error, cart.shipping) from error
+
+
+def find_cart(call: Call, cart_id: str) -> CheckoutSession:
+    """Return a cart's checkout in any status, so that a retry reaches its replay."""
+    with checkouts.unless_lost(call, cart_id):
+        checkout = access.checkout(call.principal, _resource_id(cart_id))
+    if checkout.pricing is None or checkout.belongs_to_other_agent_than(call.principal.actor):
+        raise NotFound("No such cart.")
+    return checkout
+
+
+def cart_session(call: Call, cart_id: str) -> Session:
+    """A platform rebuilds a cart that is not found, so one that may be paid never disappears."""
+    session = checkouts.read(call, find_cart(call, cart_id).id)
+    if session.status not in (Status.CANCELED, Status.EXPIRED):
+        return session
+    if models.Operation.stray_charges().filter(checkout_id=cart_id).exists():
+        return replace(session, has_late_payment=True)
+    raise NotFound("The cart was canceled or has expired.")
+
+
+def _convert(caller: Caller, call: Call, cart_id: str, body: Any) -> Answer:
+    """Return the cart's only checkout, at the current prices if it is still open."""
+    current = find_cart(call, cart_id)
+    cart = read_conversion(body, current)
+    first_key = cart.client_data["ucp"].setdefault(CONVERSION_KEY, call.derived_key)
+    try:
+        response = change_session(caller, call, current, cart)
+    except Refusal as error:
+        if error.code in (*GONE_CODES, *PAID_CODES):
+            return call.respond(cart_session(call, cart_id))
+        return _reject(caller, call, cart_id, error, is_incomplete=True)
+    return replace(response, status=201) if first_key == call.derived_key else response
+
+
+def _header_locale(caller: Caller) -> dict[str, Any]:
+    return {"locale": locale} if (locale := browser_locale(caller.request)) else {}
+
+
 def _client_data(caller: Caller, cart: CartRequest) -> dict[str, Any]:
     """Keep the offered handlers, which a completed checkout continues to show."""
     return {"ucp": cart.client_data["ucp"] | {"handlers": payment_handlers(caller.shop)}}
 
 
-def _call(caller: Caller, operation: str = "", key: str = "", content: str = "") -> Call:
+def new_call(caller: Caller, operation: str = "", key: str = "", content: str = "") -> Call:
     return Call(
         request=caller.request,
         principal=caller.principal,
@@ -214,7 +277,7 @@ def _render_unless_sold_out(
     return render(session)
 
 
-def _is_protocol_error(error: Refusal) -> bool:
+def is_protocol_error(error: Refusal) -> bool:
     is_transient = error.kind.retryable and error.code not in WAITING_CODES
     return is_transient or error.code in PROTOCOL_CODES
 
@@ -223,7 +286,7 @@ def _reject(
     caller: Caller, call: Call, checkout_id: str, error: Refusal, *, is_incomplete: bool = False
 ) -> Answer:
     """Return the unchanged checkout with the reason. The key is not used up."""
-    if isinstance(error, NotFound) or _is_protocol_error(error):
+    if isinstance(error, NotFound) or is_protocol_error(error):
         raise error
     session = replace(checkouts.read(call, checkout_id), payment_error="")
     errors = messages.refusal_messages(error, session)

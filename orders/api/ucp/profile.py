@@ -9,13 +9,7 @@ from django.http import HttpRequest
 
 from orders.api.protocols.shops import Shop, merchant_of_host, shop_of
 from orders.api.public_url import public_url
-from orders.api.ucp.capabilities import (
-    CAPABILITIES,
-    CHECKOUT,
-    CHECKOUT_EXTENSIONS,
-    LATEST,
-    PREVIOUS,
-)
+from orders.api.ucp.capabilities import CAPABILITIES, LATEST, PARENTS, PREVIOUS
 from orders.api.ucp.errors import ProtocolError
 from orders.api.ucp.payments import payment_handlers
 from orders.platforms.signing_keys import published_jwks
@@ -80,12 +74,14 @@ def _base_url(request: HttpRequest, shop: Shop) -> str:
     return f"{scheme}://{shop.hosts[0]}"
 
 
-def _capability(name: str, version: str) -> dict[str, str]:
-    topic, is_extension = name.rpartition(".")[2], name in CHECKOUT_EXTENSIONS
-    section = "shopping/" if version == LATEST and not is_extension else ""
-    capability = {
+def _capability(name: str, version: str) -> dict[str, Any]:
+    topic, parents = name.removeprefix("dev.ucp.shopping."), PARENTS.get(name)
+    section = "shopping/" if version == LATEST and not parents else ""
+    capability: dict[str, Any] = {
         "version": version,
-        "spec": f"https://ucp.dev/{version}/specification/{section}{topic}",
-        "schema": f"https://ucp.dev/{version}/schemas/shopping/{topic}.json",
+        "spec": f"https://ucp.dev/{version}/specification/{section}{topic.replace('.', '/')}",
+        "schema": f"https://ucp.dev/{version}/schemas/shopping/{topic.replace('.', '_')}.json",
     }
-    return capability | {"extends": CHECKOUT} if is_extension else capability
+    if parents:
+        capability["extends"] = parents[0] if len(parents) == 1 else list(parents)
+    return capability

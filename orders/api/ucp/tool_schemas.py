@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from orders.api.ucp.addresses import MAX_LENGTHS
+from orders.api.ucp.carts import REGION_LENGTHS
 
 Schema = dict[str, Any]
 
@@ -38,7 +39,7 @@ CHOICE: Schema = {"type": ["string", "null"]}
 LINE_ITEM = _object(
     {
         "id": TEXT,
-        "item": _object({"id": TEXT | {"description": "The product's SKU."}}, "id"),
+        "item": _object({"id": TEXT | {"description": "A variant's id, which is its SKU."}}, "id"),
         "quantity": {"type": "integer", "minimum": 1},
     },
     "item",
@@ -54,15 +55,34 @@ METHOD = _object(
         "groups": _array(_object({"id": TEXT, "selected_option_id": CHOICE})),
     }
 )
-CART = _object(
-    {
-        "line_items": _array(LINE_ITEM),
-        "buyer": _object(_texts("first_name", "last_name", "email", "phone_number")),
-        "fulfillment": _object({"methods": _array(METHOD)}),
-        "discounts": _object({"codes": _array(TEXT)}),
-    },
-    "line_items",
+LANGUAGE = TEXT | {"description": "The buyer's language, such as de-AT."}
+CONTENTS = {
+    "line_items": _array(LINE_ITEM),
+    "buyer": _object(_texts("first_name", "last_name", "email", "phone_number")),
+    "discounts": _object({"codes": _array(TEXT)}),
+    "context": _object({"language": LANGUAGE}),
+}
+CART = _object(CONTENTS | {"fulfillment": _object({"methods": _array(METHOD)})}, "line_items")
+CART_ID = TEXT | {"description": "The cart's id."}
+ESTIMATE = _object(
+    CONTENTS | {"context": _object({"language": LANGUAGE, **_texts(*REGION_LENGTHS)})}, "line_items"
 )
+AMOUNT: Schema = {"type": "integer", "minimum": 0, "description": "In minor units, such as cents."}
+FILTERS = {
+    "filters": _object(
+        {
+            "categories": _array(TEXT),
+            "price": _object({"min": AMOUNT, "max": AMOUNT}),
+            "available": {"type": "boolean", "description": "Leave out sold-out variants."},
+        }
+    ),
+    "context": _object({"currency": TEXT | {"description": "The price filter's currency."}}),
+}
+PAGINATION = _object({"cursor": TEXT, "limit": {"type": "integer", "minimum": 1}})
+SELECTION = {
+    "selected": _array(_object(_texts("name", "label"), "name", "label")),
+    "preferences": _array(TEXT) | {"description": "Option names, the most important first."},
+}
 INSTRUMENT = _object(
     {
         **_texts("id", "type"),
@@ -74,12 +94,19 @@ INSTRUMENT = _object(
 )
 PAYMENT = _object({"payment": _object({"instruments": _array(INSTRUMENT)})})
 
-CREATE = _arguments(checkout=CART)
+CREATE = _arguments(checkout=_object(CART["properties"] | {"cart_id": CART_ID}))
 GET = _arguments(id=CHECKOUT_ID)
 UPDATE = _arguments(id=CHECKOUT_ID, checkout=CART)
 COMPLETE = _arguments(needs_key=True, id=CHECKOUT_ID, checkout=PAYMENT)
 CANCEL = _arguments(needs_key=True, id=CHECKOUT_ID)
 GET_ORDER = _arguments(id=TEXT | {"description": "The order's id."})
+CREATE_CART = _arguments(cart=ESTIMATE)
+GET_CART = _arguments(id=CART_ID)
+UPDATE_CART = _arguments(id=CART_ID, cart=ESTIMATE)
+CANCEL_CART = _arguments(needs_key=True, id=CART_ID)
+SEARCH = _arguments(catalog=_object({"query": TEXT, **FILTERS, "pagination": PAGINATION}))
+LOOKUP = _arguments(catalog=_object({"ids": _array(TEXT), **FILTERS}, "ids"))
+GET_PRODUCT = _arguments(catalog=_object({"id": TEXT, **SELECTION, **FILTERS}, "id"))
 RESULT = _object(
     {"ucp": {"type": "object"}, "id": TEXT, "messages": _array({"type": "object"})}, "ucp"
-) | {"description": "A UCP checkout or order, or only `messages` if `ucp.status` is error."}
+) | {"description": "A UCP response, or only `messages` if `ucp.status` is error."}

@@ -16,7 +16,7 @@ from orders.api.authentication import principal_of
 from orders.api.idempotent import VISIBLE_ASCII, key_of
 from orders.api.mcp_server import jsonrpc
 from orders.api.mcp_server.servers import Server, Tool, ToolCall, ToolResult
-from orders.api.ucp import operations, tool_schemas
+from orders.api.ucp import cart_operations, catalogue, operations, tool_schemas
 from orders.api.ucp.callers import Caller, identify, profile_url_of
 from orders.api.ucp.errors import ProtocolError, invalid_field, protocol_error
 
@@ -30,14 +30,16 @@ RPC_CODES = {
     "digest_mismatch": jsonrpc.INVALID_REQUEST,
     "algorithm_unsupported": jsonrpc.INVALID_REQUEST,
     "invalid_request": jsonrpc.INVALID_PARAMS,
+    "request_too_large": jsonrpc.INVALID_PARAMS,
     "idempotency_key_missing": jsonrpc.INVALID_PARAMS,
     "idempotency_key_invalid": jsonrpc.INVALID_PARAMS,
     "internal_error": jsonrpc.INTERNAL_ERROR,
 }
 
 INSTRUCTIONS = (
-    "The Universal Commerce Protocol's checkout and order tools. Every call needs your profile's"
-    ' URL in meta["ucp-agent"].profile. Call create_checkout, then update_checkout until the status'
+    "The Universal Commerce Protocol's shopping tools. Every call needs your profile's"
+    ' URL in meta["ucp-agent"].profile. Find variants with search_catalog. Call create_checkout'
+    " with their ids or with a `cart_id`, then update_checkout until the status"
     " is ready_for_complete, then complete_checkout. `messages` says what is missing. If you"
     " have no payment token, send no instrument: the result says whether the buyer can pay at"
     " `continue_url`. After they have paid, get_checkout returns the order."
@@ -49,6 +51,7 @@ class _Arguments:
     """A tool call's arguments. Each accessor raises `ProtocolError` for a wrong value."""
 
     call: ToolCall
+    body_name: str
 
     @property
     def meta(self) -> dict[str, Any]:
@@ -75,19 +78,19 @@ class _Arguments:
         return resource_id
 
     @property
-    def checkout(self) -> dict[str, Any]:
-        checkout = self.call.arguments.get("checkout")
-        if not isinstance(checkout, dict):
-            raise invalid_field("$.checkout", "Must be an object.")
+    def body(self) -> dict[str, Any]:
+        body = self.call.arguments.get(self.body_name)
+        if not isinstance(body, dict):
+            raise invalid_field(f"$.{self.body_name}", "Must be an object.")
         resource_id = self.call.arguments.get("id")
-        if resource_id and checkout.get("id") not in (None, resource_id):
-            raise invalid_field("$.checkout.id", "Must be omitted. Use the `id` argument.")
-        return checkout
+        if resource_id and body.get("id") not in (None, resource_id):
+            raise invalid_field(f"$.{self.body_name}.id", "Must be omitted. Use the `id` argument.")
+        return body
 
     @property
     def content(self) -> str:
         """The digest for retries. It leaves out the JSON-RPC id and `meta`, which can differ."""
-        return sha256(orjson.dumps(self.checkout, option=orjson.OPT_SORT_KEYS)).hexdigest()
+        return sha256(orjson.dumps(self.body, option=orjson.OPT_SORT_KEYS)).hexdigest()
 
     def key(self, *, required: bool = False) -> str:
         key = self.meta.get("idempotency-key")
@@ -106,17 +109,17 @@ Action = Callable[[Caller, _Arguments], Answer]
 
 
 def _create(caller: Caller, args: _Arguments) -> Answer:
-    return operations.create(caller, args.checkout, key=args.key(), content=args.content)
+    return operations.create(caller, args.body, key=args.key(), content=args.content)
 
 
 def _update(caller: Caller, args: _Arguments) -> Answer:
     key = args.key()
-    return operations.update(caller, args.id, args.checkout, key=key, content=args.content)
+    return operations.update(caller, args.id, args.body, key=key, content=args.content)
 
 
 def _complete(caller: Caller, args: _Arguments) -> Answer:
     key = args.key(required=True)
-    return operations.complete(caller, args.id, args.checkout, key=key, content=args.content)
+    return operations.complete(caller, args.id, args.body, key=key, content=args.content)
 
 
 def _cancel(caller: Caller, args: _Arguments) -> Answer:
@@ -131,10 +134,38 @@ def _get_order(caller: Caller, args: _Arguments) -> Answer:
     return operations.get_order(caller, args.id)
 
 
-def _run(action: Action, call: ToolCall) -> ToolResult:
+def _search_catalog(caller: Caller, args: _Arguments) -> Answer:
+    return catalogue.search(caller, args.body)
+
+
+def _lookup_catalog(caller: Caller, args: _Arguments) -> Answer:
+    return catalogue.lookup(caller, args.body)
+
+
+def _get_product(caller: Caller, args: _Arguments) -> Answer:
+    return catalogue.get_product(caller, args.body)
+
+
+def _create_cart(caller: Caller, args: _Arguments) -> Answer:
+    return cart_operations.create(caller, args.body, key=args.key(), content=args.content)
+
+
+def _get_cart(caller: Caller, args: _Arguments) -> Answer:
+    return cart_operations.get(caller, args.id)
+
+
+def _update_cart(caller: Caller, args: _Arguments) -> Answer:
+    return cart_operations.update(caller, args.id, args.body, key=args.key(), content=args.content)
+
+
+def _cancel_cart(caller: Caller, args: _Arguments) -> Answer:
+    return cart_operations.cancel(caller, args.id, key=args.key(required=True))
+
+
+def _run(action: Action, call: ToolCall, *, body_name: str = "checkout") -> ToolResult:
     """Return a business outcome, also a negative one, as an ordinary result."""
     try:
-        arguments = _Arguments(call)
+        arguments = _Arguments(call, body_name)
         response = action(identify(call.request, arguments.profile_url), arguments)
     except Exception as error:
         raise _rpc_error(protocol_error(error, call.request)) from error
@@ -164,7 +195,7 @@ TOOLS = (
         title="Create a checkout",
         description="Start a purchase at the merchant's prices. Nothing is charged. Resolve the"
         " result's `messages` with update_checkout, then call complete_checkout. Never create"
-        " another checkout to retry a payment.",
+        " another checkout to retry a payment. Send `line_items`, or a cart's `cart_id`.",
         input_schema=tool_schemas.CREATE,
         output_schema=tool_schemas.RESULT,
         run=partial(_run, _create),
@@ -220,6 +251,74 @@ TOOLS = (
         output_schema=tool_schemas.RESULT,
         run=partial(_run, _get_order),
         read_only=True,
+    ),
+    Tool(
+        name="search_catalog",
+        title="Search the catalogue",
+        description="Find products by words or filters. The query * lists all of them. To buy one,"
+        " use the id of one of its `variants`. For more, repeat the call with `pagination.cursor`.",
+        input_schema=tool_schemas.SEARCH,
+        output_schema=tool_schemas.RESULT,
+        run=partial(_run, _search_catalog, body_name="catalog"),
+        read_only=True,
+    ),
+    Tool(
+        name="lookup_catalog",
+        title="Look up products",
+        description="Get the current prices and availability for up to 20 product or variant ids.",
+        input_schema=tool_schemas.LOOKUP,
+        output_schema=tool_schemas.RESULT,
+        run=partial(_run, _lookup_catalog, body_name="catalog"),
+        read_only=True,
+    ),
+    Tool(
+        name="get_product",
+        title="Get a product",
+        description="Read a product's options, and find the variant with the `selected` ones. An"
+        " option that is missing from the result's `selected` could not be met.",
+        input_schema=tool_schemas.GET_PRODUCT,
+        output_schema=tool_schemas.RESULT,
+        run=partial(_run, _get_product, body_name="catalog"),
+        read_only=True,
+    ),
+    Tool(
+        name="create_cart",
+        title="Create a cart",
+        description="Collect items and get estimated totals. Nothing is reserved or charged. To"
+        " buy them, call create_checkout with `cart_id`, or send the buyer to `continue_url`.",
+        input_schema=tool_schemas.CREATE_CART,
+        output_schema=tool_schemas.RESULT,
+        run=partial(_run, _create_cart, body_name="cart"),
+        idempotent=False,
+    ),
+    Tool(
+        name="get_cart",
+        title="Get a cart",
+        description="Read a cart's items and totals. Its `messages` say whether it has been"
+        " ordered.",
+        input_schema=tool_schemas.GET_CART,
+        output_schema=tool_schemas.RESULT,
+        run=partial(_run, _get_cart),
+        read_only=True,
+    ),
+    Tool(
+        name="update_cart",
+        title="Update a cart",
+        description="Replace the cart's items, buyer and discounts. Send all of them: whatever you"
+        " leave out is removed.",
+        input_schema=tool_schemas.UPDATE_CART,
+        output_schema=tool_schemas.RESULT,
+        run=partial(_run, _update_cart, body_name="cart"),
+    ),
+    Tool(
+        name="cancel_cart",
+        title="Cancel a cart",
+        description="Discard an unpaid cart and its checkout. If `messages` has an error, it was"
+        " not canceled.",
+        input_schema=tool_schemas.CANCEL_CART,
+        output_schema=tool_schemas.RESULT,
+        run=partial(_run, _cancel_cart),
+        destructive=True,
     ),
 )
 

@@ -10,6 +10,12 @@ from orders.api.ucp import tools, views
 urlpatterns = [
     path(".well-known/ucp", views.profile),
     path(".well-known/ucp/<version>", views.profile),
+    path("ucp/catalog/search", views.search),
+    path("ucp/catalog/lookup", views.lookup),
+    path("ucp/catalog/product", views.product),
+    path("ucp/carts", views.create_cart),
+    path("ucp/carts/<cart_id>", views.cart),
+    path("ucp/carts/<cart_id>/cancel", views.cancel_cart),
     path("ucp/checkout-sessions", views.create),
     path("ucp/checkout-sessions/<checkout_id>", views.checkout),
     path("ucp/checkout-sessions/<checkout_id>/complete", views.complete),

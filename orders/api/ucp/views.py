@@ -15,7 +15,7 @@ from orders.api.bodies import read_body, read_raw
 from orders.api.idempotent import reply, required_key
 from orders.api.protocols.shops import merchant_of_host, shop_of
 from orders.api.signatures.verify import is_signed
-from orders.api.ucp import operations
+from orders.api.ucp import cart_operations, catalogue, operations
 from orders.api.ucp.callers import Caller, identify, profile_url_of
 from orders.api.ucp.capabilities import LATEST, VERSIONS
 from orders.api.ucp.errors import ProtocolError, protocol_error
@@ -94,6 +94,43 @@ def cancel(request: HttpRequest, checkout_id: str) -> HttpResponse:
 @_view("GET")
 def order(request: HttpRequest, order_id: str) -> HttpResponse:
     return reply(operations.get_order(_caller(request), order_id), key="")
+
+
+@_view("POST")
+def create_cart(request: HttpRequest) -> HttpResponse:
+    caller, key = _caller(request), required_key(request)
+    body, content = _body(request)
+    return reply(cart_operations.create(caller, body, key=key, content=content), key=key)
+
+
+@_view("GET", "PUT")
+def cart(request: HttpRequest, cart_id: str) -> HttpResponse:
+    caller = _caller(request)
+    if request.method != "PUT":
+        return reply(cart_operations.get(caller, cart_id), key="")
+    key, (body, content) = required_key(request), _body(request)
+    return reply(cart_operations.update(caller, cart_id, body, key=key, content=content), key=key)
+
+
+@_view("POST")
+def cancel_cart(request: HttpRequest, cart_id: str) -> HttpResponse:
+    caller, key = _caller(request), required_key(request)
+    return reply(cart_operations.cancel(caller, cart_id, key=key), key=key)
+
+
+@_view("POST")
+def search(request: HttpRequest) -> HttpResponse:
+    return reply(catalogue.search(_caller(request), _body(request)[0]), key="")
+
+
+@_view("POST")
+def lookup(request: HttpRequest) -> HttpResponse:
+    return reply(catalogue.lookup(_caller(request), _body(request)[0]), key="")
+
+
+@_view("POST")
+def product(request: HttpRequest) -> HttpResponse:
+    return reply(catalogue.get_product(_caller(request), _body(request)[0]), key="")
 
 
 def not_found(request: HttpRequest) -> HttpResponse:

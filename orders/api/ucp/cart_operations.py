@@ -1,0 +1,78 @@
+"""UCP's cart operations, for any transport.
+
+A cart is another view of a checkout, with the same id. It can therefore be paid only once, whether
+the platform converts it or the buyer follows its link.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import partial
+from typing import Any
+
+from idempotency.responses import Answer
+from orders.api.protocols import checkouts
+from orders.api.protocols.calls import Call
+from orders.api.ucp import messages, operations
+from orders.api.ucp.callers import Caller
+from orders.api.ucp.capabilities import CART
+from orders.api.ucp.carts import read_estimate
+from orders.api.ucp.checkouts import render_cart
+from orders.api.ucp.operations import requires
+from orders.core.responses import done
+from orders.errors import Refusal
+
+CART_LIFETIME = 7 * 86_400  # seconds
+
+
+@requires(CART)
+def create(caller: Caller, cart: Any, *, key: str, content: str) -> Answer:
+    request = read_estimate(cart, merchant_id=caller.shop.id, current=None)
+    call = _call(caller, "create_cart", key, content)
+    return operations.open_session(caller, call, request, lifetime=CART_LIFETIME)
+
+
+@requires(CART)
+def get(caller: Caller, cart_id: str) -> Answer:
+    return _show(caller, cart_id)
+
+
+@requires(CART)
+def update(caller: Caller, cart_id: str, cart: Any, *, key: str, content: str) -> Answer:
+    call = _call(caller, "update_cart", key, content)
+    current = operations.find_cart(call, cart_id)
+    request = read_estimate(cart, merchant_id=caller.shop.id, current=current)
+    try:
+        return operations.change_session(caller, call, current, request)
+    except Refusal as error:
+        return _reject(caller, cart_id, error)
+
+
+@requires(CART)
+def cancel(caller: Caller, cart_id: str, *, key: str) -> Answer:
+    call = _call(caller, "cancel_cart", key)
+    current = operations.find_cart(call, cart_id)
+    try:
+        return checkouts.cancel(call, current.id)
+    except Refusal as error:
+        return _reject(caller, cart_id, error)
+
+
+def _call(caller: Caller, operation: str = "", key: str = "", content: str = "") -> Call:
+    render = partial(render_cart, shop=caller.shop, agreement=caller.agreement)
+    return replace(operations.new_call(caller, operation, key, content), render=render)
+
+
+def _show(caller: Caller, cart_id: str, errors: Sequence[dict[str, Any]] = ()) -> Answer:
+    call = _call(caller)
+    document = call.render(operations.cart_session(call, cart_id))
+    document["messages"] += errors
+    return done(document)
+
+
+def _reject(caller: Caller, cart_id: str, error: Refusal) -> Answer:
+    """Return the unchanged cart with the reason. The key is not used up."""
+    if operations.is_protocol_error(error) and error.code not in operations.GONE_CODES:
+        raise error
+    return _show(caller, cart_id, messages.refusal_messages(error))
