@@ -246,7 +246,7 @@ def test_bad_input_names_its_field_and_has_no_effect(ucp):
         (ucp.create(b" " * 300_000), 413, "payload_too_large"),
         (ucp.call("POST", "/checkout-sessions", cart()), 400, "idempotency_key_missing"),
         (ucp.call("DELETE", "/checkout-sessions/cs_0"), 405, "method_not_allowed"),
-        (ucp.call("GET", "/carts"), 404, "not_found"),
+        (ucp.call("GET", "/wishlists"), 404, "not_found"),
     ):
         assert (response.status, response.json()["code"]) == (status, code)
         assert response.json().keys() == {"code", "content"}
