@@ -101,7 +101,7 @@ def add_hoodies(shop: Shop) -> None:
     for sku, colour, size, fields in (
         ("A-RS", "Red", "S", {"stock": 0}),
         ("N-RM", "Red", "M", {"gtin": "4006381333931"}),
-        ("Z-BM", "Blue", "M", {"unit_amount": 5000}),
+        ("Z-BM", "Blue", "M", {"unit_amount": 6000, "sale_amount": 5000}),
         ("HIDDEN", "Gold", "M", {"is_hidden": True}),
         ("INACTIVE", "Pink", "M", {"is_active": False}),
     ):

@@ -101,6 +101,7 @@ def _without_options(item: ListedProduct) -> str:
 
 def _variant(item: ListedProduct, product_description: str) -> dict[str, Any]:
     title, is_available = with_options(item.name, item.options), _is_available(item)
+    is_reduced = item.regular_amount > item.unit_amount
     has_own_description = item.description not in ("", product_description)
     return _without_empty(
         {
@@ -111,6 +112,7 @@ def _variant(item: ListedProduct, product_description: str) -> dict[str, Any]:
             "description": {"plain": item.description if has_own_description else title},
             "url": iri_to_uri(item.url),
             "price": _price(item),
+            "list_price": _price(item) | {"amount": item.regular_amount} if is_reduced else None,
             "availability": {
                 "available": is_available,
                 "status": "in_stock" if is_available else "out_of_stock",

@@ -46,6 +46,7 @@ def test_variants_are_grouped_and_can_be_bought(acme, ucp):
     assert (product["title"], ids(product["variants"])) == ("Hoodie", ["Z-BM", "A-RS", "N-RM"])
     assert {"name": "Size", "values": [{"label": "S"}, {"label": "M"}]} in product["options"]
     assert [price["amount"] for price in product["price_range"].values()] == [4000, 5000]
+    assert product["variants"][0]["list_price"] == {"amount": 6000, "currency": "USD"}
     assert ucp.create_cart().json()["messages"][0]["code"] == "capabilities_incompatible"
     buyer = Ucp.of(acme)
     buyer.complete(buyer.open(cart(**{product["variants"][0]["id"]: 1})))
