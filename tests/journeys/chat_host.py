@@ -37,7 +37,7 @@ class ChatHost:
     """Takes over the visitor's page. Without a `token`, it is a guest."""
 
     def __init__(self, visitor, shop, *, token=None, locale="en-GB"):
-        self.page = visitor.page
+        self.page, self.errors = visitor.page, visitor.errors
         self.page.route(
             "**/test-chat", lambda route: route.fulfill(body=PAGE, content_type="text/html")
         )
@@ -81,6 +81,8 @@ class ChatHost:
         name = name or f"card-{self.page.evaluate('chat.bridges.length')}"
         view = {"name": name, "input": arguments or {}, "result": result, "tools": self.tools}
         self.page.evaluate("view => chat.show(view)", view)
+        # Chromium warns that this chat, unlike a real one, shares its origin with the cards.
+        self.errors[:] = [line for line in self.errors if "can escape its sandboxing" not in line]
         return Card(self, self.page.query_selector(f"[name={name}]").content_frame(), result)
 
     @property

@@ -94,13 +94,11 @@ def test_a_guest_keeps_one_cart_across_retries_and_cards(acme, phone, open_chat)
         "find_products", q="shirt", limit=1, open_checkout_id=chat.model_context["checkout_id"]
     )
     shirt.choose("Navy"), shirt.choose("S")
-    shirt.show("card-variants-phone")
     shirt.press("In den Warenkorb")
     chat.change(locale="fr")
     shirt.press("Menge erhöhen: Stoneware mug")
     assert carts(acme) == [{"MUG": 3, "TOTE": 1, "SHIRT-Navy-S": 1}]
     assert "nicht auf Lager" in shirt.text
-    shirt.show("card-cart-phone")
     shirt.examine()
 
 

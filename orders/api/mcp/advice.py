@@ -46,6 +46,7 @@ FEES = (
     "Show the buyer each of `fees` by name, and `shipping_option_amount` as the shipping."
     " `shipping_amount` already includes the fees, and `discount_amount` the negative ones."
 )
+FEES_WITH_TAX = "Show the buyer each of `fees` by name, with its amount from `prices`."
 NEEDS_BUYER = (
     "The buyer must approve this payment. Give them `action_url` to open in a browser. Afterwards,"
     " call complete_checkout again with the same arguments to get the order, or get_checkout if"

@@ -96,8 +96,9 @@ def payment_advice(caller: Caller, checkout: dict[str, Any]) -> dict[str, Any]:
             steps = [budget.next_step]
         elif has_page and not budget.handler:
             steps = [advice.NOT_READY if errors else "", budget.next_step]
-    if "fees" in checkout and not checkout.get("prices", {}).get("includes_tax"):
-        steps.insert(0, advice.FEES)
+    if "fees" in checkout:
+        includes_tax = checkout.get("prices", {}).get("includes_tax")
+        steps.insert(0, advice.FEES_WITH_TAX if includes_tax else advice.FEES)
     result: dict[str, Any] = {"payment_handlers": handlers}
     if repeat := _repeat(caller, checkout, shop):
         result["repeat_of"] = repeat.reference

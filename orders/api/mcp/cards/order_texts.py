@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 from django.conf import settings
 
 from orders.base.locales import use_locale
 from orders.core.purchase_status.flags import PurchaseFacts
+from orders.core.store_changes import store_notice
 from orders.models import Order
 from orders.printing.contents import Dates, parcel_rows
 from orders.purchases.buyer_status import order_status
@@ -18,7 +20,7 @@ def order_meta(order: Order, facts: PurchaseFacts) -> dict[str, Any]:
     locale, dates, texts = order.checkout.locale, Dates.of(order), {}
     for tag in [locale] if locale else dict(settings.LANGUAGES):
         with use_locale(tag):
-            status = order_status(facts, dates.zone)
+            status = order_status(replace(facts, store_notice=store_notice(order)), dates.zone)
             texts[tag.partition("-")[0]] = {
                 "title": status.title,
                 "tone": status.tone,

@@ -108,3 +108,13 @@ def test_a_connected_store_gives_its_picture_hosts_and_sales(acme, guest, woo):
 
     assert declared_origins(guest) == ["https://i0.example"]
     assert guest.call("find_products", sku="TEA")["data"][0]["regular_amount"] == 1200
+
+
+def test_an_orders_card_is_translated_but_the_models_text_is_not(acme, guest):
+    model = Model(acme)
+    order_id = model.complete(model.create(locale="de-AT", **DELIVERY), "a")["order_id"]
+
+    result = model.send("get_order", order_id=order_id).json()["result"]
+
+    assert result["_meta"]["sarvex/order"]["texts"]["de"]["title"] == "Bestellung bestätigt"
+    assert "Bestellung" not in result["content"][0]["text"]

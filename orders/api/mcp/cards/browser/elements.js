@@ -77,7 +77,7 @@ function header(title, ...controls) {
 
 /** Keep a card short: a long list shows its first rows until the buyer asks for all. */
 function shortList(rows, draw, limit) {
-  const shown = state.isExpanded ? rows : rows.slice(0, limit);
+  const shown = state.isExpanded || rows.length <= limit + 1 ? rows : rows.slice(0, limit);
   const expand = () => (state.isExpanded = true);
   const more = shown.length < rows.length && button(t("Show all (%(count)s)", { count: rows.length }), expand, { style: "quiet" });
   return rows.length > 0 && h("div", {}, h("ul.rows", {}, shown.map(draw)), more);
