@@ -75,7 +75,7 @@ MESSAGES = {
 def message_for(error: Exception) -> str:
     """Return the message for one of `EXPECTED_ERRORS`."""
     if isinstance(error, TokenRejected | BudgetInvalid):
-        return str(error)
+        return _(str(error))
     if isinstance(error, GuestHoldExceeded):
         return buyer_sentence(error.detail)
     if isinstance(error, FormUnavailable):
