@@ -110,17 +110,20 @@ def review(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> Http
 @_while_open
 def submit(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> HttpResponse:
     """Take an attempt from the page's script, and respond with a `Next` as JSON."""
+    method = ""
     try:
         attempt = validated(attempts.AttemptInput, read_body(request))
         _keep_locale(purchase.checkout)
         purchase, ticket = join_before_paying(request, purchase, ticket, attempt)
+        if purchase.saved_method:  # a reloaded page must not switch to it
+            method = attempt.get("handler", "")
         form = purchase.forms.get(attempt.get("handler", ""))
         if isinstance(form, RedirectForm):
             result = Next(attempts.start_redirect(request, purchase, ticket, attempt, form))
         else:
             result = _complete(request, purchase, ticket, attempt)
     except EXPECTED_ERRORS as error:
-        result = _after_error(request, purchase, ticket, error)
+        result = _after_error(request, purchase, ticket, error, method)
     return _json(result)
 
 
@@ -169,7 +172,7 @@ def _complete(
 
 
 def _after_error(
-    request: HttpRequest, purchase: OpenPurchase, ticket: Ticket, error: Exception
+    request: HttpRequest, purchase: OpenPurchase, ticket: Ticket, error: Exception, method: str = ""
 ) -> Next:
     if isinstance(error, PriceChanged | OutOfStock | CheckoutNotReady):
         try:
@@ -179,7 +182,7 @@ def _after_error(
     if read_open_purchase(ticket.link, now=timezone.now()) is None:
         return Next(ticket.link.path)
     if isinstance(error, AmountChanged | OutOfStock | CheckoutNotReady | RepeatedPurchase):
-        return Next(_page_url(ticket, notice=message_for(error)))
+        return Next(_page_url(ticket, method=method, notice=message_for(error)))
     return Next(error=message_for(error))
 
 
