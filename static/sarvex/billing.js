@@ -48,9 +48,7 @@ function showFieldsOf(country) {
  * @returns {() => Address}
  */
 export function mountBilling({ delivery, countries }) {
-  const names = Object.entries(countries).map(([code, { name }]) => [code, name]);
-  const { compare } = new Intl.Collator(document.documentElement.lang);
-  setOptions("country", names.sort((first, second) => compare(first[1], second[1])));
+  setOptions("country", Object.entries(countries).map(([code, { name }]) => [code, name]));
   showFieldsOf(countries[delivery.country]);
   for (const [name, value] of Object.entries(delivery)) control(name).value = value;
   control("country").onchange = () => showFieldsOf(countries[control("country").value]);

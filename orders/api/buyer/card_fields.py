@@ -9,7 +9,7 @@ from django.conf import settings
 
 from orders.base.addresses import missing_fields, store_address, wrong_fields
 from orders.base.countries import NEEDS_STATE, Country, countries, states
-from orders.base.locales import active_formats
+from orders.base.local_countries import local_countries
 from orders.handlers.payment_forms import CardFields
 
 
@@ -30,13 +30,12 @@ def _billing(shipping: dict[str, str]) -> dict[str, Any]:
     }
     if address["country"] not in NEEDS_STATE:
         address |= {"city": address["city"] or address["state"], "state": ""}
-    names = formats.territories if (formats := active_formats()) else {}
     return {
         "delivery": address,
         "is_complete": not (missing_fields(shipping) or wrong_fields(shipping)),
         "countries": {
-            code: {"name": names.get(code, country.name), **_rules(code, country)}
-            for code, country in countries().items()
+            code: {"name": name, **_rules(code, countries()[code])}
+            for code, name in local_countries()
         },
     }
 
