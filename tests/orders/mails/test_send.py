@@ -23,6 +23,7 @@ from orders.sandbox.client import SandboxControl
 from sarvex.dev.servers import CHECKOUT
 from tests.databases import database_url_of
 from tests.orders.mails.servers import ACCEPTS, DISCONNECTS, HANGS, MailServer, text_of
+from tests.orders.printing.reading import buyer_path
 from tests.shop import Shop, new_key
 from tests.timeouts import TEST_TIMEOUT
 
@@ -100,6 +101,9 @@ class TestAReceipt:
             "Paid: 37.10 USD",
             "Refunded: -10.00 USD",
             "Paid with Visa ending in 4242",
+            "",
+            "View your order:",
+            f"https://sarvex.example.com{buyer_path(order_id)}",
             "",
             "Questions about your order? Contact Acme. Replies to this email do not reach them.",
         ]
