@@ -63,11 +63,10 @@ def test_the_field_appears_only_where_a_code_can_apply(shop):
     assert FIELD not in Tab(shop, cart).text
 
 
-def test_a_guests_guesses_count_across_checkouts(acme, monkeypatch):
-    add_product(acme)
-    open_to_guests(acme)
-    carts = [Chat(acme).call("create_checkout", line_items=items(MUG=n)) for n in (1, 2)]
-    first, second = (tab_of(acme, cart) for cart in carts)
+def test_a_guests_guesses_count_across_checkouts(shop, monkeypatch):
+    open_to_guests(shop)
+    carts = [Chat(shop).call("create_checkout", line_items=items(MUG=n)) for n in (1, 2)]
+    first, second = (tab_of(shop, cart) for cart in carts)
     monkeypatch.setattr(settings, "SARVEX_GUEST_RATE_LIMIT", 1)
 
     first.submit(discount_code="A")

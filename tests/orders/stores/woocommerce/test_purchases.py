@@ -82,6 +82,7 @@ def test_a_buyer_applies_a_coupon_on_the_page(acme, woo):
 
     assert "Code SAVE applied" in tab.submit(discount_code="SAVE")
     assert "'WRONG' was not applied" in tab.submit(discount_code="WRONG")
+    assert "Remove the code WRONG" not in tab.text
     tab.pay(tab.card())
 
     assert acme.orders()[0]["amount_total"] == 3193
