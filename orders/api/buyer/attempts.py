@@ -20,6 +20,7 @@ from orders.api.buyer.budget_box import SIGN_IN_AGAIN, BudgetInvalid, is_signed_
 from orders.api.buyer.buy_again import confirm_repeat
 from orders.api.buyer.mandate_fallback import falls_back_to_mandate
 from orders.api.buyer.open_purchases import OpenPurchase
+from orders.api.buyer.page_locale import keep_locale
 from orders.api.buyer.payment_choices import refuse_unoffered_card
 from orders.api.buyer.tickets import Ticket, new_ticket
 from orders.api.capacity import slow_request
@@ -126,6 +127,7 @@ def complete_attempt(
             is_default_address=approval.get("default_address"),
             consent=consent,
         )
+    keep_locale(checkout)
     payment_request = PaymentRequest(
         http=request,
         principal=purchase.principal,
@@ -169,6 +171,7 @@ def start_redirect(
             return_url=f"{url}/return?{urlencode({'email': email})}",
             cancel_url=url,
         )
+    keep_locale(purchase.checkout)
     names = attempt.keys() & {"total", "version", "handler", "repeat_of"}
     stored = {name: attempt[name] for name in names}
     stored |= {"key": ticket.id, "token": redirect.token, APPROVAL: approval}

@@ -29,7 +29,6 @@ from orders.api.buyer.tickets import Ticket, read_ticket, remembered_link
 from orders.api.capacity import slow_request
 from orders.api.protocols import guest_limits
 from orders.api.validation.inputs import validated
-from orders.base.locales import active_locale
 from orders.buyers.saved_methods import activate_pending
 from orders.checkouts.cancel_checkout import cancel_checkout
 from orders.checkouts.guest_carts import current_link
@@ -39,7 +38,6 @@ from orders.core.rate_counters import REFUSED, Limit, RateCounter
 from orders.core.rules.checkout_rules import AmountChanged, CheckoutNotReady, OutOfStock
 from orders.errors import Refusal, ServiceUnavailable
 from orders.handlers.payment_forms import RedirectForm
-from orders.models import CheckoutSession
 
 # For one checkout. Each request can reach a provider or the store.
 REQUEST_LIMIT = Limit(120, 60)
@@ -113,7 +111,6 @@ def submit(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> Http
     method = ""
     try:
         attempt = validated(attempts.AttemptInput, read_body(request))
-        _keep_locale(purchase.checkout)
         purchase, ticket = join_before_paying(request, purchase, ticket, attempt)
         if purchase.saved_method:  # a reloaded page must not switch to it
             method = attempt.get("handler", "")
@@ -147,13 +144,6 @@ def cancel(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> Http
         with suppress(Refusal):  # a payment has begun, and the next page shows it
             cancel_checkout(claim=purchase.claim(request, "cancel_checkout"), now=timezone.now())
     return redirect(ticket.link.path)
-
-
-def _keep_locale(checkout: CheckoutSession) -> None:
-    """Store the page's locale before the payment, whose emails may be written at once."""
-    if not checkout.locale:
-        unpaid = CheckoutSession.objects.filter(id=checkout.id, status=CheckoutSession.Status.OPEN)
-        unpaid.filter(locale="").update(locale=active_locale())
 
 
 def _complete(
