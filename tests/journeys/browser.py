@@ -192,7 +192,12 @@ class Visitor:
 
 
 def visitor(
-    browser: Browser, url: str, *, size: ViewportSize = DESKTOP, scripts: bool = True
+    browser: Browser,
+    url: str,
+    *,
+    size: ViewportSize = DESKTOP,
+    scripts: bool = True,
+    locale: str = "en-GB",
 ) -> Visitor:
     """Open a browser session. `scripts=False` disables JavaScript."""
     context = browser.new_context(
@@ -200,7 +205,7 @@ def visitor(
         java_script_enabled=scripts,
         color_scheme="light",
         reduced_motion="reduce",
-        locale="en-GB",
+        locale=locale,
         timezone_id="UTC",
     )
     context.set_default_timeout(TIMEOUT_MS)

@@ -56,8 +56,8 @@ def visit(browser: Browser, web: str, request: pytest.FixtureRequest) -> Iterato
     """Yield a factory of browser sessions, and fail the test if any of them recorded an error."""
     sessions: list[Visitor] = []
 
-    def open_window(*, size: ViewportSize = DESKTOP, scripts: bool = True) -> Visitor:
-        sessions.append(browsers.visitor(browser, web, size=size, scripts=scripts))
+    def open_window(*, size: ViewportSize = DESKTOP, **options) -> Visitor:
+        sessions.append(browsers.visitor(browser, web, size=size, **options))
         return sessions[-1]
 
     yield open_window
