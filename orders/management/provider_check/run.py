@@ -124,11 +124,15 @@ class Run:
         }
         return self._send(name, type="charge", **defaults | fields)
 
-    def charge_saved(self, name: str, method: SavedMethod, **fields: Any) -> Attempt:
-        """Charge a saved method in the buyer's absence."""
+    def charge_saved(
+        self, name: str, method: SavedMethod, *, is_present: bool = False, **fields: Any
+    ) -> Attempt:
+        """Charge a saved method, in the buyer's absence unless `is_present`."""
         if name not in self.attempts and self.remover_of(method) == BY_CLEANUP:
             raise NotCheckable("The saved method has been removed. Start a new check.")
-        fields |= {"browser": None, "return_url": "", "is_saved_method": True}
+        fields["is_saved_method"] = True
+        if not is_present:
+            fields |= {"browser": None, "return_url": ""}
         return self.charge(name, method.token, customer=method.customer, **fields)
 
     def modify(self, name: str, operation_type: str, charge: Attempt, amount: int = 0) -> Attempt:

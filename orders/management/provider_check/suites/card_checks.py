@@ -35,6 +35,12 @@ def reuse(run: Run, name: str, method: SavedMethod) -> str:
     return f"Charged again as {run.succeeded(run.charge_saved(name, method)).outcome.reference}."
 
 
+def one_tap(run: Run, method: SavedMethod) -> str:
+    charge = run.charge_saved("one_tap", method, is_present=True)
+    browser.authenticate(run, "one_tap")
+    return f"Charged again as {run.succeeded(charge).outcome.reference}."
+
+
 def remove_twice(run: Run, method: SavedMethod) -> Outcome:
     """Return the decline of a charge with the removed method."""
     run.remove(method)

@@ -68,6 +68,7 @@ REVERSALS = [
     Reversal("passed_challenge", "/payments/details", response=('"op_', '"other ')),
     Reversal("withheld_details", prepare=option(cancels_challenges=False), verdict="pending"),
     Reversal("card_fields", CHARGE, request=("test_4111", "unreadable")),
+    Reversal("one_tap", '"CardOnFile"', request=UNKNOWN_CARD),
     Reversal("saved_card", "ContAuth", request=UNKNOWN_CARD),
     Reversal("removed_card", "DELETE ", response=('"80[03]"', '"999"')),
     Reversal("saved_on_page", "ContAuth", request=UNKNOWN_CARD),

@@ -65,6 +65,9 @@ REVERSALS = [
     Reversal("no_return_url", CHARGE, request=ORDINARY_CARD),
     Reversal("cancelled_challenge", CHARGE, request=ORDINARY_CARD),
     Reversal("passed_challenge", INTENTS, response=("authentication_flow", "flow")),
+    Reversal(
+        "one_tap", CHARGE, request=(r"^(?!.*setup_future)(.*payment_method=)\w+", r"\1pm_unknown")
+    ),
     Reversal("saved_card", "off_session=true", request=BANK_WANTS_BUYER),
     Reversal(
         "removed_card",

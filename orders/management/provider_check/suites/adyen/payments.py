@@ -161,6 +161,11 @@ def saved_card(run: Run) -> str:
     return card_checks.reuse(run, "reuse", card_checks.save(run, "save", card()))
 
 
+@suite.probe(Feature.SAVED_METHODS, "A stored card pays as `CardOnFile` without its security code.")
+def one_tap(run: Run) -> str:
+    return card_checks.one_tap(run, card_checks.save(run, "save", card()))
+
+
 @suite.probe(Feature.SAVED_METHODS, "Deleting or charging a deleted card returns error 800 or 803.")
 def removed_card(run: Run) -> str:
     outcome = card_checks.remove_twice(run, card_checks.save(run, "save_to_remove", card()))

@@ -126,6 +126,13 @@ suite.not_checkable(
     " `require_three_d_secure`.",
     "The check cannot create such a nonce.",
 )
+suite.not_checkable(
+    "one_tap",
+    Feature.SAVED_METHODS,
+    "A client token takes a customer's GraphQL ID, and the saved card's nonce still names that"
+    " customer after 3-D Secure.",
+    "The check cannot create such a nonce. Approve a test order with one tap.",
+)
 
 
 def _instruction(number: str) -> str:

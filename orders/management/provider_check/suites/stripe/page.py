@@ -155,6 +155,11 @@ def saved_card(run: Run) -> str:
     return card_checks.reuse(run, "reuse", _save(run, "save"))
 
 
+@suite.probe(Feature.SAVED_METHODS, "A saved card pays on session without its security code.")
+def one_tap(run: Run) -> str:
+    return card_checks.one_tap(run, _save(run, "save"))
+
+
 @suite.probe(Feature.SAVED_METHODS, "Detaching can be repeated, and a detached card cannot pay.")
 def removed_card(run: Run) -> str:
     outcome = card_checks.remove_twice(run, _save(run, "save_to_remove"))
