@@ -37,6 +37,9 @@ NO_CHALLENGE = gettext_noop(
     "This purchase needs a card that supports 3-D Secure. Use another card."
 )
 NO_WALLET = gettext_noop("A wallet cannot pay for this purchase. Reload the page and enter a card.")
+NOT_SAVABLE = gettext_noop(
+    "This payment method cannot be saved. Untick the budget's box, or enter a card."
+)
 NOT_ENTERED = gettext_noop("This card could not be verified. Enter it again on this page.")
 
 
@@ -89,9 +92,10 @@ class StripeForm(CardForm):
             or age > timezone.now() - visit.opened_at + CLOCK_TOLERANCE
         ):
             raise TokenRejected(NOT_ENTERED)
-        if member(method, "card").get("wallet") and not visit.takes_wallets:
+        wallet = member(method, "card").get("wallet")
+        if wallet and not visit.takes_wallets:
             raise TokenRejected(NO_WALLET)
         # An agent can turn an unused `tok_` into such a card, and then only the bank can stop it.
         usage = member(member(method, "card"), "three_d_secure_usage")
         if visit.wants_challenge and not usage.get("supported"):
-            raise TokenRejected(NO_CHALLENGE)
+            raise TokenRejected(NOT_SAVABLE if wallet and visit.saves_method else NO_CHALLENGE)

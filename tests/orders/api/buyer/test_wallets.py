@@ -30,6 +30,14 @@ def test_a_link_payment_survives_a_lost_response_and_is_captured_and_refunded(ac
         assert acme.order_action(order["order_id"], action, {}).status == 200
 
 
+def test_a_wallet_that_cannot_be_saved_pays_without_the_budget(acme):
+    assistant = Assistant.of(stocked(acme))
+    tab = assistant.tab(assistant.cart())
+
+    assert "Untick" in pay_at_stripe(tab, "link_bank", budget="100")["error"]
+    assert not pay_at_stripe(tab, "link_bank")["error"]
+
+
 def test_links_made_up_digits_are_not_shown():
     details = stored_card("pm_sandbox_link_bank").details
 
