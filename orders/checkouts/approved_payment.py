@@ -15,6 +15,14 @@ ASSISTANT_PAUSES = frozenset({BUYER, MERCHANT, DECLINES})
 
 def is_approvable(consent: Consent, merchant: Merchant) -> bool:
     """Whether the consent's buyer can pay with its method, whatever the budget's limits."""
+    # Apple's terms require a buyer who is present to confirm in the wallet:
+    # https://docs.stripe.com/apple-pay/apple-pay-recurring
+    return consent.payment_method.get("wallet") != "apple_pay" and has_usable_method(
+        consent, merchant
+    )
+
+
+def has_usable_method(consent: Consent, merchant: Merchant) -> bool:
     budget = consent.mandate
     if budget is None or budget.is_revoked or consent.ended_at:
         return False

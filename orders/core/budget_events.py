@@ -27,7 +27,8 @@ def charge_failed(charge: Operation, outcome: Outcome | None) -> Rows:
         return []
     if charge.misconfigured:
         return []
-    is_gone = outcome.code == PAYMENT_METHOD_UNKNOWN
+    # A buyer's approval can send a single-use token, which says nothing about the method.
+    is_gone = outcome.code == PAYMENT_METHOD_UNKNOWN and charge.is_budget_purchase
     is_final = is_gone or outcome.forbids_retry or outcome.decline_code in FINAL_CODES
     return _event(DECLINED, charge, {"is_final": is_final})
 

@@ -9,6 +9,7 @@ from django.utils.translation import gettext_noop
 
 from orders.api.buyer.open_purchases import OpenPurchase
 from orders.checkouts import saved_payment
+from orders.checkouts.approved_payment import has_usable_method
 from orders.clock import database_now
 from orders.core.mandate_usage import PER_PURCHASE, PURCHASES, TOTAL, read_usage
 from orders.core.rules import mandate_rules as rules
@@ -51,7 +52,8 @@ def budget_reasons(purchase: OpenPurchase) -> list[str]:
     reasons = list(_against_budget(purchase, budget))
     if budget.is_revoked:
         return reasons
-    if purchase.saved_method is None:
+    consent = approval.consent
+    if consent.handler not in purchase.forms or not has_usable_method(consent, checkout.merchant):
         return [*reasons, _("Your saved payment method cannot be used. Pay another way.")]
     actor = purchase.principal.actor
     unapproved = saved_payment.why_undeliverable(checkout, approval, actor=actor, buyer=None)

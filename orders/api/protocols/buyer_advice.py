@@ -45,7 +45,10 @@ HAND_OVER = (
 WITHOUT_TOKEN = f"If you have no payment token, the buyer can {HAND_OVER}"
 ALTERNATIVE = f"The buyer can also {HAND_OVER}"
 BUY_AGAIN = f"Tell the buyer. Only if they want a second order, they can {HAND_OVER}"
-ONE_TAP = "Signed in there, they can approve this order with one tap on their saved method."
+ONE_TAP = (
+    "Signed in there, they can approve this order with one tap on their saved method, or in Apple"
+    " Pay if they saved that."
+)
 MESSAGES = {NO_TOKEN: WITHOUT_TOKEN, RepeatedPurchase.code: BUY_AGAIN}
 NO_FORM = "The buyer's page cannot take payments for this merchant, so you need a payment token."
 

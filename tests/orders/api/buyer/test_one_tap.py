@@ -7,6 +7,9 @@ from orders.api.buyer.account.sessions import cookie_name, cookie_value, form_to
 from orders.buyers.budgets import pause_budget, remove_saved_method
 from orders.checkouts.approved_payment import is_approvable
 from orders.core import budget_pauses
+from orders.erasure.erase_buyer import erase_buyer
+from orders.erasure.selection import Selection
+from orders.handlers.braintree.form import BraintreeForm
 from orders.handlers.payment_forms import PaymentForm
 from orders.models import CheckoutSession, Merchant, Order
 from orders.reports.evidence_blocks import evidence_blocks
@@ -164,6 +167,44 @@ def test_braintree_takes_only_the_saved_card_after_3d_secure(stripe):
     assert tab.pay()["error"]
     assert charges(assistant.shop) == [1500]
     assert assistant.connection.consents.get().mandate.status == "active"
+
+
+def test_a_nonce_that_expires_after_its_check_leaves_the_budget_active(stripe, monkeypatch):
+    assistant = Assistant.of(stocked(open_shop("acme", handlers=("braintree",))))
+    assistant.grant("20")
+    monkeypatch.setattr(BraintreeForm, "saved_token", lambda *_: "tokencc_bh_expired")
+
+    assert assistant.tab(assistant.cart(), saved=True).pay()["error"]
+
+    assert assistant.connection.consents.get().mandate.status == "active"
+
+
+def test_apple_pay_is_confirmed_in_the_wallet_again(assistant):
+    consent = assistant.grant("100", "apple_pay")
+    cart = assistant.cart(shipping_address=ELSEWHERE)
+    tab = assistant.tab(cart, saved=True)
+
+    assert 'data-handler="stripe"' in tab.text
+    assert "not approved this address" in tab.text
+    assert "one tap" not in assistant.tab(cart, signed_in=False).text
+    assert "not sent" in tab.pay(handler="saved", consent=consent.id)["error"]
+    assert not pay_at_stripe(tab, "apple_pay")["error"]
+
+
+def test_a_refund_credits_no_budget_and_an_erasure_ends_the_offer(assistant):
+    consent, cart, shop = assistant.grant("40"), assistant.cart(3), assistant.shop
+    assistant.pay_saved(assistant.cart())
+    assistant.tab(cart, saved=True).pay()
+    order, tab = Order.objects.get(checkout=cart), assistant.tab(assistant.cart(4), saved=True)
+
+    assert shop.order_action(order.id, "refund", {}).status == 200
+    assert spent_and_held(shop, consent.mandate_id) == (3000, 0)
+    selection = Selection(merchant_id=shop.id, email=assistant.connection.buyer.email)
+    erase_buyer(selection, force=True, actor="system:test", now=timezone.now())
+    tab.pay()
+
+    assert len(shop.provider().payments()) == 3
+    assert not purchase_evidence(order, now=timezone.now())["consent"]["approval"]["ip_address"]
 
 
 def test_a_consent_stores_the_words_that_were_shown(assistant):
