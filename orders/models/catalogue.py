@@ -89,6 +89,9 @@ class Product(models.Model):
             # Every sale adds to the index's pending list, and every search reads all of that.
             GinIndex(fields=["search"], name="products_by_words", gin_pending_list_limit=512),
             models.Index(fields=["merchant"], condition=Q(stock__lt=0), name="oversold_products"),
+            models.Index(
+                fields=["merchant", "group"], condition=~Q(group=""), name="product_variants"
+            ),
         ]
 
     def __str__(self) -> str:

@@ -110,6 +110,7 @@ def find_products(
 def find_variants(merchant: Merchant, groups: Sequence[str]) -> list[ListedProduct]:
     """Return them in the order of their creation, which keeps S, M and L in theirs."""
     rows = search_products(merchant).filter(group__in=groups, is_active=True, is_hidden=False)
+    rows = rows.exclude(group="")  # the condition of the index
     now = timezone.now()
     return [_listed(product, merchant.currency, now) for product in rows.order_by("id")]
 
