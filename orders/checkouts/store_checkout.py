@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import asdict
 from datetime import datetime, timedelta
@@ -127,7 +127,7 @@ def create_store_checkout(
 def update_checkout(
     *,
     claim: Claim,
-    changes: Mapping[str, Any],
+    changes: Mapping[str, Any] | Callable[[CheckoutSession], Mapping[str, Any]],
     respond: CheckoutResponder | None = None,
     base_url: str = "",
     by_buyer: bool = False,
@@ -137,6 +137,7 @@ def update_checkout(
 
     Without changes it only applies the store's current prices. Nothing else changes a price.
     After a change `by_buyer`, the claim's actor must read the checkout before it can pay.
+    Pass changes that depend on the checkout as a function, which gets it under its lock.
 
     Raises:
         NotFound: also for another agent's checkout.
@@ -144,11 +145,13 @@ def update_checkout(
         CheckoutAlreadyCompleted, CheckoutInProgress, CheckoutCanceled, CheckoutExpired,
         ClosedAfterRestore, NotYourCart, StoreNotReached, KeyReused
     """
-    changes = with_full_skus(claim.merchant, changes)
-    quoter = _quoter()
+    requested, quoter = changes, _quoter()
 
     def update(key: ClaimedKey | None) -> Change:
         checkout = _lock_changeable(claim, now=now)
+        changes = with_full_skus(
+            claim.merchant, requested(checkout) if callable(requested) else requested
+        )
         before, email = _terms(checkout), checkout.buyer.get("email", "")
         cart = pricing.changed_cart(pricing.cart_of(checkout), changes)
         _price(checkout, cart, changes, quoter=quoter)

@@ -82,6 +82,8 @@ def test_the_catalogue_and_the_cart(acme, version):
         assert check(carts, "update_cart", id=canceled, cart=body)["messages"]
     check(carts, "cancel_cart", "a", id=canceled)
     check(ERROR[version], "get_cart", id=canceled)
+    emptied = tools.call("create_cart", None, cart=cart())["id"]
+    check(carts, "update_cart", id=emptied, cart={"line_items": []})
     conversion = cart(address=ADDRESS) | {"cart_id": paid}
     check("shopping/cart.json#/$defs/checkout", "create_checkout", checkout=conversion)
     tools.call("complete_checkout", "b", id=paid, checkout=payment())

@@ -6,7 +6,7 @@ protocol's response is stored in the transaction of the change, so a replay has 
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 from typing import Any
@@ -27,7 +27,7 @@ from orders.core import access
 from orders.core.rules.checkout_rules import CheckoutCanceled
 from orders.core.rules.restore_rules import refuse_after_restore
 from orders.errors import NotFound
-from orders.models import Operation
+from orders.models import CheckoutSession, Operation
 
 
 def create(call: Call, fields: dict[str, Any], *, client_data: dict[str, Any]) -> Answer:
@@ -47,7 +47,18 @@ def update(
     call: Call, checkout_id: str, changes: dict[str, Any], *, client_data: dict[str, Any]
 ) -> Answer:
     """Replace the given fields and all `client_data`. Raises as `update_checkout` does."""
-    changes = validated(CheckoutUpdateInput, changes) | {"client_data": client_data}
+    changes = validated_changes(changes, client_data=client_data)
+    return revise(call, checkout_id, lambda _: changes)
+
+
+def validated_changes(changes: dict[str, Any], *, client_data: dict[str, Any]) -> dict[str, Any]:
+    return validated(CheckoutUpdateInput, changes) | {"client_data": client_data}
+
+
+def revise(
+    call: Call, checkout_id: str, changes: Callable[[CheckoutSession], dict[str, Any]]
+) -> Answer:
+    """Update with the `validated_changes` that a function derives from the locked checkout."""
     with unless_lost(call, checkout_id), slow_request(call.principal.merchant_id):
         response = update_checkout(
             claim=call.claim("update_checkout", checkout_id),

@@ -14,16 +14,24 @@ from typing import Any
 from idempotency.responses import Answer
 from orders.api.protocols import checkouts
 from orders.api.protocols.calls import Call
+from orders.api.protocols.sessions import Session
 from orders.api.ucp import messages, operations
 from orders.api.ucp.callers import Caller
 from orders.api.ucp.capabilities import CART
 from orders.api.ucp.carts import read_estimate
 from orders.api.ucp.checkouts import render_cart
+from orders.api.ucp.fields import Field
 from orders.api.ucp.operations import requires
 from orders.core.responses import done
 from orders.errors import Refusal
+from orders.models import CheckoutSession
 
 CART_LIFETIME = 7 * 86_400  # seconds
+EMPTIED = {
+    "type": "warning",
+    "code": "cart_canceled",
+    "content": "The cart is empty, so it was canceled. Create a new one for further items.",
+}
 
 
 @requires(CART)
@@ -41,10 +49,16 @@ def get(caller: Caller, cart_id: str) -> Answer:
 @requires(CART)
 def update(caller: Caller, cart_id: str, cart: Any, *, key: str, content: str) -> Answer:
     call = _call(caller, "update_cart", key, content)
-    current = operations.find_cart(call, cart_id)
-    request = read_estimate(cart, merchant_id=caller.shop.id, current=current)
+    operations.find_cart(call, cart_id)
+
+    def changes(current: CheckoutSession) -> dict[str, Any]:
+        request = read_estimate(cart, merchant_id=caller.shop.id, current=current)
+        return operations.changes_of(caller, current, request)
+
     try:
-        return operations.change_session(caller, call, current, request)
+        if Field(cart)["line_items"].value == []:  # a checkout cannot be empty
+            return checkouts.cancel(replace(call, render=partial(_render_emptied, call)), cart_id)
+        return checkouts.revise(call, cart_id, changes)
     except Refusal as error:
         return _reject(caller, cart_id, error)
 
@@ -62,6 +76,15 @@ def cancel(caller: Caller, cart_id: str, *, key: str) -> Answer:
 def _call(caller: Caller, operation: str = "", key: str = "", content: str = "") -> Call:
     render = partial(render_cart, shop=caller.shop, agreement=caller.agreement)
     return replace(operations.new_call(caller, operation, key, content), render=render)
+
+
+def _render_emptied(call: Call, session: Session) -> dict[str, Any]:
+    document = call.render(session)
+    return {name: document[name] for name in ("ucp", "id", "currency")} | {
+        "line_items": [],
+        "totals": [{"type": kind, "amount": 0} for kind in ("subtotal", "total")],
+        "messages": [EMPTIED],
+    }
 
 
 def _show(caller: Caller, cart_id: str, errors: Sequence[dict[str, Any]] = ()) -> Answer:

@@ -23,6 +23,8 @@ REGION_LENGTHS = {
     for name in ("address_country", "address_region", "postal_code")
 }
 MAX_CODES, MAX_QUANTITY = 10, 1_000_000
+# In `client_data`: the key of a cart's first conversion, which alone gets a 201.
+CONVERSION_KEY = "conversion_key"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -43,14 +45,23 @@ def read_cart(body: Any, *, merchant_id: str, current: CheckoutSession | None) -
 
 
 def read_estimate(body: Any, *, merchant_id: str, current: CheckoutSession | None) -> CartRequest:
-    """Read a request of the cart capability. It keeps a delivery that was chosen at checkout."""
+    """Read a request of the cart capability.
+
+    The platform's cart lacks the details that were entered at checkout. From then on, the delivery
+    is kept, and so are a buyer and codes that the request leaves out.
+    """
     root = Field(body)
-    if current and root["line_items"].value == []:
-        raise root["line_items"].error("Must have at least one item. Cancel the cart to empty it.")
     fields, kept = _read_contents(root, current)
     region = addresses.native_address(root["context"].texts(REGION_LENGTHS))
-    shipping = shipping_of(current) if current else Shipping()
-    if not (shipping.destinations or shipping.pickup_id):
+    shipping, earlier = (shipping_of(current), remembered(current)) if current else (Shipping(), {})
+    is_at_checkout = CONVERSION_KEY in earlier or shipping.destinations or shipping.pickup_id
+    if is_at_checkout or (current and "buyer_version" in (current.pricing or {})):
+        if not fields["buyer"]:
+            del fields["buyer"]
+            kept["buyer"] = earlier.get("buyer", {})
+        if root["discounts"]["codes"].value is None:
+            del fields["discount_codes"]
+    if not is_at_checkout:
         can_estimate = "country" in region and not _needs_no_address(merchant_id)
         fields["shipping_address"] = region if can_estimate else None
     return _request(fields, kept, shipping)

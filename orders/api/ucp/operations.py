@@ -28,7 +28,7 @@ from orders.api.ucp import messages, webhooks
 from orders.api.ucp.amounts import remembered
 from orders.api.ucp.callers import Caller
 from orders.api.ucp.capabilities import CART, CHECKOUT, ORDER
-from orders.api.ucp.carts import CartRequest, read_cart, read_conversion
+from orders.api.ucp.carts import CONVERSION_KEY, CartRequest, read_cart, read_conversion
 from orders.api.ucp.checkouts import render_checkout
 from orders.api.ucp.errors import ProtocolError, invalid_field
 from orders.api.ucp.fields import Field
@@ -48,8 +48,6 @@ Operation = Callable[Concatenate[Caller, Arguments], Answer]
 
 KEY_WINDOW = timedelta(hours=48)
 CHECKOUT_LIFETIME = 6 * 3600  # seconds
-# In `client_data`: the key of a cart's first conversion, which alone gets a 201.
-CONVERSION_KEY = "conversion_key"
 # These codes are protocol errors, as are those that ask for a retry of the same request.
 PROTOCOL_CODES = frozenset(
     {
@@ -120,8 +118,9 @@ def update(caller: Caller, checkout_id: str, checkout: Any, *, key: str, content
     with checkouts.unless_lost(call, checkout_id):
         current = access.checkout(caller.principal, _resource_id(checkout_id))
     cart = read_cart(checkout, merchant_id=caller.shop.id, current=current)
+    changes = changes_of(caller, current, cart)
     try:
-        return change_session(caller, call, current, cart)
+        return checkouts.revise(call, current.id, lambda _: changes)
     except Refusal as error:
         # The checkout is not what the platform asked for, so it must not look ready.
         return _reject(caller, call, checkout_id, error, is_incomplete=current.pricing is not None)
@@ -190,15 +189,13 @@ def open_session(caller: Caller, call: Call, cart: CartRequest, *, lifetime: int
         raise _invalid(error, cart.shipping) from error
 
 
-def change_session(
-    caller: Caller, call: Call, current: CheckoutSession, cart: CartRequest
-) -> Answer:
+def changes_of(caller: Caller, current: CheckoutSession, cart: CartRequest) -> dict[str, Any]:
     fields = cart.fields if current.locale else _header_locale(caller) | cart.fields
     client_data = _client_data(caller, cart)
     if CONVERSION_KEY in remembered(current):
         client_data["ucp"][CONVERSION_KEY] = remembered(current)[CONVERSION_KEY]
     try:
-        return checkouts.update(call, current.id, fields, client_data=client_data)
+        return checkouts.validated_changes(fields, client_data=client_data)
     except ValidationError as error:
         raise _invalid(error, cart.shipping) from error
 
@@ -224,11 +221,16 @@ def cart_session(call: Call, cart_id: str) -> Session:
 
 def _convert(caller: Caller, call: Call, cart_id: str, body: Any) -> Answer:
     """Return the cart's only checkout, at the current prices if it is still open."""
-    current = find_cart(call, cart_id)
-    cart = read_conversion(body, current)
-    first_key = cart.client_data["ucp"].setdefault(CONVERSION_KEY, call.derived_key)
+    first_key = remembered(find_cart(call, cart_id)).get(CONVERSION_KEY, call.derived_key)
+
+    def changes(current: CheckoutSession) -> dict[str, Any]:
+        nonlocal first_key
+        cart = read_conversion(body, current)
+        first_key = cart.client_data["ucp"].setdefault(CONVERSION_KEY, call.derived_key)
+        return changes_of(caller, current, cart)
+
     try:
-        response = change_session(caller, call, current, cart)
+        response = checkouts.revise(call, cart_id, changes)
     except Refusal as error:
         if error.code in (*GONE_CODES, *PAID_CODES):
             return call.respond(cart_session(call, cart_id))

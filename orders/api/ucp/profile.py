@@ -83,5 +83,6 @@ def _capability(name: str, version: str) -> dict[str, Any]:
         "schema": f"https://ucp.dev/{version}/schemas/shopping/{topic.replace('.', '_')}.json",
     }
     if parents:
-        capability["extends"] = parents[0] if len(parents) == 1 else list(parents)
+        # Platforms read a string here, so the cart is not named although it takes codes too.
+        capability["extends"] = parents[0]
     return capability

@@ -305,7 +305,7 @@ TOOLS = (
         name="update_cart",
         title="Update a cart",
         description="Replace the cart's items, buyer and discounts. Send all of them: whatever you"
-        " leave out is removed.",
+        " leave out is removed, unless checkout has begun. Without items, the cart is canceled.",
         input_schema=tool_schemas.UPDATE_CART,
         output_schema=tool_schemas.RESULT,
         run=partial(_run, _update_cart, body_name="cart"),

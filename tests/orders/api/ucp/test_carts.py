@@ -5,11 +5,14 @@ from dataclasses import replace
 import pytest
 
 from orders.api.protocols import caches
-from orders.api.ucp.capabilities import CART, DISCOUNT, LATEST
+from orders.api.ucp import operations
+from orders.api.ucp.capabilities import CART, CHECKOUT, DISCOUNT, LATEST
+from orders.api.ucp.profile import _capability
 from orders.models import AgentSettings, CheckoutSession, StockHold
 from tests.buyer import Tab, add_public_keys
 from tests.idempotency.rows import backdate_responses
 from tests.protocols.ucp import ADDRESS, Ucp, cart, profile, stock_shop
+from tests.threads import at_once
 
 pytestmark = pytest.mark.slow
 
@@ -43,7 +46,7 @@ def test_every_conversion_gives_the_same_checkout(acme, ucp):
     assert (first.status, first.json()["status"], total(first)) == (201, "ready_for_complete", 3200)
     assert (second.status, second.json()) == (200, first.json())
     assert ucp.create(key="k").json()["code"] == "idempotency_key_reused"
-    assert total(ucp.update_cart(cart_id, cart(MUG=1))) == 2120  # it keeps the delivery
+    assert total(ucp.update_cart(cart_id, cart(MUG=1))) == 1580  # with the delivery and code
     assert not StockHold.objects.filter(checkout=cart_id).exists()
 
     paid = ucp.complete(first.json()["id"]).json()
@@ -53,7 +56,56 @@ def test_every_conversion_gives_the_same_checkout(acme, ucp):
     assert (replay.status, replay.content) == (201, first.content)
     assert codes(ucp.get_cart(cart_id)) == ["checkout_already_completed"]
     assert ucp.update_cart(cart_id, cart()).status == ucp.cancel_cart(cart_id).status == 409
-    assert [order["amount_captured"] for order in acme.orders()] == [2120]
+    assert [order["amount_captured"] for order in acme.orders()] == [1580]
+
+
+def test_concurrent_conversions_create_one_checkout(ucp):
+    cart_id = ucp.create_cart().json()["id"]
+
+    responses = at_once(*[lambda: convert(ucp, cart_id)] * 3)
+
+    assert sorted(response.status for response in responses) == [200, 200, 201]
+    assert {(r.json()["id"], total(r)) for r in responses} == {(cart_id, 3740)}
+
+
+def test_a_request_that_a_conversion_overtakes_keeps_the_address(ucp, monkeypatch):
+    cart_id = ucp.create_cart().json()["id"]
+    outdated = CheckoutSession.objects.get(id=cart_id)
+    converted = convert(ucp, cart_id).json()
+    monkeypatch.setattr(operations, "find_cart", lambda *_: outdated)
+
+    assert total(ucp.update_cart(cart_id, cart())) == 3740
+    again = ucp.create({"cart_id": cart_id})
+    assert (again.status, again.json()) == (200, converted)
+
+
+def test_an_update_keeps_what_was_entered_at_checkout(acme, ucp):
+    add_public_keys(acme)
+    converted, opened = (ucp.create_cart().json()["id"] for _ in range(2))
+    ucp.create(cart(codes=["FIVE"]) | {"cart_id": converted} | BUYER)
+    Tab(acme, opened).enter_address()
+    one_mug = cart(MUG=1) | {"context": {"address_country": "US"}}
+
+    for cart_id, expected in ((converted, 1000), (opened, 2120)):
+        updated = ucp.update_cart(cart_id, one_mug)
+        assert total(updated) == expected
+        assert updated.json()["buyer"]["email"]
+    assert total(ucp.update_cart(converted, one_mug | {"discounts": {"codes": []}})) == 1500
+
+
+def test_removing_the_last_item_ends_the_cart(ucp):
+    cart_id = ucp.create_cart().json()["id"]
+
+    emptied, retry = (ucp.update_cart(cart_id, {"line_items": []}, key="k") for _ in range(2))
+
+    assert (emptied.status, retry.content) == (200, emptied.content)
+    assert (emptied.json()["line_items"], total(emptied)) == ([], 0)
+    assert codes(emptied) == ["cart_canceled"]
+    assert codes(convert(ucp, cart_id)) == ["not_found"]
+
+
+def test_the_discounts_parent_is_still_a_string():
+    assert _capability(DISCOUNT, LATEST)["extends"] == CHECKOUT
 
 
 def test_a_cart_that_the_buyer_paid_at_its_link_is_not_charged_again(acme):
@@ -78,9 +130,11 @@ def test_a_cart_with_an_unknown_outcome_does_not_disappear(ucp):
     for response in (
         ucp.cancel_cart(cart_id),
         ucp.update_cart(cart_id, cart(MUG=1)),
+        ucp.update_cart(cart_id, {"line_items": []}),
         ucp.get_cart(cart_id),
     ):
         assert set(codes(response)) == {"checkout_in_progress"}
+        assert total(response) == 3740
     assert convert(ucp, cart_id).json()["status"] == "complete_in_progress"
 
 
