@@ -48,14 +48,7 @@ def payment_context(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket
                 break
     else:
         context["button"] = _("Continue to %(provider)s") % {"provider": label_of(handler)}
-    labels = {}
-    for name in ranked:
-        if name not in cards:
-            labels[name] = label_of(name)
-        elif can_choose:
-            labels[name] = _("Card (%(provider)s)") % {"provider": label_of(name)}
-        elif name == (handler if handler in cards else cards[0]):
-            labels[name] = _("Card")
+    labels = _labels(ranked, cards, handler, can_choose=can_choose)
     if handler in ranked:
         context["is_test"] = provider_mode(handler, purchase.checkout.merchant) is False
     return context | {"handler": handler, "methods": labels} | approval_context(purchase, labels)
@@ -72,6 +65,20 @@ def refuse_unoffered_card(purchase: OpenPurchase, ticket: Ticket, attempt: dict[
     cards = _cards(purchase, _ranked(purchase))
     if handler in cards[1:] and not _can_choose(purchase, cards):
         raise TokenRejected(NOT_OFFERED)
+
+
+def _labels(
+    ranked: list[str], cards: list[str], handler: str, *, can_choose: bool
+) -> dict[str, str]:
+    labels = {}
+    for name in ranked:
+        if name not in cards:
+            labels[name] = label_of(name)
+        elif can_choose:
+            labels[name] = _("Card (%(provider)s)") % {"provider": label_of(name)}
+        elif name == (handler if handler in cards else cards[0]):
+            labels[name] = _("Card")
+    return labels
 
 
 def _ranked(purchase: OpenPurchase) -> list[str]:
