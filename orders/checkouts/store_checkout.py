@@ -131,6 +131,7 @@ def update_checkout(
     respond: CheckoutResponder | None = None,
     base_url: str = "",
     by_buyer: bool = False,
+    is_seen: bool = True,
     now: datetime,
 ) -> Answer:
     """Replace the given fields of an open checkout and price it again; 200 with the session.
@@ -138,6 +139,7 @@ def update_checkout(
     Without changes it only applies the store's current prices. Nothing else changes a price.
     After a change `by_buyer`, the claim's actor must read the checkout before it can pay.
     Pass changes that depend on the checkout as a function, which gets it under its lock.
+    Without `is_seen`, the response does not count as giving the actor the new total.
 
     Raises:
         NotFound: also for another agent's checkout.
@@ -181,7 +183,7 @@ def update_checkout(
                 "currency": checkout.currency,
             }
             rows.append(entry)
-        if not by_buyer:
+        if is_seen and not by_buyer:
             mark_seen(checkout, actor=claim.actor)
         if respond:
             response = respond(checkout)

@@ -1,5 +1,7 @@
 """A buyer shops with the cards in a chat."""
 
+from dataclasses import replace
+
 import pytest
 
 from orders.models import CheckoutSession, Merchant, Product
@@ -57,7 +59,10 @@ def test_a_buyer_picks_a_size_and_follows_the_order(acme, visitor, open_chat):
     cart.frame.wait_for_selector(".line img")
     cart.show("card-cart")
 
-    order = chat.card("complete_checkout", checkout_id=checkout_id, payment=CARD)
+    cart.press("Refresh")
+    paying = {"checkout_id": checkout_id, "payment": CARD}
+    assert chat.call("complete_checkout", **paying)["error"]["code"] == "amount_changed"
+    order = chat.card("complete_checkout", **paying, expected_amount_total=4700)
     order.see("Order confirmed")
     path = f"/merchants/{acme.id}/orders/{order.result['structuredContent']['order_id']}/ship"
     parcel = {"carrier": "DHL", "tracking_number": "00340434161094042557"}
@@ -100,6 +105,17 @@ def test_a_guest_keeps_one_cart_across_retries_and_cards(acme, phone, open_chat)
     assert carts(acme) == [{"MUG": 3, "TOTE": 1, "SHIRT-Navy-S": 1}]
     assert "nicht auf Lager" in shirt.text
     shirt.examine()
+
+
+def test_chats_in_two_tabs_have_separate_carts(acme, phone, open_chat):
+    other_tab = replace(phone, page=phone.page.context.new_page())
+    mug = open_chat(phone).card("find_products", sku="MUG")
+    tote = open_chat(other_tab).card("find_products", sku="TOTE")
+
+    mug.press("Add to cart")
+    tote.press("Add to cart")
+
+    assert carts(acme) == [{"MUG": 1}, {"TOTE": 1}]
 
 
 def test_an_unknown_payment_is_neither_paid_nor_failed(acme, phone, open_chat, stripe):

@@ -47,6 +47,7 @@ class Caller:
     # Set if the call has only this guest's rights, even to a cart that has joined an account.
     guest: str = ""
     locale: str = ""  # the chat's, if the client sent one
+    from_card: bool = False  # the model may never see the result
 
     def call(self, *, key: str = "", key_scope: str = "") -> Call:
         return Call(

@@ -29,6 +29,8 @@ from orders.core.access import Principal
 Action = Callable[[Caller, Arguments], dict[str, Any]]
 
 COMPLETE, REQUEST_STATUS = "complete_checkout", "get_request_status"
+# An unlisted argument, because a chat need not forward the `_meta` of a card's call.
+FROM_CARD = "from_card"
 # Any other tool needs credentials. Guests cannot pay, or anyone could test stolen cards here.
 GUEST_TOOLS = frozenset(
     {
@@ -65,12 +67,12 @@ def run_tool(action: Action, call: ToolCall, *, read_only: bool) -> ToolResult:
     try:
         principal = authenticate(call.request)
         is_listed = is_offered(tool, principal)
-        must_sign_in = is_listed and _must_sign_in(tool, call.arguments, principal)
     except (OperationalError, InterfaceError) as error:
         if tool == COMPLETE:
             return _result(completion.pending(str(call.arguments.get("checkout_id", ""))))
         return _result(_error(error, call.request))
-    if must_sign_in:
+    # Signing in would not find a guest's idempotency key, which is not stored.
+    if is_guest(principal.actor) and is_listed and tool not in {*GUEST_TOOLS, REQUEST_STATUS}:
         return sign_ins.ask_to_sign_in(call, principal.merchant_id)
     platform = f"MCP {call.client}".strip()
     caller = Caller(
@@ -79,11 +81,13 @@ def run_tool(action: Action, call: ToolCall, *, read_only: bool) -> ToolResult:
         platform=platform,
         now=timezone.now(),
         locale=call.locale,
+        from_card=bool(call.arguments.get(FROM_CARD)),
     )
     try:
         guest_limits.count_request(call.request, principal)
         _check_access(tool, principal, read_only=read_only)
         caller, arguments = guests.enter_cart(caller, tool, given_arguments(tool, call.arguments))
+        arguments.pop(FROM_CARD, None)
         if tool == COMPLETE and (caller.guest or not is_listed):
             action = _refuse_payment
         with guest_limits.limited(call.request, principal):
@@ -98,15 +102,6 @@ def run_tool(action: Action, call: ToolCall, *, read_only: bool) -> ToolResult:
         if note := sign_ins.earlier_orders_note(tool, document, sender=caller):
             document["next_step"] += f" {note}"
     return _result(document)
-
-
-def _must_sign_in(tool: str, arguments: Arguments, principal: Principal) -> bool:
-    if not is_guest(principal.actor):
-        return False
-    if sign_ins.is_about_earlier_order(tool, arguments):
-        return takes_sign_ins(principal.merchant_id)
-    # Signing in would not find a guest's idempotency key, which is not stored.
-    return tool not in {*GUEST_TOOLS, REQUEST_STATUS}
 
 
 def _check_access(tool: str, principal: Principal, *, read_only: bool) -> None:

@@ -40,7 +40,8 @@ def current_checkout(caller: Caller, checkout_id: str) -> dict[str, Any]:
     with unless_lost(caller.call(), checkout_id):
         checkout = access.checkout(caller.principal, checkout_id)
         document = checkout_for_reader(caller.principal, checkout, now=caller.now)
-        record_seen(checkout, caller.principal, now=caller.now)
+        if not caller.from_card:
+            record_seen(checkout, caller.principal, now=caller.now)
     is_canceled = checkout.status == Status.CANCELED
     return checkout_result(caller, document if is_canceled else with_prices(document, checkout))
 

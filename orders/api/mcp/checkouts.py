@@ -90,7 +90,11 @@ def update_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
         elif changes.get("buyer") == {} and (connection_id := connection_id_of(actor)):
             changes["buyer"] = {"email": account_email(connection_id)}
         response = store_checkout.update_checkout(
-            claim=claim, changes=changes, respond=respond, now=caller.now
+            claim=claim,
+            changes=changes,
+            respond=respond,
+            is_seen=not caller.from_card,
+            now=caller.now,
         )
     result = _result(caller, response)
     if replaces and (nulls := [f"`{name}`" for name, value in body.items() if value is None]):

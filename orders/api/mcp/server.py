@@ -52,8 +52,8 @@ def _instructions(request: HttpRequest) -> str:
     text = instructions_for(request, shop_of(principal.merchant_id), actor=principal.actor)
     if not is_guest(principal.actor):
         return text
-    invitation = sign_ins.INVITATION if takes_sign_ins(principal.merchant_id) else ""
-    return f"{text}\n\n{sign_ins.AS_GUEST} {invitation}".rstrip()
+    advice = sign_ins.INVITATION if takes_sign_ins(principal.merchant_id) else sign_ins.NO_SIGN_IN
+    return f"{text}\n\n{sign_ins.AS_GUEST} {advice}"
 
 
 def _listed(request: HttpRequest, tools: Sequence[Tool]) -> list[Tool]:

@@ -8,7 +8,7 @@ from typing import Any
 import orjson
 
 from orders.api.mcp.advice import NEEDS_REVIEW_ON_PAGE, error_document
-from orders.api.mcp.arguments import ORDER_ID, Arguments, Caller
+from orders.api.mcp.arguments import Arguments, Caller
 from orders.api.mcp.shared_orders import sharing_advice
 from orders.api.mcp_server.jsonrpc import SERVER_ERROR, RpcError
 from orders.api.mcp_server.servers import ToolCall, ToolResult
@@ -17,7 +17,6 @@ from orders.api.protocols.shops import shop_of
 from orders.api.protocols.sign_ins import takes_sign_ins
 from orders.base.actor_names import connection_id_of, is_guest
 from orders.core.access import Principal
-from orders.core.buyer_links import ID_PREFIX, SEPARATOR
 from orders.errors import Unauthenticated
 
 # These clients start OAuth for a tool's result, and not for a 401.
@@ -36,6 +35,10 @@ FOR_EARLIER_ORDER = (
     "For an earlier order, call sign_in. The buyer signs in with the order's email, and chooses to"
     " share their orders."
 )
+NO_SIGN_IN = (
+    "You cannot look up an order from another chat. The buyer can open the link at which they paid,"
+    " or contact the shop: call get_shop_info."
+)
 ORDER_TOOLS = ("get_order", "request_cancellation", "request_return", "request_address_change")
 CAN_SIGN_IN = "If the buyer wants you to buy again later, call sign_in before they pay."
 EARLIER_CARTS = (
@@ -48,13 +51,6 @@ def sign_in(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     """A guest gets `ask_to_sign_in` instead, and its client repeats the call afterwards."""
     sharing = sharing_advice(caller) or "list_orders has the earlier orders of their email."
     return {"signed_in": True, "next_step": f"The buyer is signed in. {EARLIER_CARTS} {sharing}"}
-
-
-def is_about_earlier_order(tool: str, arguments: Arguments) -> bool:
-    """Whether a guest names an order as a buyer would, and not by an id from a result."""
-    name = str(arguments.get("order_id") or arguments.get("checkout_id") or "")
-    is_id = ORDER_ID.fullmatch(name) or name.startswith(ID_PREFIX) or SEPARATOR in name
-    return tool in ORDER_TOOLS and not is_id
 
 
 def ask_to_sign_in(call: ToolCall, merchant_id: str) -> ToolResult:
@@ -80,7 +76,7 @@ def earlier_orders_note(tool: str, result: dict[str, Any], *, sender: Caller) ->
     if not (tool == "list_orders" or (tool in ORDER_TOOLS and code == "not_found")):
         return ""
     if is_guest(principal.actor):
-        return FOR_EARLIER_ORDER if takes_sign_ins(principal.merchant_id) else ""
+        return FOR_EARLIER_ORDER if takes_sign_ins(principal.merchant_id) else NO_SIGN_IN
     return sharing_advice(sender) if connection_id_of(principal.actor) else ""
 
 

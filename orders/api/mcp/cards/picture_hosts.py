@@ -27,6 +27,8 @@ GROUP BY 1 ORDER BY count(*) DESC, 1 LIMIT %s
 """
 
 _store_origins: ExpiringCache[str, list[str]] = ExpiringCache(seconds=60)
+# Spares most searches a request to Redis.
+_noted: ExpiringCache[tuple[str, ...], bool] = ExpiringCache(seconds=60)
 
 
 def picture_origins(principal: Principal) -> list[str]:
@@ -37,7 +39,9 @@ def picture_origins(principal: Principal) -> list[str]:
 
 def remember_origins(merchant_id: str, products: Iterable[dict[str, Any]]) -> None:
     """Note a search's origins, since a connected store is too slow to list in full."""
-    if origins := origins_of(product["image_url"] for product in products):
+    origins = origins_of(product["image_url"] for product in products)
+    if origins and not _noted.get(key := (merchant_id, *origins)):
+        _noted.put(key, True)
         cache = _searches(merchant_id)
         known = cache.get("origins") or []
         if added := [origin for origin in origins if origin not in known]:

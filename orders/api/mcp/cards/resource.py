@@ -31,7 +31,7 @@ URI = f"ui://sarvex/cards-{sha256((STYLE + SCRIPT).encode()).hexdigest()[:8]}.ht
 
 _SHOPPING = {"find_products", "create_checkout", "update_checkout", "get_checkout", "get_order"}
 SHOWN_AS_CARD = frozenset({*_SHOPPING, "complete_checkout"})
-# The server cannot tell a card's call from the model's, so none of these may move money.
+# A card calls with the model's credentials, so none of these may move money.
 CALLED_BY_CARDS = frozenset({*_SHOPPING, "cancel_checkout"})
 
 

@@ -6,6 +6,7 @@ from secrets import token_hex
 import pytest
 from django.utils import timezone
 
+from orders.api.mcp import prices
 from orders.api.mcp.cards.picture_hosts import origins_of
 from orders.api.mcp.cards.resource import SCRIPT, URI
 from orders.api.mcp.cards.words import WORDS
@@ -99,6 +100,17 @@ def test_carts_and_orders_have_the_prices_as_paid(acme, guest):
         [line], [postage] = result["prices"]["lines"], result["prices"]["adjustments"]
         assert (line["unit_amount"], postage["amount"]) == (1500, 400)
         assert AS_PAID in result["next_step"]
+
+
+def test_a_payments_prices_need_no_query(acme, guest, monkeypatch, django_assert_num_queries):
+    def counted(*arguments):
+        with django_assert_num_queries(0):
+            return prices.with_paid_prices(*arguments)
+
+    monkeypatch.setattr("orders.api.mcp.completion.with_paid_prices", counted)
+    model = Model(acme)
+
+    assert model.complete(model.create(SHIRT, **DELIVERY), "a")["prices"]["total"] == 1900
 
 
 def test_a_connected_store_gives_its_picture_hosts_and_sales(acme, guest, woo):

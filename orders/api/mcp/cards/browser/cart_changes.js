@@ -8,11 +8,17 @@ const otherCards = openChannel();
 // The quantity that an unanswered "Add to cart" asked for, by SKU. Its retry asks for the same.
 const unconfirmed = new Map();
 
+function randomHex() {
+  return [...crypto.getRandomValues(new Uint8Array(24))].map((byte) => byte.toString(16).padStart(2, "0")).join("");
+}
+
 /** An empty message asks the other cards what they know. Some sandboxes forbid the channel. */
 function openChannel() {
   const onmessage = ({ data }) => (data ? learn(data) : otherCards.postMessage(known));
   try {
-    return Object.assign(new BroadcastChannel(config.channel), { onmessage });
+    // A channel reaches every tab, and another tab has another chat.
+    const tab = (sessionStorage.sarvexTab ??= randomHex());
+    return Object.assign(new BroadcastChannel(`${config.channel}/${tab}`), { onmessage });
   } catch {
     return null;
   }
@@ -41,7 +47,7 @@ function stageOf(cart) {
 function tellModel(change, cart) {
   const { checkout_id, status, order_id, currency, amount_total, prices, messages, buyer_url, next_step } = cart;
   const summary = { checkout_id, status, order_id, currency, amount_total, prices, messages, buyer_url, next_step };
-  const advice = "Use this checkout and create no other. Send its id to find_products as `open_checkout_id`. A click is not consent to pay.";
+  const advice = "Use this checkout and create no other. Send its id to find_products as `open_checkout_id`. A click is not consent to pay. Call get_checkout before you pay.";
   const text = [change, stageOf(cart) === "open" && advice, JSON.stringify(summary)].filter(Boolean).join(" ");
   request("ui/update-model-context", { content: [{ type: "text", text }], structuredContent: summary }).catch(() => {});
 }
@@ -74,8 +80,7 @@ async function finishCreation() {
 }
 
 function createCart(sku) {
-  const secret = [...crypto.getRandomValues(new Uint8Array(24))].map((byte) => byte.toString(16).padStart(2, "0"));
-  const idempotency_key = `sarvex_card_secret_${secret.join("")}`;
+  const idempotency_key = `sarvex_card_secret_${randomHex()}`;
   remember({ creation: { line_items: [{ sku, quantity: 1 }], locale: supported(host.context.locale) ?? null, idempotency_key } });
   return finishCreation();
 }

@@ -30,8 +30,9 @@ function documentOf(result) {
   return { ...result.structuredContent, ...result._meta?.["sarvex/order"] };
 }
 
+/** `from_card` keeps the server from assuming that the model has seen the result. */
 async function callTool(name, input) {
-  const result = await request("tools/call", { name, arguments: input });
+  const result = await request("tools/call", { name, arguments: { ...input, from_card: true } });
   if (result.isError || !result.structuredContent) throw new ToolError(result.structuredContent?.error);
   return documentOf(result);
 }

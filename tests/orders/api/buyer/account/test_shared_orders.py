@@ -29,11 +29,11 @@ def test_a_guest_signs_in_shares_and_stops_sharing(acme):
     pay_at_stripe(tab_of(acme, guest.call("create_checkout", **CART)), "succeed", email=EMAIL)
     order = Order.objects.get(merchant=acme.id)
     named = {"order_id": order.name}
-    for number in (order.name, "999999"):
-        assert guest.send("get_order", order_id=number, email=EMAIL).status == 401
-    result = chatgpt.send("request_cancellation", **named).json()["result"]
-    assert result["_meta"]["mcp/www_authenticate"]
-    assert "sign_in" in guest.call("get_order", order_id=order.id)["next_step"]
+    for name in (order.name, "999999", order.id):
+        result = guest.call("get_order", order_id=name, email=EMAIL)
+        assert (error_of(result), "call sign_in" in result["next_step"]) == ("not_found", True)
+    assert guest.send("sign_in").status == 401
+    assert chatgpt.send("sign_in").json()["result"]["_meta"]["mcp/www_authenticate"]
 
     flow = Flow.registered(acme)
     assistant = flow.mcp(flow.connect())
@@ -60,6 +60,15 @@ def test_a_guest_signs_in_shares_and_stops_sharing(acme):
     double_click(ada, "Stop sharing")
     assert listed(assistant) == []
     assert error_of(assistant.call("get_order", order_id=order.id)) == "not_found"
+
+
+def test_without_sign_in_a_guest_is_sent_to_the_shop(acme):
+    open_to_guests(acme, "--buyers=off")
+    guest = Chat(acme)
+
+    for advice in (guest.call("get_order", order_id="1001")["next_step"], guest.instructions()):
+        assert "get_shop_info" in advice
+        assert "sign_in" not in advice
 
 
 def test_other_shops_emails_and_accounts_and_erased_orders_stay_hidden(acme, rival, assistant):
