@@ -12,6 +12,7 @@ from django.utils.module_loading import import_string
 
 from orders.base.order_items import BOUNCED, ItemRefund, Parcel
 from orders.core.destinations import destinations
+from orders.core.eu_purchases import withdrawal_path
 from orders.core.order_units import parcels_of
 from orders.core.rules import request_rules
 from orders.core.shipments import shipments_of
@@ -19,6 +20,7 @@ from orders.mails import order_updates, request_updates
 from orders.mails.order_facts import store_kind
 from orders.mails.order_links import with_order_links
 from orders.mails.receipts import receipt
+from orders.mails.shop_profile import stored_profile
 from orders.mails.write import Letter, buyer_language, was_written
 from orders.models import ExternalMovement, Mail, Operation, Order, StoreOrder
 
@@ -72,12 +74,20 @@ def _due(payload: dict[str, Any], order: Order) -> Due | None:
     if payload.get("is_reversed"):
         return _reversal(payload, order)
     if _store_emails_buyer(order):
-        return None
+        return _withdrawal_link(order) if kind == Kind.RECEIPT else None
     if kind == Kind.RECEIPT:
         return receipt(order), f"receipt:{order.id}"
     if "operation_id" in payload:
         return _refund(order, order.operations.get(id=payload["operation_id"]))
     return _dashboard_refund(order, order.external_movements.get(id=payload["movement_id"]))
+
+
+def _withdrawal_link(order: Order) -> Due | None:
+    """A store's own emails lack the link. An authorised order's confirmation has the same key."""
+    cause, sells_to_eu = f"placed:{order.id}", stored_profile(order.merchant).get("sells_to_eu")
+    if not withdrawal_path(order, sells_to_eu):
+        return None
+    return order_updates.placed_in_store(order), cause
 
 
 def _request(order: Order, payload: dict[str, Any]) -> Due | None:

@@ -65,6 +65,13 @@ def placed(order: Order) -> Letter:
     )
 
 
+def placed_in_store(order: Order) -> Letter:
+    """Return the email that carries the links of an order whose store sends the receipt."""
+    subject = _fill(_("Your order %(number)s from %(shop)s"), order)
+    summary = _("Keep this email. Its links let you view your order or withdraw from the contract.")
+    return _letter(Mail.Kind.ORDER_PLACED, order, subject, summary=summary)
+
+
 def shipped(order: Order, parcel: Parcel) -> Letter:
     lines, digital = units_of(order), digital_lines(order)
     goods, owed = [line for line in lines if line.index not in digital] or lines, owed_units(order)

@@ -71,6 +71,7 @@ def _letter(request: OrderRequest, *, has_link: bool) -> Letter:
             "paragraphs": [
                 "\n".join(statement_lines(request)),
                 _("This email confirms receipt only. The shop arranges any return and refund."),
+                _("If you did not make this withdrawal, contact the shop at once."),
             ],
             "order_url": link(path) if has_link else "",
         },

@@ -12,7 +12,7 @@ from orders.stores.records import Note
 
 def return_notes(order: Order, url: str) -> list[Note]:
     """Describe the current stage of each return and withdrawal. A new order costs no query."""
-    if not (parcels_of(order) or order.noted_holds):
+    if not (parcels_of(order) or order.event_sequence > 1):
         return []
     is_noted = Q(type=OrderRequest.Type.RETURN) | Q(withdrawal__isnull=False)
     requests = order.requests.filter(is_noted).order_by("id")
