@@ -37,6 +37,9 @@ CAPTURE_THE_REST = (
     "The payment is only authorised. Capture the items that the buyer keeps, which releases the"
     " others and closes this withdrawal."
 )
+SHIPPED_SINCE = (
+    "Items have shipped since this withdrawal. Approve it first, so that the buyer sends them back."
+)
 UNCONFIRMED = (
     "The buyer has not confirmed this address. If they confirm it to you directly, correct the"
     " order's address yourself, and then accept."
@@ -171,7 +174,14 @@ def acceptance_obstacle(request: OrderRequest, latest: Operation | None) -> str:
     if request.type == Type.ADDRESS:
         obstacle = address_obstacle(order, request.shipping_address)
         return obstacle or (UNCONFIRMED if needs_buyer(request) else "")
-    return _payment_obstacle(request)
+    return _payment_obstacle(request) or (SHIPPED_SINCE if _needs_approval(request) else "")
+
+
+def _needs_approval(request: OrderRequest) -> bool:
+    """A client that accepts a cancellation, or a form opened earlier, expects nothing shipped."""
+    is_new = request.status == Status.PENDING and not request.approved_at
+    cancels = request.withdrawal and request.type == Type.CANCEL
+    return bool(is_new and cancels and units_to_send_back(request))
 
 
 def _payment_obstacle(request: OrderRequest) -> str:

@@ -17,8 +17,9 @@ from orders.core import locks
 from orders.core.audit_lines import Origin
 from orders.core.eu_purchases import withdrawable_units
 from orders.core.order_units import parcels_of, units_of
+from orders.core.rules.item_rules import quantities_of
 from orders.core.rules.request_rules import is_open
-from orders.core.rules.withdrawal_rules import unrefunded_units
+from orders.core.rules.withdrawal_rules import unrefunded_units, withdrawn_units
 from orders.mails.withdrawal_mails import acknowledge
 from orders.models import Mail, Order, OrderRequest
 from orders.models.order_requests import new_order_request_id
@@ -63,7 +64,7 @@ def receive_withdrawal(*, order_id: str, statement: Statement, origin: Origin) -
         request
         for position, request in enumerate(earlier)
         if request.statement["entered"] == statement.entered
-        and (position >= statement.position or is_open(request))
+        and (position >= statement.position or _is_untouched(request))
     ]
     request = remembered(repeats[0]) if repeats else _new_request(order, statement, earlier, origin)
     rows = acknowledge(request, statement.email, origin=origin)
@@ -74,6 +75,12 @@ def receive_withdrawal(*, order_id: str, statement: Statement, origin: Origin) -
     elif rows:
         write([request, *rows])
     return request
+
+
+def _is_untouched(request: OrderRequest) -> bool:
+    """After a refund of some of its units, the same numbers can mean other units."""
+    has_all = withdrawn_units(request) == quantities_of(request.line_items)
+    return is_open(request) and (has_all or request.statement["is_whole_order"])
 
 
 def _new_request(

@@ -77,7 +77,8 @@ class Resend(ParcelStep):
 
     def notice(self) -> str:
         notices = list(map(str, self.holds()))
-        if any(map(is_open, self.row.requests.filter(type=OrderRequest.Type.RETURN))):
+        requests = filter(is_open, self.row.requests.all())
+        if any(row.withdrawal or row.type == OrderRequest.Type.RETURN for row in requests):
             notices.append(OPEN_RETURN)
         return " ".join(notices)
 
