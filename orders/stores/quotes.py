@@ -155,6 +155,9 @@ def item_unavailable(message: str) -> Message:
     return Message(type="error", code="item_unavailable", field="line_items", message=message)
 
 
+CODE_NEEDS_EMAIL = "It needs the buyer's email."
+
+
 def discount_code_invalid(code: str, reason: str) -> Message:
     message = f"The discount code {code!r} was not applied. {reason}"
     return Message(

@@ -19,7 +19,7 @@ from orders.checkouts.delivery import EMAIL_REQUIRED, rename_fields
 from orders.core.line_items import line_name
 from orders.currencies import local_amount, row_of
 from orders.models import CheckoutSession
-from orders.stores.quotes import Message, address_required, pickup_only
+from orders.stores.quotes import CODE_NEEDS_EMAIL, Message, address_required, pickup_only
 
 FIELD_NAMES = {
     "line1": gettext_noop("street address"),
@@ -105,9 +105,7 @@ _REWORDED = {
             "The state is %(named)s, but the postal code is in %(others)s. Correct one of them."
         )
     ),
-    "It needs the buyer's email.": gettext_noop(
-        "It needs your email address. Enter your details first."
-    ),
+    CODE_NEEDS_EMAIL: gettext_noop("It needs your email address. Enter your details first."),
     "The buyer has used it up.": gettext_noop("You have already used it."),
 }
 _MONEY = r"[0-9][0-9,]*(?:\.[0-9]+)? [A-Z]{3}"

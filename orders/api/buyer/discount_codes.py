@@ -16,11 +16,15 @@ from orders.api.protocols import guest_limits
 from orders.api.validation.cart_inputs import MAX_CODES
 from orders.core.responses import done
 from orders.models import CheckoutSession
-from orders.stores.quotes import Message, discount_code_invalid
+from orders.stores.quotes import CODE_NEEDS_EMAIL, Message, discount_code_invalid
 
 
 class CodeRejected(Exception):
     """The checkout is unchanged. The message is for the buyer."""
+
+    def __init__(self, message: str, *, needs_email: bool = False) -> None:
+        super().__init__(message)
+        self.needs_email = needs_email
 
 
 def code_context(purchase: OpenPurchase) -> dict[str, Any]:
@@ -36,7 +40,7 @@ def code_context(purchase: OpenPurchase) -> dict[str, Any]:
 
 
 def apply_code(request: HttpRequest, purchase: OpenPurchase, typed: str) -> None:
-    """Add a code, unless the store rejects it.
+    """Add a code, unless the store rejects it or would drop a better one for it.
 
     Raises:
         CodeRejected, RateLimited, and the errors of `change_purchase`.
@@ -52,8 +56,9 @@ def apply_code(request: HttpRequest, purchase: OpenPurchase, typed: str) -> None
     guest_limits.count_request(request, purchase.principal)
 
     def accept(priced: CheckoutSession) -> Answer:
-        if message := _rejection(priced, code):  # this rolls the change back
-            raise CodeRejected(problem_text(message))
+        if message := _rejection(priced, code) or _worse_swap(purchase.checkout, priced, code):
+            needs_email = message.message.endswith(CODE_NEEDS_EMAIL)
+            raise CodeRejected(problem_text(message), needs_email=needs_email)  # rolls back
         return done({})
 
     change_purchase(request, purchase, {"discount_codes": codes}, respond=accept)
@@ -67,6 +72,15 @@ def remove_code(request: HttpRequest, purchase: OpenPurchase, code: str) -> None
 
 def _codes(checkout: CheckoutSession) -> list[str]:
     return checkout.pricing["discount_codes"] if checkout.pricing else []
+
+
+def _worse_swap(before: CheckoutSession, after: CheckoutSession, code: str) -> Message | None:
+    """WooCommerce lets an exclusive coupon replace the others, even if they save more."""
+    if after.amount_total > before.amount_total:
+        for other in _codes(before):
+            if _rejection(after, other) and not _rejection(before, other):
+                return discount_code_invalid(code, f"It cannot be combined with {other}.")
+    return None
 
 
 def _rejection(checkout: CheckoutSession, code: str) -> Message | None:

@@ -98,7 +98,8 @@ def review(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> Http
         else:
             change_purchase(request, purchase, changes)
     except CodeRejected as error:
-        return payment_page(request, purchase, ticket, code_error=str(error))
+        form = AddressForm.of(purchase.checkout) if error.needs_email else None
+        return payment_page(request, purchase, ticket, address_form=form, code_error=str(error))
     except EXPECTED_ERRORS as error:
         return payment_page(request, purchase, ticket, notice=message_for(error), address_form=form)
     return redirect(_page_url(ticket, method=request.GET.get("method", "")))

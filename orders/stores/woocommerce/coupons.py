@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from orders.stores.quotes import Cart
+from orders.stores.quotes import CODE_NEEDS_EMAIL, Cart
 from orders.stores.woocommerce.client import Client, as_list
 from orders.stores.woocommerce.values import plain_name
 
@@ -59,7 +59,7 @@ def unusable_codes(cart: Cart, limits: Mapping[str, Limits]) -> dict[str, str]:
     for code in cart.discount_codes:
         left = limits.get(code_key(code), Limits()).buyer_uses_left
         if left is not None and not cart.email:
-            reasons[code] = "It needs the buyer's email."
+            reasons[code] = CODE_NEEDS_EMAIL
         elif left == 0:
             reasons[code] = "The buyer has used it up."
     return reasons

@@ -88,6 +88,30 @@ def test_a_buyer_applies_a_coupon_on_the_page(acme, woo):
     assert acme.orders()[0]["amount_total"] == 3193
 
 
+def test_an_exclusive_coupon_replaces_only_a_smaller_discount(acme, woo):
+    buyer.add_public_keys(acme)
+    for code, amount in (("small", "1.00"), ("large", "5.00")):
+        woo.add_coupon(code, amount, discount_type="fixed_cart", individual_use=True)
+    cart = create_cart(acme, items(MUG=3), shipping_address=buyer.ADDRESS, discount_codes=["SAVE"])
+    tab = buyer.Tab(acme, cart.json()["id"])
+
+    assert "Code SAVE applied" in tab.submit(discount_code="SMALL")
+    assert "cannot be combined with SAVE" in tab.text
+    assert "Code LARGE applied" in tab.submit(discount_code="LARGE")
+
+
+def test_a_coupon_for_each_buyer_asks_for_their_email(acme, woo):
+    buyer.add_public_keys(acme)
+    woo.add_coupon("once", "1.00", discount_type="fixed_cart", usage_limit_per_user=1)
+    cart = create_cart(acme, items(MUG=3), shipping_address=buyer.ADDRESS, buyer={})
+    tab = buyer.Tab(acme, cart.json()["id"])
+
+    assert "Enter your details first" in tab.submit(discount_code="ONCE")
+    assert "Continue to payment" in tab.text
+    tab.submit(email=buyer.EMAIL, **buyer.ADDRESS)
+    assert "Code ONCE applied" in tab.submit(discount_code="ONCE")
+
+
 def test_a_buyer_adds_the_address_and_pays_on_the_page(acme, woo):
     woo.edit_product("MUG", image="https://shop.example/mug.png")
     buyer.add_public_keys(acme)
