@@ -9,6 +9,7 @@ from typing import Any
 from django.conf import settings
 from django.utils import timezone
 from django.utils.module_loading import import_string
+from django.utils.translation import gettext_noop
 
 from orders.base.order_items import BOUNCED, ItemRefund, Parcel
 from orders.core.destinations import destinations
@@ -41,6 +42,8 @@ def buyer_mail(payload: dict[str, Any], order: Order) -> Due | None:
         content, cause = due
         if "destinations" not in content.context:
             addresses = destinations(order.checkout.pricing, order.shipping_address)
+            if "confirmation_url" in content.context:  # it also shows the requested address
+                addresses = {gettext_noop("Current address"): lines for lines in addresses.values()}
             content = replace(content, context={**content.context, "destinations": addresses})
     return with_order_links(content, order), cause
 

@@ -34,6 +34,7 @@ def test_a_guest_confirms_an_address_by_email_even_if_updates_are_off(acme, mail
     new_mails(acme, mails)
     request = ask_for_address(acme, order_id).json()
     [mail] = new_mails(acme, mails)
+    assert ("Current address:" in mail, "Ship to" in mail) == (True, False)
 
     Client().post(re.search(r"/buyer/address/\w+", mail)[0], {"action": "confirm"})
 
