@@ -34,3 +34,12 @@ def test_catalogue_is_complete_and_compiled(messages, language):
         assert shown == tuple(texts), "run python -m sarvex.dev.translations"
         for source, text in zip(sources, texts, strict=True):
             assert set(KEPT.findall(text)) == set(KEPT.findall(source)), text
+
+
+def test_only_tax_that_prices_include_is_called_vat(messages):
+    vat = re.compile(r"(?i)\b(MwSt|TVA|IVA|btw)\b")
+
+    for path in translations.CATALOGUES:
+        named = [m for m in translations.updated(path, messages) if vat.search(str(m.string))]
+
+        assert [(message.context, message.id) for message in named] == [(None, "Includes tax")]
