@@ -17,6 +17,7 @@ PACKAGES = ("audit", "idempotency", "orders", "sarvex", "tests")
 FOLDERS = (*PACKAGES, ".ci", "docs", "requirements", "static", "templates")
 WORD = re.compile(r"\w+")
 MARKUP = re.compile(r"\{%.*?%\}|\{\{.*?\}\}|\{#.*?#\}|<[^>]*>")
+TRANSLATED = re.compile(r'\{% translate "([^"]*)"')
 # Tests quote removed names, so only their definitions, markers and variables count.
 TEST_NAME = re.compile(r'(?m)(?:def |class |mark\.|(?:^|")(?=[A-Z_]+\b))(\w+)')
 
@@ -40,7 +41,8 @@ class Index:
             elif path.suffix == ".py":
                 self._add_module(path)
             elif path.suffix == ".html":
-                texts = MARKUP.split(path.read_text("utf-8"))
+                source = path.read_text("utf-8")
+                texts = MARKUP.split(source) + TRANSLATED.findall(source)
                 self.labels.update(text.strip(" \n(") for text in texts)
             elif path.suffix in {".sh", ".yaml", ".yml", ".toml"} or path.name == "Makefile":
                 self.names.update(WORD.findall(re.sub("#.*", "", path.read_text("utf-8"))))
