@@ -16,13 +16,18 @@ STRIPE_SETTINGS = {
     "stripe.network_id": "profile_demo",
     "stripe.google_pay_merchant_id": "01234567890123456789",
 }
+POLICIES = {
+    "returns_text": "Return unused items within 30 days of delivery for a full refund.",
+    "shipping_text": "Orders ship within two working days.",
+    "contact_text": "Write to help@shop.example.",
+}
 
 
 def seed_agent_settings(*, simulates_stripe: bool) -> None:
     """Seed the demo's agent settings once, so that a developer's changes survive a restart."""
     is_new = not AgentSettings.objects.filter(merchant=MERCHANT).exists()
     links = {name: f"https://shop.example/{name}" for name in LINKS}
-    values = links | (STRIPE_SETTINGS if simulates_stripe else {})
+    values = links | POLICIES | (STRIPE_SETTINGS if simulates_stripe else {})
     choices = MutationAttempt.objects.filter(merchant_id=MERCHANT, mutation_type="set_agent_access")
     set_agent_settings(
         merchant_id=MERCHANT,
