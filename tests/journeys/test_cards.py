@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from orders.models import CheckoutSession, Merchant, Product
+from tests.buyer import add_public_keys
 from tests.clothes_shop import DELIVERY, serve_drawing, stock_clothes
 from tests.journeys.chat_host import ChatHost
 from tests.shop import new_key
@@ -116,6 +117,22 @@ def test_chats_in_two_tabs_have_separate_carts(acme, phone, open_chat):
     tote.press("Add to cart")
 
     assert carts(acme) == [{"MUG": 1}, {"TOTE": 1}]
+
+
+def test_a_refused_payment_leads_to_the_checkout(acme, phone, open_chat):
+    add_public_keys(acme)
+    chat = open_chat(phone, token=acme.keys["agent"], locale="de-DE")
+    cart = chat.call("create_checkout", line_items=items(TOTE=1), **DELIVERY)
+    declined = CARD | {"token": "pm_card_chargeDeclined"}
+
+    card = chat.card("complete_checkout", checkout_id=cart["id"], payment=declined)
+
+    assert "Ihr Assistent konnte sie nicht bezahlen" in card.text
+    assert card.link("Zur Kasse") == card.result["structuredContent"]["buyer_url"]
+    card.examine()
+    chat.call("complete_checkout", checkout_id=cart["id"], payment=CARD)
+    card.press("Aktualisieren")
+    card.see("Bestellung bestätigt")
 
 
 def test_an_unknown_payment_is_neither_paid_nor_failed(acme, phone, open_chat, stripe):

@@ -5,8 +5,18 @@ from __future__ import annotations
 from django.conf import settings
 from django.utils.translation import gettext, gettext_noop
 
+from orders.api.protocols.buyer_advice import DECLINES, MANDATE_LIMITS
 from orders.base.locales import use_locale
+from orders.checkouts.repeats import RepeatedPurchase
 
+REFUSED = gettext_noop(
+    "Your assistant could not pay for it. You can review it and pay at checkout."
+)
+REPEATED = gettext_noop("You may have just bought the same items.")
+# The message for each error of complete_checkout that the buyer can resolve on the page.
+HAND_OVERS = dict.fromkeys((*DECLINES, *MANDATE_LIMITS), REFUSED) | {
+    RepeatedPurchase.code: REPEATED
+}
 WORDS = (
     gettext_noop("Show all (%(count)s)"),
     gettext_noop("Regular price"),
@@ -39,7 +49,9 @@ WORDS = (
     gettext_noop("Estimated total"),
     gettext_noop("Total"),
     gettext_noop("Shipping and tax are confirmed at checkout."),
-    gettext_noop("You may have just bought the same items."),
+    gettext_noop("This order needs your approval"),
+    REFUSED,
+    REPEATED,
     gettext_noop("Go to checkout"),
     gettext_noop("Payment being confirmed"),
     gettext_noop("A payment for this purchase is being confirmed, and may have gone through."),

@@ -9,7 +9,7 @@ from django.utils import timezone
 from orders.api.mcp import prices
 from orders.api.mcp.cards.picture_hosts import origins_of
 from orders.api.mcp.cards.resource import SCRIPT, URI
-from orders.api.mcp.cards.words import WORDS
+from orders.api.mcp.cards.words import HAND_OVERS, WORDS
 from orders.api.mcp.prices import AS_PAID
 from orders.core.price_rows import _LABELS
 from orders.models import Product
@@ -37,7 +37,9 @@ def declared_origins(chat, uri=URI):
 
 
 def test_the_cards_have_every_word_that_they_show():
-    assert set(re.findall(r'\bt\("([^"]+)"', SCRIPT)) | _LABELS == set(WORDS)
+    assert set(re.findall(r'\bt\("([^"]+)"', SCRIPT)) | _LABELS | {*HAND_OVERS.values()} == set(
+        WORDS
+    )
 
 
 def test_a_picture_url_adds_only_its_origin_to_the_policy():

@@ -52,15 +52,20 @@ async function openLink(url) {
   if (isError) state.problem = () => t("Open this link in your browser: %(url)s", { url });
 }
 
-/** An error or a cancelled call does not show what happened to a payment, so claim nothing. */
+/** Other errors and cancelled calls do not show what happened to a payment, so claim nothing. */
 function showNoResult({ buyer_url }) {
   const message = () => h("p.muted", {}, t("Ask your assistant for the current status."));
   show(() => [header(""), message(), actions(linkButton(t("View details"), buyer_url))]);
 }
 
+function noteInput({ arguments: input }) {
+  learn({ checkoutId: input?.open_checkout_id });
+  state.calledWith = input?.checkout_id;
+}
+
 function showResult(result) {
   const content = documentOf(result);
-  if (result.isError) return showNoResult(content);
+  if (result.isError) return needsBuyer(content) ? showHandOver(content) : showNoResult(content);
   if (content.data) {
     Object.assign(state, { products: groupVariants(content.data), isNear: content.near });
     return showProducts();
@@ -82,7 +87,7 @@ function reportSize() {
 }
 
 host.listeners
-  .set("ui/notifications/tool-input", (input) => learn({ checkoutId: input.arguments?.open_checkout_id }))
+  .set("ui/notifications/tool-input", noteInput)
   .set("ui/notifications/tool-result", showResult)
   .set("ui/notifications/tool-cancelled", () => showNoResult({}))
   .set("ui/notifications/host-context-changed", applyContext);

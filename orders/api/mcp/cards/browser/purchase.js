@@ -37,6 +37,20 @@ async function showPurchase(cart) {
   await state.refresh().catch(() => {});
 }
 
+/** These errors have a link only while the checkout is open and its page can take the payment. */
+function needsBuyer({ error, buyer_url }) {
+  return isWebUrl(buyer_url) && Object.hasOwn(config.handOvers, error?.code);
+}
+
+function showHandOver({ error, buyer_url }) {
+  state.refresh = state.calledWith && (() => refreshCart(state.calledWith));
+  show(() => [
+    header("", refreshButton()),
+    banner("warn", t("This order needs your approval"), t(config.handOvers[error.code])),
+    actions(linkButton(t("Go to checkout"), buyer_url)),
+  ]);
+}
+
 function refreshButton() {
   return canCallTools() && state.refresh && button(t("Refresh"), state.refresh, { style: "quiet" });
 }
