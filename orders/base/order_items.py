@@ -73,6 +73,8 @@ class ItemRefund(TypedDict):
     lines: list[RefundedLine]
     shipping_amount: int
     restock: bool
+    # Without `restock`: the units that had not shipped still return to stock.
+    restocks_unshipped: NotRequired[bool]
     # `shipping_amount` for each fee and then the shipping option, if the order has fees.
     shipping_parts: NotRequired[list[int]]
     # The `id` of the failed refund that these items were first chosen for.
@@ -99,4 +101,7 @@ def money_of(refund: ItemRefund) -> int:
 def restocked(refund: ItemRefund) -> dict[int, int]:
     """Return the units of each line that a refund puts back in stock."""
     counts = {line["index"]: line["quantity"] - line["repeated"] for line in refund["lines"]}
-    return {index: count for index, count in counts.items() if count and refund["restock"]}
+    if not refund["restock"]:
+        lines = refund["lines"] if refund.get("restocks_unshipped") else []
+        counts = {line["index"]: min(line["unshipped"], counts[line["index"]]) for line in lines}
+    return {index: count for index, count in counts.items() if count}

@@ -48,7 +48,7 @@ UNCONFIRMED = (
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Options:
-    """`restock` defaults to true for a cancellation.
+    """`restock` defaults to true for a cancellation, and for a withdrawal's unshipped units.
 
     `refund_shipping` is for a return, as is `received`: the units that arrived, by line.
     `deduct` says whether unassigned money was for the items; None if the merchant has not chosen.
@@ -96,7 +96,9 @@ def plan_acceptance(
     if held := earlier and earlier.handler_request.get("items"):
         has_shipping = bool(held["shipping_amount"])
         options = Options(
-            restock=held["restock"], refund_shipping=has_shipping, keeps_shipping=not has_shipping
+            restock=None if held.get("restocks_unshipped") else held["restock"],
+            refund_shipping=has_shipping,
+            keeps_shipping=not has_shipping,
         )
     if (items := _items(request, options)) is None:
         return Acceptance()
@@ -233,6 +235,8 @@ def _withdrawn_items(request: OrderRequest, options: Options) -> ItemChoice | No
         shipping = delivery_owed(request)
     restock = not units_to_send_back(request) if options.restock is None else options.restock
     choice = ItemChoice(quantities=units, shipping=shipping, restock=restock, skips_bounced=True)
+    if options.restock is None and not restock and units.keys() & _units_to_ship(order):
+        choice = replace(choice, restocks_unshipped=True)
     return choice if units or shipping else None
 
 

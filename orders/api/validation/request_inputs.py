@@ -41,7 +41,9 @@ class AcceptRequestInput(DeclineRequestInput):
         help_text="For a return: the units that arrived. Defaults to all of them.",
     )
     restock = Truth(
-        required=False, help_text="Defaults to true for a cancellation, and false for a return."
+        required=False,
+        help_text="Defaults to true for a cancellation, and false for a return."
+        " By default, a withdrawal restocks only its unshipped units.",
     )
     refund_shipping = Truth(
         required=False,

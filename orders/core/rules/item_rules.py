@@ -53,6 +53,7 @@ class ItemChoice:
     shipping_parts: list[int] = field(default_factory=list)
     adds_shipping_tax: bool = False
     restock: bool = False
+    restocks_unshipped: bool = False  # see `ItemRefund`
     cancels: bool = False
     covers: Mapping[str, int] = field(default_factory=dict)
     is_goodwill: bool = False
@@ -75,6 +76,7 @@ class ItemChoice:
             shipping=refund["shipping_amount"],
             shipping_parts=refund.get("shipping_parts", []),
             restock=refund["restock"],
+            restocks_unshipped=refund.get("restocks_unshipped", False),
             covers=refund.get("covers", {}),
             split=refund.get("split", ()),
             skips_bounced=not (has_bounced or any(line["repeated"] for line in lines)),
@@ -103,6 +105,7 @@ class ItemChoice:
             "is_goodwill",
             "despite_unassigned",
             "skips_bounced",
+            "restocks_unshipped",
             "split",
             "shipping_parts",
         )
@@ -174,6 +177,8 @@ def plan_item_refund(order: Order, choice: ItemChoice, *, is_made: bool = False)
         shipping_amount=_shipping(choice, paid_amounts(order.checkout).shipping, left[-1], step),
         restock=choice.restock,
     )
+    if choice.restocks_unshipped:
+        refund["restocks_unshipped"] = True
     if parts := chosen_parts(order, choice, account.shipping_left):
         refund["shipping_amount"], refund["shipping_parts"] = sum(parts), parts
     return refund

@@ -44,7 +44,15 @@ def test_a_cancellation_that_has_shipped_since_needs_approval(shop):
     assert current(shop, request)["status"] == "pending"
 
 
-@pytest.mark.parametrize(("buy", "stock"), [(buy_items, 3), (shipped_items, 0)])
+def partly_shipped(shop):
+    order_id = buy_items(shop)
+    assert shop.order_action(order_id, "ship", {"line_items": units(1)}).status == 200
+    return order_id
+
+
+@pytest.mark.parametrize(
+    ("buy", "stock"), [(buy_items, 3), (partly_shipped, 2), (shipped_items, 0)]
+)
 def test_only_unshipped_units_are_restocked_by_default(shop, buy, stock):
     request = withdraw(shop, buy(shop))
     mugs = Product.objects.filter(merchant=shop.id, sku="MUG")

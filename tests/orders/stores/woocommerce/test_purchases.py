@@ -8,10 +8,14 @@ from django.db.models import F
 from django.db.models.functions import Now
 from django.utils import timezone
 
+from orders.core.audit_lines import Origin
 from orders.models import Store, StoreOrder
+from orders.order_requests.receive_withdrawal import Statement, receive_withdrawal
 from orders.stores.connect import set_store
 from orders.stores.sender import sync_due
 from tests import buyer
+from tests.budgets import Assistant
+from tests.order_requests import decide
 from tests.orders.stores.woocommerce.samples import ADDRESS, BUYER
 from tests.shop import new_key
 from tests.stores import create_cart, items
@@ -73,6 +77,38 @@ def test_a_purchase_and_its_refund_arrive_once(acme, woo, fault):
     assert [coupon["code"] for coupon in order["coupon_lines"]] == ["save"]
     assert (woo.stock("MUG"), woo.gateway_refunds()) == (7, 0)
     assert acme.order(order_id)["merchant_order_id"] == order["number"]
+
+
+@pytest.mark.slow
+def test_a_buyer_approves_a_cart_over_the_budget_with_one_tap(acme, woo):
+    buyer.add_public_keys(acme)
+    assistant = Assistant.of(acme)
+    assistant.grant("20")
+    cart = assistant.cart(3, discount_codes=["SAVE"])
+    assert assistant.pay_saved(cart)["error"]["code"] == "mandate_limit_exceeded"
+
+    assert not assistant.tab(cart, saved=True).pay()["error"]
+    sync(acme.orders()[0]["order_id"])
+
+    assert sorted(order["total"] for order in woo.orders()) == ["14.95", "31.93"]
+
+
+@pytest.mark.slow
+def test_a_partly_shipped_withdrawal_restocks_the_unshipped_units(acme, woo):
+    order_id = buy(acme)
+    acme.order_action(order_id, "ship", {"line_items": [{"index": 0, "quantity": 1}]})
+    sync(order_id)
+    statement = Statement(name="Ada", email=buyer.EMAIL, quantities={0: 3}, position=0)
+    origin = Origin(actor="agent:default", request_id="", traceparent="", now=timezone.now())
+    request = receive_withdrawal(order_id=order_id, statement=statement, origin=origin)
+
+    decide(acme, {"id": request.id, "order_id": order_id}, "accept")
+    call_command("deliver_outbox", "--once")
+    sync(order_id)
+
+    [order] = woo.orders()
+    assert [refund["total"] for refund in order["refunds"]] == ["-31.93"]
+    assert woo.stock("MUG") == 9
 
 
 def test_a_buyer_applies_a_coupon_on_the_page(acme, woo):

@@ -1,5 +1,6 @@
 """A buyer signs in with a code that is sent by email."""
 
+import re
 from datetime import timedelta
 from functools import partial
 
@@ -65,6 +66,21 @@ class TestSigningIn:
         stored = str([list(query.values()) for query in rows])
         assert code not in stored
         assert code.replace(" ", "") not in stored
+
+    def test_returns_to_an_order_that_one_tap_approves(self, acme, assistant):
+        def submit(**fields):
+            tab.submit(form_token=re.search(r'"form_token" value="(.*?)"', tab.text)[1], **fields)
+
+        assistant.grant("20")
+        tab = assistant.tab(assistant.cart(), signed_in=False)
+
+        tab.go(re.search(r'href="([^"]+)">Sign in to approve', tab.text)[1])
+        submit(email=EMAIL)
+        submit(email=EMAIL, code=mailed_codes(acme)[-1])
+
+        assert 'data-handler="saved"' in tab.text
+        assert "Order confirmed" in tab.go(tab.pay()["url"])
+        assert [order["amount_total"] for order in acme.orders()] == [3000, 1500]
 
     def test_finds_one_account_for_each_spelling_of_a_domain(self, acme):
         for email in ("Jo@Straße.de", "jo@xn--strae-oqa.de"):
