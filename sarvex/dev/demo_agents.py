@@ -19,7 +19,7 @@ STRIPE_SETTINGS = {
 POLICIES = {
     "returns_text": "Return unused items within 30 days of delivery for a full refund.",
     "shipping_text": "Orders ship within two working days.",
-    "contact_text": "Write to help@shop.example.",
+    "contact_text": "We answer on weekdays from 9:00 to 17:00.",
 }
 
 
