@@ -69,6 +69,9 @@ _CODES_BY_REASON = {
         " rules need it for this purchase. Try another card, or pay another way."
     ): (base.CHALLENGE_MISSING,),
     gettext_noop("Your saved payment method is no longer available."): ("payment_method_removed",),
+    gettext_noop("The shop cannot save cards. Pay without saving your card."): (
+        "saving_not_enabled",
+    ),
     gettext_noop("The payment provider does not know this payment method."): (
         base.PAYMENT_METHOD_UNKNOWN,
     ),
