@@ -13,7 +13,7 @@ from django.db.models.base import ModelState
 
 from idempotency.models import OutboxEvent
 from idempotency.statements import GuardShape, Later, Part, fetch_row, identity, layout, statement
-from idempotency.wake_ups import is_for_workers, nudge_later
+from idempotency.wake_ups import is_for_workers, nudge_later, wake_senders
 
 Row = TypeVar("Row", bound=models.Model)
 # The rows that one phase has created or changed.
@@ -111,12 +111,13 @@ def run_write(
     """Run the statement of `write` or of `idempotency.guarded.write_guarded`."""
     written: list[tuple[models.Model, Part]] = []
     parameters: list[str | None] = []
-    is_due = False
+    due_topics = []
     for row in {id(row): row for row in rows}.values():
         if isinstance(row, OutboxEvent):
             if isinstance(row.payload, _Deferred):
                 row.payload = row.payload.build()
-            is_due = is_due or (row.due_at == later() and is_for_workers(row.topic))
+            if row.due_at == later():
+                due_topics.append(row.topic)
         names, values = _to_write(row)
         if names:
             plan = layout(type(row), row._state.adding, names, tuple(map(type, values)))
@@ -137,8 +138,14 @@ def run_write(
         row.__dict__.update(zip(part.returned, returned, strict=False))
         row._state.adding = False
         remembered(row, version)
-    if is_due:
+    _wake(due_topics)
+
+
+def _wake(topics: list[str]) -> None:
+    if any(map(is_for_workers, topics)):
         transaction.on_commit(nudge_later)
+    if not all(map(is_for_workers, topics)):
+        wake_senders()
 
 
 def _to_write(row: models.Model) -> tuple[tuple[str, ...], list[Any]]:

@@ -172,9 +172,10 @@ CELERY_TASK_ROUTES = {
     "audit.verify_trail": {"queue": "long"},
 }
 CELERY_BEAT_SCHEDULER = "sarvex.beat.Scheduler"
-# These tasks never expire: a worker checks expiry by its own clock, so one that is ahead of beat
-# would drop them all. Hours without a worker queue thousands of tasks, which is harmless: the first
-# of each kind does the work that is due, and the rest return immediately.
+# The frequent tasks are sent only while they have work: see `orders.due_work`.
+# Tasks never expire: a worker checks expiry by its own clock, so one that is ahead of beat would
+# drop them all. Hours without a worker queue thousands of tasks, which is harmless: the first of
+# each kind does the work that is due, and the rest return immediately.
 CELERY_BEAT_SCHEDULE = {
     "deliver what no nudge told of": {"task": "idempotency.deliver_due", "schedule": 2.0},
     "look up unknown outcomes": {"task": "orders.reconcile_operations", "schedule": 5.0},

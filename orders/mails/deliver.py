@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from datetime import timedelta
 from threading import Event, Thread
 
@@ -31,8 +32,10 @@ LAST_PATIENCE = 5.0
 class Postman:
     """Sends queued emails until stopped or, with `once`, until none is due."""
 
-    def __init__(self, stop: Event, *, once: bool) -> None:
-        self._stop, self._once = stop, once
+    def __init__(
+        self, stop: Event, *, once: bool, wait_for_work: Callable[[], None] = lambda: None
+    ) -> None:
+        self._stop, self._once, self._wait_for_work = stop, once, wait_for_work
         self._thread = Thread(target=self._run, name="mails", daemon=True)
 
     def start(self) -> None:
@@ -58,6 +61,7 @@ class Postman:
                 if self._once:
                     break
                 self._stop.wait(IDLE)
+                self._wait_for_work()
         finally:
             connection.close()
 

@@ -8,6 +8,7 @@ from django.db import models
 from django.db.models import Case, F, Q, Value, When
 from django.db.models.functions import Now
 
+from idempotency.wake_ups import wake_senders
 from orders.base.inline import Inline
 from orders.models.merchants import merchant_foreign_key
 from orders.models.orders import Order
@@ -160,8 +161,11 @@ class StoreOrder(models.Model):
         )
         state = Case(When(state=cls.State.SYNCED, then=Value(cls.State.PENDING)), default="state")
         changed.update(state=state, due_at=Now(), pending_since=Now())
+        wake_senders()
 
     @classmethod
     def wake(cls, rows: models.QuerySet[StoreOrder]) -> int:
         """Schedule an immediate sync of these orders, and return their count."""
-        return rows.update(due_at=Now(), wakeups=F("wakeups") + 1)
+        count = rows.update(due_at=Now(), wakeups=F("wakeups") + 1)
+        wake_senders()
+        return count

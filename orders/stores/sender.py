@@ -41,7 +41,9 @@ class StoreSender:
         self._threads = ThreadPoolExecutor(SYNC_THREADS + POLL_THREADS, "stores")
         self._database_thread = ThreadPoolExecutor(1, "stores-database")
 
-    def run(self, stop: Event, *, once: bool = False) -> int:
+    def run(
+        self, stop: Event, *, once: bool = False, wait_for_work: Callable[[], None] = lambda: None
+    ) -> int:
         """Run until `stop` is set, or with `once` until idle. Return the number of syncs."""
         count, next_tick = 0, 0.0
         while not stop.is_set():
@@ -61,6 +63,7 @@ class StoreSender:
                 break
             else:
                 stop.wait(IDLE)
+                wait_for_work()
         wait([*self._syncs, *self._polls], GRACE)
         self._threads.shutdown(wait=False)
         self._database(lambda: connection.close())  # resolved in that thread

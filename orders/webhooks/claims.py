@@ -16,6 +16,7 @@ from django.db import connection
 from django.db.models import F, QuerySet
 from django.db.models.functions import Now
 
+from idempotency.wake_ups import wake_senders
 from orders.base.inline import Inline
 from orders.models import WebhookDelivery, WebhookEndpoint
 
@@ -131,7 +132,7 @@ def make_due(deliveries: QuerySet[WebhookDelivery]) -> int:
     """
     endpoints = WebhookEndpoint.objects.filter(id__in=deliveries.values("endpoint"))
     endpoints.exclude(rests_until=None).update(rests_until=None)
-    return deliveries.update(
+    count = deliveries.update(
         status=WebhookDelivery.Status.PENDING,
         attempts=0,
         early_attempts=0,
@@ -139,3 +140,5 @@ def make_due(deliveries: QuerySet[WebhookDelivery]) -> int:
         lease_until=None,
         delivered_at=None,
     )
+    wake_senders()
+    return count

@@ -20,6 +20,7 @@ from django.db.models.expressions import RawSQL
 from idempotency.delivery import COLUMNS
 from idempotency.models import OutboxEvent
 from idempotency.relay import relay
+from idempotency.wake_ups import wake_senders
 from orders.base.json_documents import time_text
 from orders.models import (
     MerchantEvent,
@@ -135,6 +136,7 @@ def _publish_next(merchant_ids: list[str]) -> Round:
     [(has_endpoints, in_stores)] = _rows(_HAS_READERS, merchants=list(last), subjects=subjects)
     if has_endpoints:
         WebhookDelivery.objects.bulk_create(_deliveries(events, subjects))
+        wake_senders()
     relay(waiting)
     if in_stores:
         StoreOrder.follow_changes(in_stores)

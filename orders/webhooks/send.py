@@ -58,7 +58,8 @@ class InHand:
 class Sender:
     """One process's delivery loop. Any number of senders can run concurrently."""
 
-    def __init__(self) -> None:
+    def __init__(self, wait_for_work: Callable[[], None] = lambda: None) -> None:
+        self._wait_for_work = wait_for_work
         self._in_flight: dict[Future[WebhookAttempt | None], InHand] = {}
 
     def run(
@@ -114,6 +115,7 @@ class Sender:
             self._record(wait(self._in_flight, timeout=seconds).done)
         else:
             stop.wait(seconds)
+            self._wait_for_work()
 
     def _record(self, done: set[Future[WebhookAttempt | None]]) -> None:
         """Record successes in one batch, because individual commits would dominate the cost."""

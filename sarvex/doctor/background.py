@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import time
+from contextlib import suppress
 from datetime import timedelta
 
+from celery.exceptions import OperationalError
 from django.conf import settings
 
 from orders.anomalies.attention import queue_of
 from orders.clock import database_now
+from orders.due_work import TASKS
 from sarvex import heartbeats
 from sarvex.celery import app
 from sarvex.doctor.findings import Finding, ok, problem
@@ -25,6 +28,7 @@ DRAINED = (
 )
 OVERDUE = timedelta(minutes=5)
 POLL_INTERVAL = 0.2  # seconds
+SCHEDULER = "the scheduler"
 
 
 def check_heartbeats(*, wait: float) -> list[Finding]:
@@ -40,6 +44,8 @@ def check_heartbeats(*, wait: float) -> list[Finding]:
             first = latest
         elif latest is not None:
             renewed = {name for name, at in latest.items() if at != first.get(name)}
+            if SCHEDULER in silent and heartbeats.BEAT in renewed:
+                _send_held_tasks(TASKS.keys() & set().union(*processes.values()))
             silent = [process for process in silent if not processes[process] & renewed]
     if latest is None:
         fix = "Start Redis, or correct REDIS_URL. For a distant server, raise SARVEX_REDIS_TIMEOUT."
@@ -72,8 +78,15 @@ def check_backlog() -> list[Finding]:
     return findings
 
 
+def _send_held_tasks(tasks: set[str]) -> None:
+    """Make idle workers record a heartbeat. The scheduler would send any of these that had work."""
+    with suppress(OperationalError):  # the missing heartbeats are reported
+        for task in tasks:
+            app.send_task(task, retry=False, ignore_result=True)
+
+
 def _heartbeats_by_process() -> dict[str, set[str]]:
-    processes = {"the scheduler": {heartbeats.BEAT}, "the webhook sender": {heartbeats.WEBHOOKS}}
+    processes = {SCHEDULER: {heartbeats.BEAT}, "the webhook sender": {heartbeats.WEBHOOKS}}
     for entry in settings.CELERY_BEAT_SCHEDULE.values():
         task = str(entry["task"])
         queue = app.amqp.router.route({}, task)["queue"].name

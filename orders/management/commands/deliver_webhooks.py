@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import signal
 import time
+from functools import partial
 from threading import Event, Thread
 from typing import Any
 
@@ -14,9 +15,9 @@ from django.core.management.base import BaseCommand, CommandParser
 from django.utils.module_loading import import_string
 
 from idempotency.stopping import set_on_signals
+from orders.due_work import SenderWatch
 from orders.mails.deliver import Postman
-from orders.models import Store
-from orders.stores.sender import TICK, StoreSender, sync_due
+from orders.stores.sender import StoreSender, sync_due
 from orders.webhooks.send import Sender
 
 log = structlog.get_logger(__name__)
@@ -35,52 +36,40 @@ class Command(BaseCommand):
 
     def handle(self, *args: Any, **options: Any) -> None:
         """On a stop signal, wait briefly for the deliveries in progress."""
-        stop = Event()
-        stores = _StoreThread(stop)
-        if options["once"]:
-            sync_due()
-        else:
-            set_on_signals(stop, signals=(signal.SIGTERM, signal.SIGINT))
-        sender, mailer = Sender(), Postman(stop, once=options["once"])
-        mailer.start()
+        stop, once = Event(), options["once"]
         heartbeat, next_heartbeat = import_string(settings.WEBHOOK_HEARTBEAT), 0.0
 
-        def each_round() -> None:
+        def note_heartbeat() -> None:
             nonlocal next_heartbeat
             if time.monotonic() >= next_heartbeat:
                 next_heartbeat = time.monotonic() + HEARTBEAT_INTERVAL
                 heartbeat()
-            stores.start_if_needed()
 
-        once = options["once"]
-        sent = sender.run(stop, once=once, each_round=None if once else each_round)
+        watch, stores = SenderWatch(stop), StoreSender()
+        store_thread = Thread(target=_sync, args=[stores, watch, stop], name="stores", daemon=True)
+        if once:
+            sync_due()
+        else:
+            set_on_signals(stop, signals=(signal.SIGTERM, signal.SIGINT))
+            watch.start()
+            store_thread.start()
+        sender = Sender(partial(watch.wait, "webhooks", note_heartbeat))
+        mailer = Postman(stop, once=once, wait_for_work=partial(watch.wait, "mail"))
+        mailer.start()
+        sent = sender.run(stop, once=once, each_round=None if once else note_heartbeat)
         mailer.finish()
-        if stores.is_alive():
-            stores.join(STORE_GRACE)
+        if store_thread.is_alive():
+            store_thread.join(STORE_GRACE)
         self.stdout.write(f"{sent} webhooks sent")
-        if sender.is_waiting or stores.sender.is_waiting:
+        if sender.is_waiting or stores.is_waiting:
             self.stdout.flush()
             os._exit(0)
 
 
-class _StoreThread(Thread):
-    """Runs the store sender, which holds a database connection, once a store exists."""
-
-    def __init__(self, stop: Event) -> None:
-        super().__init__(name="stores", daemon=True)
-        self.sender = StoreSender()
-        self._stopping, self._next_check = stop, 0.0
-
-    def start_if_needed(self) -> None:
-        if self.ident is None and time.monotonic() >= self._next_check:
-            self._next_check = time.monotonic() + TICK
-            if Store.objects.exists():
-                self.start()
-
-    def run(self) -> None:
-        """Exit on a crash, so that the process restarts instead of running without store sync."""
-        try:
-            self.sender.run(self._stopping)
-        except Exception:
-            log.exception("store_sender_crashed")
-            os._exit(1)
+def _sync(stores: StoreSender, watch: SenderWatch, stop: Event) -> None:
+    """Exit on a crash, so that the process restarts instead of running without store sync."""
+    try:
+        stores.run(stop, wait_for_work=partial(watch.wait, "stores"))
+    except Exception:
+        log.exception("store_sender_crashed")
+        os._exit(1)
