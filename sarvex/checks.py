@@ -14,6 +14,7 @@ from django.db import connections
 from django.http.request import split_domain_port, validate_host
 from django.utils.module_loading import import_string
 
+from audit.management.base import ENVIRONMENT
 from audit.models import Link
 from audit.signatures import known_key_ids
 from orders.handlers.connections import proxy_to
@@ -44,7 +45,7 @@ def dotted_paths_can_be_imported(app_configs: AppConfigs, **_: Any) -> list[Chec
     return errors
 
 
-@register("settings")
+@register("settings", ENVIRONMENT)
 def variables_are_spelt_correctly(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
     return [
         Caution(
@@ -55,14 +56,14 @@ def variables_are_spelt_correctly(app_configs: AppConfigs, **_: Any) -> list[Che
     ]
 
 
-@register("settings")
+@register("settings", ENVIRONMENT)
 def encryption_keys_are_keys(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
     """Find entries of SARVEX_ENCRYPTION_KEYS that are not valid Fernet keys."""
     hint = "Copy the key again: it has 44 characters and ends with =."
     return [Error(problem, hint=hint, id="sarvex.E002") for problem in health.malformed_keys()]
 
 
-@register("settings")
+@register("settings", ENVIRONMENT)
 def providers_are_reached_by_http(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
     """Find a SOCKS proxy, which provider requests cannot use."""
     # NO_PROXY can exempt any host, so Stripe's stands for the providers without a simulator.
@@ -161,7 +162,7 @@ def host_of(base_url: str) -> str:
     return split_domain_port(parts.netloc)[0] if is_valid else ""
 
 
-@register(Tags.security)
+@register(Tags.security, ENVIRONMENT)
 def misread_keys_are_retired(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
     """Warn before an operator tidies a line whose earlier reading still protects data."""
     return [

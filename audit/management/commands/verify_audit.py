@@ -5,16 +5,17 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 
 from audit.legacy import KEY_MISSING, last_seal
+from audit.management.base import SarvexCommand
 from audit.models import LegacySeal, Link, MutationAttempt
 from audit.snapshot import one_moment
 from audit.verify import report, unsealed_lines
 from audit.witness import NoWitness, contradictions, read_witness
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = (
         "Check that audit log entries were sealed on time, and that none has been changed, inserted"
         " or deleted since. Prints BROKEN for each problem and exits with status 1. Prints"

@@ -6,9 +6,10 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 from django.utils import timezone
 
+from audit.management.base import SarvexCommand
 from orders.base.public_keys import MAX_LENGTH, InvalidKey, decode_key_file
 from orders.merchants.merchants import NoSuchKey, find_api_key
 from orders.merchants.public_keys import InvalidKeyId, TooManyKeys, add_public_key
@@ -16,7 +17,7 @@ from orders.merchants.public_keys import InvalidKeyId, TooManyKeys, add_public_k
 MAX_BYTES = 4 * MAX_LENGTH  # enough to be too long in any encoding
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = (
         "Register an Ed25519 or P-256 public key. Within 5 seconds, all API keys with the same"
         " role and name must sign their requests."

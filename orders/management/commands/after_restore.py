@@ -7,10 +7,11 @@ from collections import Counter, defaultdict
 from datetime import UTC, datetime
 from typing import Any
 
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 from django.utils import timezone
 from django.utils.dateparse import parse_datetime
 
+from audit.management.base import SarvexCommand
 from idempotency import replay_cache
 from orders.buyers.oauth_tokens import count_signed_in_assistants, sign_out_assistants
 from orders.handlers.registry import known_handlers
@@ -32,7 +33,7 @@ from orders.revocations.replay import apply_pending, pending
 Handlers = defaultdict[str, set[str]]
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = (
         "Reconcile with the payment providers after a database restore or a failover that lost"
         " commits. Charges, captures, refunds and voids return 503 for each merchant until its"

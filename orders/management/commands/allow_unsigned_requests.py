@@ -4,14 +4,15 @@ from __future__ import annotations
 
 from typing import Any
 
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 from django.utils import timezone
 
+from audit.management.base import SarvexCommand
 from orders.merchants.merchants import NoSuchKey, find_api_key
 from orders.merchants.public_keys import allow_unsigned_requests
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = (
         "Stop requiring signatures of all API keys with the same role and name, and revoke their"
         " public keys."

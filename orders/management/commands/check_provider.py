@@ -9,8 +9,9 @@ from pathlib import Path
 from typing import Any
 
 from django.conf import settings
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 
+from audit.management.base import SarvexCommand
 from orders.currencies import format_amount, is_currency
 from orders.handlers.base import CredentialsRefused, Handler
 from orders.handlers.registry import configured_handlers, handler_for, known_handlers, label_of
@@ -31,7 +32,7 @@ PROBE_OPTIONS = ("probes", "browser", "resume", "only", "report", "transcript")
 ROW = "{:<10} {:<14} {:<30} {}"
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = (
         "Run a charge, replay, look-up, refund, authorisation and void against a merchant's test"
         " account, and print each result. Refuses live credentials and creates no orders. Exits"

@@ -5,14 +5,15 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 from django.utils import timezone
 
+from audit.management.base import SarvexCommand
 from orders.merchants.mandate_requirement import NotAnAgent
 from orders.merchants.merchants import NameReserved, NoSuchMerchant, create_api_key
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = (
         "Create an API key and print it once. Keys with the same role and name act as the same"
         " client. To replace a key, reuse its name. By default, each key gets a unique name."

@@ -5,14 +5,15 @@ from __future__ import annotations
 from typing import Any
 
 from django.core.exceptions import ValidationError
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 
+from audit.management.base import SarvexCommand
 from orders.merchants.merchants import NoSuchMerchant
 from orders.merchants.users import UsernameTaken, UsernameUnusable, create_member
 from orders.models import Member
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = "Create a user for a merchant's order pages."
 
     def add_arguments(self, parser: CommandParser) -> None:

@@ -7,15 +7,16 @@ from functools import partial
 from typing import Any
 
 from django.core.exceptions import NON_FIELD_ERRORS, ValidationError
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 from django.utils import timezone
 
+from audit.management.base import SarvexCommand
 from orders.merchants.merchants import AlreadyThere, create_merchant
 from orders.merchants.set_merchant import key_problems
 from orders.platforms.page_keys import set_page_key
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = (
         "Create a merchant with one API key for each role. Secrets are shown once. Add payment"
         " providers with set_provider."

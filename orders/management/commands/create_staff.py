@@ -5,12 +5,13 @@ from __future__ import annotations
 from typing import Any
 
 from django.core.exceptions import ValidationError
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 
+from audit.management.base import SarvexCommand
 from orders.merchants.users import STAFF_GROUPS, UsernameTaken, UsernameUnusable, create_staff
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = "Create a staff user for the back office."
 
     def add_arguments(self, parser: CommandParser) -> None:

@@ -11,9 +11,10 @@ from typing import Any
 
 import structlog
 from django.conf import settings
-from django.core.management.base import BaseCommand, CommandParser
+from django.core.management.base import CommandParser
 from django.utils.module_loading import import_string
 
+from audit.management.base import SarvexCommand
 from idempotency.stopping import set_on_signals
 from orders.due_work import SenderWatch
 from orders.mails.deliver import Postman
@@ -26,8 +27,9 @@ STORE_GRACE = 3.0  # seconds
 HEARTBEAT_INTERVAL = 2.0  # seconds
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = "Deliver webhooks and email, and sync stores, until stopped."
+    requires_system_checks = (*SarvexCommand.requires_system_checks, "settings")
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(

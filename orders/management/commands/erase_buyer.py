@@ -5,9 +5,10 @@ from __future__ import annotations
 from typing import Any
 
 from django.conf import settings
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 from django.db import OperationalError
 
+from audit.management.base import SarvexCommand
 from audit.masking import error_line
 from orders.clock import database_now
 from orders.erasure.erase_buyer import CacheUnavailable, Erasure, ErasureRefused, erase_buyer
@@ -23,7 +24,7 @@ Not erased:
   Copies at payment providers and stores, and in webhooks, emails and exports already sent."""
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = (
         "Erase a buyer's name, email, phone number, addresses and account at one merchant, and"
         " disconnect the buyer's assistants. Amounts and the audit log stay. This cannot be undone,"

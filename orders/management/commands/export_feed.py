@@ -13,8 +13,9 @@ from pathlib import Path
 from tempfile import TemporaryDirectory, TemporaryFile
 from typing import IO, Any
 
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 
+from audit.management.base import SarvexCommand
 from orders.errors import Invalid
 from orders.merchants.lookup import NoSuchMerchant, find_merchant
 from orders.models import Merchant
@@ -26,7 +27,7 @@ from orders.stores.feeds.seller import seller_of
 SELLER_OPTIONS = ("seller_url", "store_country", "target_countries", "checkout", "default_brand")
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = (
         "Export the products of a merchant's store for OpenAI (JSON Lines) or Google Merchant"
         " Center (XML). Products that lack a required field are left out and reported. If the"

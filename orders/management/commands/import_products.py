@@ -5,10 +5,11 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 from django.db import OperationalError
 from django.utils import timezone
 
+from audit.management.base import SarvexCommand
 from orders.merchants.lookup import NoSuchMerchant, find_merchant
 from orders.stores.catalogue.importer import import_products
 from orders.stores.catalogue.layout import clean_shop_url
@@ -17,7 +18,7 @@ from orders.stores.catalogue.product_file import MAX_PRODUCTS
 from orders.stores.catalogue.questions import Question
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = (
         "Create and update products in the built-in catalogue from a spreadsheet with the columns"
         " sku, name, price (such as 19.99) and stock, or from a Shopify or WooCommerce export."

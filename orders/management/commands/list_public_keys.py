@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from typing import Any
 
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 
+from audit.management.base import SarvexCommand
 from orders.merchants.merchants import NoSuchKey, find_api_key
 from orders.models.client_keys import public_keys_of
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = "List an API key's public keys, and show whether it must sign its requests."
 
     def add_arguments(self, parser: CommandParser) -> None:

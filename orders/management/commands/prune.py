@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from typing import Any
 
-from django.core.management.base import BaseCommand, CommandParser
+from django.core.management.base import CommandParser
 
+from audit.management.base import SarvexCommand
 from orders.tasks import prune_what_is_old
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = (
         "Delete expired data, such as audit entries, logged requests, delivered events and"
         " idempotency keys older than SARVEX_AUDIT_RETENTION. Payment records and unfinished work"

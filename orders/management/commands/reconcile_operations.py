@@ -5,8 +5,7 @@ from __future__ import annotations
 from datetime import timedelta
 from typing import Any
 
-from django.core.management.base import BaseCommand
-
+from audit.management.base import SarvexCommand
 from orders.cards.sync import sync_due
 from orders.core.pending import IS_UNKNOWN, IS_WAITING
 from orders.models import Operation
@@ -17,7 +16,7 @@ ACTOR = "system:reconcile"
 A_DAY = timedelta(days=1)
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = (
         "Look up operations with an unknown outcome at their providers, if a look-up is due. Also"
         " applies deferred provider events and syncs due cards. Never resubmits an operation with"

@@ -5,9 +5,10 @@ from __future__ import annotations
 from datetime import UTC, date, datetime, time, timedelta
 from typing import Any
 
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 from django.utils import timezone
 
+from audit.management.base import SarvexCommand
 from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.registry import configured_handlers, known_handlers, label_of
@@ -18,7 +19,7 @@ from orders.reconciliation.differences import Difference
 ACTOR = "system:reconcile-provider"
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = (
         "Reconcile one day of a merchant's payments with its providers. Syncs changes made at the"
         " provider and reports discrepancies that need review. Never submits a payment. An"

@@ -5,10 +5,11 @@ from __future__ import annotations
 from datetime import timedelta
 from typing import Any
 
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 from django.db.models import Q
 from django.db.models.functions import Now
 
+from audit.management.base import SarvexCommand
 from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.merchants.lookup import NoSuchMerchant, find_merchant
 from orders.models import Store
@@ -18,7 +19,7 @@ from orders.stores.base import StoreError
 MAX_DAYS = 3650
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = (
         "Compare a merchant's orders with its store, and report those that are missing,"
         " duplicated, different or unknown. Never writes to the store. Exits with status 1 if the"

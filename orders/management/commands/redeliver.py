@@ -6,10 +6,11 @@ from argparse import ArgumentTypeError
 from datetime import datetime
 from typing import Any
 
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 from django.utils import timezone
 from django.utils.dateparse import parse_datetime
 
+from audit.management.base import SarvexCommand
 from orders.errors import NotFound
 from orders.models import WebhookEndpoint
 from orders.webhooks.redeliver_event import parked_events, redeliver_events, redeliver_parked
@@ -35,7 +36,7 @@ def _time_argument(text: str) -> datetime:
         ) from None
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = (
         "Redeliver events by id, or redeliver dead-lettered (parked) events, whose delivery"
         " failed for three days. Event ids stay the same. With --endpoint and --since, resend a"

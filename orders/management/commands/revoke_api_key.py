@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from typing import Any
 
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 from django.utils import timezone
 
+from audit.management.base import SarvexCommand
 from orders.merchants.merchants import NoSuchKey, revoke_api_key
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = "Revoke an API key. All processes reject the key within 5 seconds."
 
     def add_arguments(self, parser: CommandParser) -> None:

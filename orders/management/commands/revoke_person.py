@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from typing import Any
 
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 from django.utils import timezone
 
+from audit.management.base import SarvexCommand
 from orders.merchants.end_access import NoSuchPerson, end_access
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = (
         "Revoke a user's access immediately: sessions, password, second factor and the API keys"
         " that the user created."

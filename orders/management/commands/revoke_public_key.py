@@ -4,14 +4,15 @@ from __future__ import annotations
 
 from typing import Any
 
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 from django.utils import timezone
 
+from audit.management.base import SarvexCommand
 from orders.merchants.merchants import NoSuchKey, find_api_key
 from orders.merchants.public_keys import InvalidKeyId, revoke_public_key
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = "Revoke a public key within 5 seconds. Signatures stay required."
 
     def add_arguments(self, parser: CommandParser) -> None:

@@ -5,15 +5,16 @@ from __future__ import annotations
 from typing import Any
 
 from django.conf import settings
-from django.core.management.base import BaseCommand, CommandError
+from django.core.management.base import CommandError
 from django.utils import timezone
 
+from audit.management.base import SarvexCommand
 from orders.merchants.rotate_secrets import rotate_secrets
 
 ACTOR = "system:rotate-secrets"
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = (
         "Re-encrypt merchants' secrets with the newest key, sign the audit log with the current"
         " SECRET_KEY, and report whether the old keys can be removed. Run this after every"

@@ -4,15 +4,16 @@ from __future__ import annotations
 
 from typing import Any
 
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 from django.utils import timezone
 
+from audit.management.base import SarvexCommand
 from orders.base.json_documents import time_text
 from orders.merchants.lookup import NoSuchMerchant
 from orders.platforms.signing_keys import rotate_signing_key
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = (
         "Publish a new signing key for a merchant. It starts signing after an hour, and the"
         " previous key stays published for seven days after that."

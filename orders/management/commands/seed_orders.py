@@ -11,9 +11,10 @@ from itertools import islice
 from typing import Any
 
 from django.conf import settings
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 from django.utils import timezone
 
+from audit.management.base import SarvexCommand
 from orders.management.seed import balance, writing
 from orders.management.seed.purchases import FIRST_NUMBER, Inventor, Purchase
 from orders.merchants.merchants import create_merchant
@@ -34,7 +35,7 @@ def number(text: str) -> int:
     return int(digits)
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = (
         "Generate N sample purchases with past dates for load tests, most of them with orders."
         " Calls no provider and queues no background work. The rows cannot be deleted."

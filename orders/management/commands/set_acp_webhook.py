@@ -7,9 +7,10 @@ from getpass import getpass
 from typing import Any
 
 from django.conf import settings
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 from django.utils import timezone
 
+from audit.management.base import SarvexCommand
 from orders.errors import Invalid
 from orders.merchants.lookup import NoSuchMerchant, find_merchant
 from orders.webhooks.platform_endpoints import register
@@ -17,7 +18,7 @@ from orders.webhooks.platform_endpoints import register
 ACTOR = "system:command"
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     """Create the platform's webhook endpoint, or replace its URL and secret."""
 
     help = (

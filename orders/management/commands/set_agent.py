@@ -4,14 +4,15 @@ from __future__ import annotations
 
 from typing import Any
 
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 from django.utils import timezone
 
+from audit.management.base import SarvexCommand
 from orders.merchants.lookup import NoSuchMerchant
 from orders.merchants.mandate_requirement import NotAnAgent, set_mandate_requirement
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = (
         "Set whether an agent needs a mandate to complete a checkout. Applies to all agent keys"
         " with that name, in all processes within 5 seconds."

@@ -5,10 +5,11 @@ from __future__ import annotations
 from typing import Any
 
 from django.conf import settings
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 from django.http.request import validate_host
 from django.utils import timezone
 
+from audit.management.base import SarvexCommand
 from orders.errors import Invalid
 from orders.merchants.lookup import NoSuchMerchant, find_merchant
 from orders.models import AgentSettings, MerchantHost, Platform
@@ -24,7 +25,7 @@ from orders.platforms.registration import summary_of
 from orders.platforms.shop_profile import PROFILE, profile_of
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = (
         "Show or change a merchant's hosts, legal links, profile, public payment settings and MCP"
         " access. Also lists its platforms. An empty value removes a setting. Changes apply within"

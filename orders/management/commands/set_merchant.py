@@ -8,9 +8,10 @@ from getpass import getpass
 from typing import Any
 
 from django.core.exceptions import ValidationError
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 from django.utils import timezone
 
+from audit.management.base import SarvexCommand
 from orders.currencies import AmountUnreadable, read_amount
 from orders.errors import Invalid
 from orders.handlers.base import CredentialsRefused
@@ -40,7 +41,7 @@ unknown outcomes stay unresolved, until you restore a key for their account. A d
 also has a different webhook signing secret. Set it with --stripe-webhook-secret."""
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = (
         "Update a merchant's settings and Stripe secrets. Applies all changes or none."
         " Prompts for secrets, or reads them from standard input, one per line. For any"

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 from django.utils import timezone
 
+from audit.management.base import SarvexCommand
 from orders.errors import Refusal
 from orders.merchants.lookup import NoSuchMerchant
 from orders.models import ApiKey, Platform
@@ -19,7 +20,7 @@ from orders.platforms.registration import (
 )
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = (
         "Register, change, disable or remove the agent platform that acts as agent:NAME. Omitted"
         " options keep their values. Changes apply within 5 seconds."

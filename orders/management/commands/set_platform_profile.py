@@ -6,15 +6,16 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 from django.utils import timezone
 
+from audit.management.base import SarvexCommand
 from orders.api.ucp.platform_profiles import MAX_BYTES, ProfileMalformed, parse_profile
 from orders.merchants.lookup import NoSuchMerchant
 from orders.platforms.profiles import enter_profile, remove_profile
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = (
         "Store a platform's UCP profile for one merchant, so that Sarvex never fetches it:"
         " set_platform_profile acme https://platform.example/profile.json profile.json"

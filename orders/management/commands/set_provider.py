@@ -10,13 +10,13 @@ from typing import Any
 
 from django.core.exceptions import ValidationError
 from django.core.management.base import (
-    BaseCommand,
     CommandError,
     CommandParser,
     DjangoHelpFormatter,
 )
 from django.utils import timezone
 
+from audit.management.base import SarvexCommand
 from orders.errors import NotFound
 from orders.handlers.base import CredentialsRefused
 from orders.handlers.credentials import CredentialField
@@ -57,7 +57,7 @@ class HelpFormatter(DjangoHelpFormatter, RawDescriptionHelpFormatter):
     """Preserve line breaks in the field list."""
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = (
         "Check a merchant's credentials at a payment provider and store them. Reads one JSON\n"
         "object from standard input: set_provider acme stripe < credentials.json"

@@ -6,9 +6,10 @@ import json
 import sys
 from typing import Any
 
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 from django.utils import timezone
 
+from audit.management.base import SarvexCommand
 from orders.errors import Invalid
 from orders.merchants.credentials_file import MAX_BYTES, UnreadableCredentials, parse_credentials
 from orders.stores.connect import CATALOGUE, option_names, set_store, store_kinds
@@ -17,7 +18,7 @@ from orders.stores.registry import connector_class
 ACTOR = "system:command"
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = (
         "Choose the store that sets a merchant's prices and receives its orders. Reads one JSON"
         " object from standard input: set_store acme woocommerce < store.json. woocommerce takes"

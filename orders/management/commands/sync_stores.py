@@ -4,16 +4,17 @@ from __future__ import annotations
 
 from typing import Any
 
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 from django.db.models import Count
 from django.db.models.functions import Now
 
+from audit.management.base import SarvexCommand
 from orders.models import Store, StoreOrder
 from orders.stores.missed_syncs import schedule_missed_syncs
 from orders.stores.sender import sync_due
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = "Write due orders to their stores and read shipments back now, then exit."
 
     def add_arguments(self, parser: CommandParser) -> None:

@@ -9,11 +9,12 @@ from typing import Any
 
 from django.conf import settings
 from django.core.management import call_command
-from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.core.management.base import CommandError, CommandParser
 from django.db import connection
 from django.utils import timezone
 
 from audit.chain import GRACE, database_time, seal_trail
+from audit.management.base import SarvexCommand
 from audit.verify import unsealed_since
 from idempotency import replay_cache
 from orders.management.commands.after_restore import ACTOR
@@ -34,7 +35,7 @@ RUNBOOK = "docs/runbook.md#recover-lost-purchases"
 REDIS_ATTEMPTS = 3  # its timeout is tuned for requests
 
 
-class Command(BaseCommand):
+class Command(SarvexCommand):
     help = (
         "Restore a backup, migrate it, grant the privileges and run after_restore, which reports"
         " the payments made since the backup. Stop the services first. A damaged file changes"
