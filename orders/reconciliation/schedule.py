@@ -9,13 +9,15 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
-from typing import TypeVar
+from typing import Any, TypeVar
 
+from django.conf import settings
 from django.db import transaction
-from django.db.models import Q
+from django.db.models import Q, QuerySet, Value
 
-from orders.handlers.registry import for_configured_handler, known_handlers, merchants_using
+from orders.handlers.registry import for_configured_handler, merchants_using
 from orders.models import BalanceReading, Merchant, ProviderComparison
+from orders.models.compiled import all_rows
 
 Cursor = TypeVar("Cursor", ProviderComparison, BalanceReading)
 
@@ -51,10 +53,18 @@ def next_step(step: timedelta, *, took: timedelta) -> timedelta:
 
 def without_cursor(model: type[Cursor]) -> Iterator[tuple[Merchant, str]]:
     """Yield each merchant and handler that has no cursor of this kind yet."""
-    for handler in known_handlers():
-        started = model.objects.filter(handler=handler).values("merchant")
-        for merchant in merchants_using(handler).exclude(id__in=started).iterator():
-            yield merchant, handler
+    for merchant_id, handler in all_rows(_missing, model, *settings.PAYMENT_HANDLERS.items()):
+        yield Merchant.objects.get(id=merchant_id), handler
+
+
+def _missing(model: type[Cursor], *handlers: tuple[str, str]) -> QuerySet[Merchant, Any]:
+    first, *others = (
+        merchants_using(name)
+        .exclude(id__in=model.objects.filter(handler=name).values("merchant"))
+        .values_list("id", Value(name))
+        for name, _ in handlers
+    )
+    return first.union(*others)
 
 
 def lease_due(
@@ -67,11 +77,13 @@ def lease_due(
     began = time.monotonic()
     while (elapsed := timedelta(seconds=time.monotonic() - began)) < at_most:
         leased_at = now + elapsed
+        due = model.objects.filter(Q(due_at__lte=leased_at) | Q(due_at__gt=leased_at + MAX_DELAY))
+        if not due.exists():  # much cheaper to build than the next query
+            return
         with transaction.atomic(durable=True):
             cursor = (
-                model.objects.select_for_update(skip_locked=True, of=("self",))
+                due.select_for_update(skip_locked=True, of=("self",))
                 .select_related("merchant")
-                .filter(Q(due_at__lte=leased_at) | Q(due_at__gt=leased_at + MAX_DELAY))
                 .filter(for_configured_handler())
                 .order_by("due_at")
                 .first()

@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+import time
+from collections import Counter, defaultdict
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 import time_machine
 from celery.beat import Service
+from celery.signals import after_task_publish
 from django.conf import settings
 
+from orders.due_work import MAX_IDLE, POLL_INTERVAL, TASKS
 from sarvex.celery import app
 from sarvex.dev.procfile import commands_of
 from sarvex.dev.servers import CHECKOUT
@@ -101,8 +105,9 @@ class Beat:
 
 
 @pytest.fixture
-def beat(tmp_path: Path) -> Iterator[Beat]:
+def beat(tmp_path: Path, monkeypatch) -> Iterator[Beat]:
     """Start beat with a clock that is a day ahead."""
+    monkeypatch.setattr("sarvex.beat.time", SimpleNamespace(monotonic=time.time))
     with time_machine.travel(NOW + timedelta(days=1), tick=False) as clock:
         beat = Beat(tmp_path / "schedule", clock)
         yield beat
@@ -132,3 +137,38 @@ class TestBeat:
             beat.restart()
 
         assert beat.sent_in_a_minute() == REGULAR
+
+
+class TestFrequentTasks:
+    @pytest.fixture
+    def sent_in(self, beat, initial_rows):
+        """Return a function that lets seconds pass, and counts the tasks that reach the broker."""
+        initial_rows.restore()
+
+        def run(seconds):
+            sent, until = Counter(), time.time() + seconds
+
+            def count(sender, **_):
+                sent[sender] += 1
+
+            after_task_publish.connect(count)
+            while time.time() < until:
+                beat.clock.shift(beat.service.scheduler.tick() + 0.001)
+            after_task_publish.disconnect(count)
+            return {task: sent[task] for task in TASKS if sent[task]}
+
+        assert run(31) == dict.fromkeys(TASKS, 1)
+        return run
+
+    def test_run_only_for_their_heartbeat_while_there_is_no_work(self, sent_in):
+        assert sent_in(60) == {}
+        assert sent_in(MAX_IDLE) == dict.fromkeys(TASKS, 1)
+
+    def test_start_within_a_poll_and_then_keep_their_intervals(self, sent_in, acme):
+        acme.checkout()
+
+        assert set(sent_in(POLL_INTERVAL + 0.1)) == {"orders.index_orders", "orders.catch_up_index"}
+        assert sent_in(30) == {
+            "orders.index_orders": pytest.approx(10, abs=1),
+            "orders.catch_up_index": pytest.approx(3, abs=1),
+        }
