@@ -2,11 +2,17 @@
 
 from __future__ import annotations
 
+from importlib.util import find_spec
+from pkgutil import iter_modules
+
 import structlog
 from cryptography.fernet import Fernet
+from django.apps import apps
 from django.conf import settings
 from django.db import Error, OperationalError, connection
 from django.db.migrations.executor import MigrationExecutor
+from django.db.migrations.loader import MigrationLoader
+from django.db.migrations.recorder import MigrationRecorder
 from django.http import HttpRequest, HttpResponse, JsonResponse
 from psycopg.errors import ReadOnlySqlTransaction
 
@@ -62,10 +68,24 @@ def database_state() -> str:
 
 def is_migrated() -> bool:
     global _migrated
+    # Loading the migrations takes 10 MiB for good, and their names usually settle it.
+    _migrated = (
+        _migrated or _migration_names() <= MigrationRecorder(connection).applied_migrations().keys()
+    )
     if not _migrated:
         executor = MigrationExecutor(connection)
         _migrated = not executor.migration_plan(executor.loader.graph.leaf_nodes())
     return _migrated
+
+
+def _migration_names() -> set[tuple[str, str]]:
+    names = set()
+    for label in apps.app_configs:
+        package, _ = MigrationLoader.migrations_module(label)
+        if package and (spec := find_spec(package)):
+            modules = iter_modules(spec.submodule_search_locations or [])
+            names |= {(label, module.name) for module in modules if not module.name.startswith("_")}
+    return names
 
 
 def malformed_keys() -> list[str]:

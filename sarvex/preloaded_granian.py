@@ -27,6 +27,7 @@ def _preload() -> None:
     collect_less_often()
     django.setup()
     from orders.base.countries import countries
+    from orders.handlers.stripe.client import client_for
 
     # Otherwise each thread of the first burst parses the address rules, in 20 MiB that it keeps.
     # This comes before the imports, which reuse that memory.
@@ -34,6 +35,7 @@ def _preload() -> None:
     for path in (*settings.MIDDLEWARE, *settings.PAYMENT_HANDLERS.values()):
         import_string(path)
     get_resolver().reverse_dict  # noqa: B018 (imports every view, and compiles the patterns)
+    client_for("unused").v1.payment_intents  # noqa: B018 (the SDK imports a service on first use)
     gc.freeze()
     multiprocessing.set_start_method("fork")
 
