@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 import unicodedata
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from functools import lru_cache
 
 from orders.base.communities import community_code
@@ -75,6 +75,11 @@ def provider_address(address: Mapping[str, str]) -> dict[str, str]:
     if country not in NEEDS_STATE or len(state) <= 2 or state in states(country).values():
         return dict(address)
     return {**address, "state": region_of(address).state or state}
+
+
+def blank_fields(names: Iterable[str], *sources: Mapping[str, str]) -> list[str]:
+    """Return the names for which no source, such as a buyer or an address, has a value."""
+    return [name for name in names if not any(fields.get(name, "").strip() for fields in sources)]
 
 
 def missing_fields(address: Mapping[str, str]) -> list[str]:

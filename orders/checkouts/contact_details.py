@@ -1,11 +1,15 @@
-"""Ask for the buyer's details that a store's own checkout requires. Pure functions."""
+"""Ask for the details that a store's own checkout requires. Pure functions."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
 
+from orders.base.actor_names import CONNECTIONS, GUESTS
+from orders.base.addresses import POSTAL_FIELDS, blank_fields
+from orders.checkouts.delivery import incomplete_address, is_parcel
 from orders.checkouts.quoter import DatedQuote
+from orders.models import CheckoutSession
 from orders.stores.quotes import Message
 
 REQUIRED = {
@@ -19,20 +23,38 @@ REQUIRED = {
 }
 
 
-def check_contact(
-    dated: DatedQuote, buyer: Mapping[str, str], address: Mapping[str, str] | None
-) -> DatedQuote:
-    """Return the quote with an error for each missing detail. The recipient's details count too.
+def is_detail_warning(message: Message) -> bool:
+    """Whether a message asks for a detail that the checkout can be paid without."""
+    codes = {"address_required", *(error.code for error in REQUIRED.values())}
+    return message.type == "warning" and message.code in codes
 
+
+def check_contact(
+    dated: DatedQuote, checkout: CheckoutSession, *, buyer: Mapping[str, str], agent: str
+) -> DatedQuote:
+    """Return the quote with a message for each missing detail. The recipient's details count too.
+
+    An API key may have no buyer to ask, so it gets warnings, and its parcel is held instead.
     It can be applied again, such as to a stored quote with the buyer that a completion names.
     """
-    quote = dated.quote
+    quote, address = dated.quote, checkout.shipping_address or {}
     if not quote.required_fields:
         return dated
-    messages = [message for message in quote.messages if message not in REQUIRED.values()]
-    reported = {message.code for message in messages}
-    for name, error in REQUIRED.items():
-        is_given = any(fields.get(name, "").strip() for fields in (buyer, address or {}))
-        if name in quote.required_fields and not is_given and error.code not in reported:
-            messages.append(error)
+    missing = blank_fields(quote.required_fields, buyer, address)
+    errors = [error for name, error in REQUIRED.items() if name in missing]
+    is_enforced = agent.endswith((CONNECTIONS, GUESTS))
+    if is_parcel(quote):
+        is_enforced |= checkout.merchant.enforces_all_holds
+        dated = replace(dated, missing_fields=missing)
+        if address and any(name in POSTAL_FIELDS for name in missing if name not in REQUIRED):
+            errors.insert(0, incomplete_address(missing))
+    messages = [
+        message
+        for message in quote.messages
+        if message not in REQUIRED.values() and not is_detail_warning(message)
+    ]
+    reported = {message.field for message in messages if message.type == "error"}
+    for error in errors:
+        if error.field not in reported:
+            messages.append(error if is_enforced else replace(error, type="warning"))
     return replace(dated, quote=replace(quote, messages=tuple(messages)))

@@ -8,6 +8,7 @@ from dataclasses import replace
 
 from orders.base.addresses import (
     POSTAL_FIELDS,
+    blank_fields,
     missing_fields,
     region_of,
     store_address,
@@ -110,7 +111,7 @@ def _address_error(address: Mapping[str, str] | None, quote: Quote) -> Message |
         return quotes.address_required() if is_needed else None
     if conflict := region_of(address).conflict:
         return quotes.address_undeliverable(conflict)
-    missing = _missing_fields(address, quote.required_fields) if is_parcel(quote) else []
+    missing = missing_fields(address) if is_parcel(quote) else []
     wrong = wrong_fields(address)
     # Wallets shorten the postal code for as long as they withhold the street.
     if wrong and not (wrong == ["postal_code"] and "line1" in missing):
@@ -118,16 +119,14 @@ def _address_error(address: Mapping[str, str] | None, quote: Quote) -> Message |
             f"The shipping address has no valid {_listed(wrong, 'or')}."
         )
     if missing:
-        text = f"Add the {_listed(missing, 'and')} to the shipping address."
-        return replace(quotes.address_required(), message=text)
+        return incomplete_address(missing + blank_fields(quote.required_fields, address))
     return None
 
 
-def _missing_fields(address: Mapping[str, str], required: Sequence[str]) -> list[str]:
-    """Return the fields that a parcel lacks, by its country's rules and the store's `required`."""
-    missing = missing_fields(address)
-    missing += [name for name in required if name != "name" and not address.get(name, "").strip()]
-    return [name for name in POSTAL_FIELDS if name in missing]
+def incomplete_address(missing: Sequence[str]) -> Message:
+    """Return the error that asks for the postal fields among `missing`. The name has its own."""
+    names = _listed([name for name in POSTAL_FIELDS if name in missing and name != "name"], "and")
+    return replace(quotes.address_required(), message=f"Add the {names} to the shipping address.")
 
 
 def _repeats(message: Message, error: Message) -> bool:

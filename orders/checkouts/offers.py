@@ -100,7 +100,8 @@ def read_offer(
         if used_up_codes(checkout.merchant, dated, email=cart.email, lock=True):
             raise
     # The store's copy of the order has the details of both buyers.
-    dated = check_contact(dated, {**checkout.buyer, **(buyer or {})}, cart.address)
+    contact = {**checkout.buyer, **(buyer or {})}
+    dated = check_contact(dated, checkout, buyer=contact, agent=checkout.pricing["agent"])
     counts = pricing.stock_counts(dated.quote)
     if not lock:
         if use_counts(dated.quote, email=cart.email):

@@ -75,6 +75,7 @@ def pricing_of(
         "is_withdrawn": False,
         "messages": messages,
         # For the layers that cannot load a quote.
+        "missing_fields": dated.missing_fields,
         "discount_ids": [discount.id for discount in dated.quote.discounts if discount.id],
         "pickup_options": [rate.id for rate in dated.quote.shipping_options if rate.is_pickup],
         "digital_lines": [

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
@@ -43,6 +43,7 @@ class DatedQuote:
     quote: Quote
     quoted_at: datetime
     held: Mapping[str, int] | None = None
+    missing_fields: Sequence[str] = ()  # the required fields that a parcel lacks
 
     def available(self, merchant: Merchant, counts: Mapping[str, int]) -> dict[str, int]:
         """Return the quote's stock `counts` less the held quantities, without a lock."""

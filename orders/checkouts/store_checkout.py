@@ -104,7 +104,7 @@ def create_store_checkout(
         if merchant.store_id and checkout.merchant_order_id:
             message = "The store assigns the order number, so merchant_order_id cannot be set."
             raise Invalid(message, errors={"metadata": [message]})
-        _price(checkout, cart, fields, quoter=quoter)
+        _price(checkout, cart, fields, actor=claim.actor, quoter=quoter)
         _assign(checkout, claim.actor)
         if checkout.pricing and is_guest(claim.actor):
             checkout.pricing["is_prunable"] = True  # see `orders.erasure.abandoned_carts`
@@ -156,7 +156,7 @@ def update_checkout(
         )
         before, email = _terms(checkout), checkout.buyer.get("email", "")
         cart = pricing.changed_cart(pricing.cart_of(checkout), changes)
-        _price(checkout, cart, changes, quoter=quoter)
+        _price(checkout, cart, changes, actor=claim.actor, quoter=quoter)
         assert checkout.pricing is not None
         checkout.pricing["updated_by"] = "" if by_buyer else claim.actor  # read by 0.3.0
         if not checkout.pricing["agent"]:  # the merchant created it, so all its agents can read it
@@ -246,7 +246,7 @@ def _terms(checkout: CheckoutSession) -> list[Any]:
 
 
 def _price(
-    checkout: CheckoutSession, cart: Cart, changes: Mapping[str, Any], *, quoter: Quoter
+    checkout: CheckoutSession, cart: Cart, changes: Mapping[str, Any], *, actor: str, quoter: Quoter
 ) -> None:
     """Set the checkout's cart and amounts from the store's quote for the changed `cart`."""
     merchant = checkout.merchant
@@ -265,13 +265,14 @@ def _price(
         setattr(checkout, name, value)
     checkout.currency, checkout.shipping_address = quote.currency, cart.address
     checkout.buyer = changes.get("buyer", checkout.buyer)
-    dated = check_contact(dated, checkout.buyer, cart.address)
     previous = checkout.pricing or {}
+    agent = previous.get("agent", "")
+    dated = check_contact(dated, checkout, buyer=checkout.buyer, agent=agent or actor)
     current = pricing.pricing_of(
         cart,
         dated,
         store_id=merchant.store_id,
-        agent=previous.get("agent", ""),
+        agent=agent,
         available=dated.available(merchant, counts),
     )
     # Not a part of the quote: a payment is checked against its own provider's limits.

@@ -12,6 +12,7 @@ from enum import StrEnum
 
 from django.db.models import Q
 
+from orders.base.addresses import blank_fields
 from orders.base.erased import ERASED, is_known_address
 from orders.core.order_account import account_of
 from orders.core.order_units import digital_lines, units_of
@@ -213,11 +214,23 @@ def shipping_holds(
         Code.ADDRESS_MISSING: _lacks_address(order),
     }
     texts = {Code.REFUND_PENDING: _PAID_ANOTHER_WAY} if order.amount_refunded_offline else {}
+    if not applies[Code.ADDRESS_MISSING] and (hold := _missing_details(order)):
+        applies[hold.code], texts[hold.code] = True, hold
     return [
         replace(texts.get(code, hold), detail=found.get(code, ""), is_found=code in found)
         for code, hold in HOLDS.items()
         if applies.get(code) or code in found
     ]
+
+
+def _missing_details(order: Order) -> Hold | None:
+    """Return a hold if the parcel still lacks a required field that it was paid without."""
+    names = (order.checkout.pricing or {}).get("missing_fields")
+    if missing := names and blank_fields(names, order.buyer, order.shipping_address or {}):
+        message = f"The order lacks details that the store requires: {', '.join(missing)}."
+        advice = "“Edit shipping” can add any of them except an email address."
+        return Hold(Code.ADDRESS_MISSING, "incomplete address", message, advice)
+    return None
 
 
 # The orders for which the merchant's setting decides `_lacks_address`.

@@ -11,6 +11,7 @@ from orders.api.protocols.buyer_advice import decline_message
 from orders.api.protocols.sessions import LATE_PAYMENT, Session
 from orders.api.protocols.shops import Shop
 from orders.checkouts.chargeable_totals import NOT_CHARGEABLE
+from orders.checkouts.contact_details import is_detail_warning
 from orders.checkouts.delivery import named_field, rename_fields
 from orders.stores import quotes
 
@@ -70,6 +71,9 @@ def render_messages(
             messages.append(_message("info", message.message, param="$.line_items"))
         elif (message.type, message.code) == ("warning", NOT_CHARGEABLE):
             messages.append(_message("info", message.message, param="$.totals"))
+        elif is_detail_warning(message):
+            detail = _store_error(message)
+            messages.append(_message("info", detail["content"], param=detail["param"]))
     return messages + [_message("info", UNUSED, param=path) for path in unused]
 
 

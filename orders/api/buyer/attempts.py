@@ -32,7 +32,6 @@ from orders.api.validation.inputs import Amount, Email, Integer, Members, Text, 
 from orders.base.client_address import client_address
 from orders.base.text import single_line
 from orders.buyers.consents import record_consent
-from orders.checkouts.delivery import lacks_recipient
 from orders.checkouts.saved_payment import BuyerRequired
 from orders.checkouts.seen_totals import Seen
 from orders.checkouts.terms import refuse_other_total
@@ -263,7 +262,7 @@ def _confirm_total(purchase: OpenPurchase, attempt: dict[str, Any]) -> Seen:
     refuse_other_total(
         purchase.checkout, actor=purchase.principal.actor, expected=None, seen=snapshot
     )
-    if lacks_recipient(purchase.checkout):
+    if purchase.needs_recipient:
         raise CheckoutNotReady("A parcel needs a recipient and an address.")
     return snapshot
 

@@ -16,6 +16,7 @@ from orders.api.protocols.calls import Call
 from orders.api.protocols.shops import shop_of
 from orders.base.actor_names import PEOPLE, connection_id_of, is_guest
 from orders.checkouts.approved_payment import is_approvable
+from orders.checkouts.delivery import lacks_recipient
 from orders.checkouts.saved_payment import Approval, read_saved_payment
 from orders.checkouts.terms import default_mandate
 from orders.core.access import Principal
@@ -54,6 +55,12 @@ class OpenPurchase:
         checkout = self.checkout
         is_locked = checkout.is_merchants_own and self.principal.is_agent
         return checkout.pricing is not None and not is_locked and not checkout.orders.exists()
+
+    @property
+    def needs_recipient(self) -> bool:
+        """A buyer who cannot add one may pay, unless the merchant enforces all holds."""
+        is_enforced = self.checkout.merchant.enforces_all_holds
+        return lacks_recipient(self.checkout) and (is_enforced or self.is_changeable)
 
     @cached_property
     def connection(self) -> Connection | None:

@@ -24,7 +24,8 @@ from orders.api.buyer.prices import option_prices, price_context
 from orders.api.buyer.saved_addresses import address_context
 from orders.api.buyer.tickets import Ticket
 from orders.checkouts.chargeable_totals import NOT_CHARGEABLE
-from orders.checkouts.delivery import EMAIL_REQUIRED, is_parcel, lacks_recipient
+from orders.checkouts.contact_details import is_detail_warning
+from orders.checkouts.delivery import EMAIL_REQUIRED, is_parcel
 from orders.core.wording import address_lines
 from orders.handlers.payment_forms import CardFields
 from orders.models import CheckoutSession
@@ -60,7 +61,9 @@ def payment_page(
     messages = [message for message in messages if message.code != EMAIL_REQUIRED.code]
     if purchase.forms:  # the merchant may have added a provider since the cart was priced
         messages = [message for message in messages if message.code != NOT_CHARGEABLE]
-    errors = [message for message in messages if message.type == "error"]
+    if not purchase.is_changeable:
+        messages = [message for message in messages if not is_detail_warning(message)]
+    errors = [entry for entry in messages if entry.type == "error" or is_detail_warning(entry)]
     context = {
         **shop_context(checkout.merchant),
         **_summary(checkout),
@@ -76,7 +79,7 @@ def payment_page(
         "fixed_email": purchase.fixed_email,
         "needs_address": any(error.field.startswith("shipping_address") for error in errors),
     }
-    needs_recipient = not errors and lacks_recipient(checkout)
+    needs_recipient = not errors and purchase.needs_recipient
     needs_details = any(error.field.startswith(("shipping_address", "buyer.")) for error in errors)
     if context["is_changeable"] and (
         address_form or needs_recipient or needs_details or "address" in request.GET

@@ -1,16 +1,16 @@
-"""The fields that the shop's own checkout requires are asked for before the charge."""
+"""The fields that the shop's own checkout requires are asked for, or hold the parcel."""
 
 import pytest
 from django.utils import timezone
 
-from orders.checkouts.delivery import check_delivery
-from orders.models import Store
+from orders.models import Merchant, Store
 from orders.stores.connect import set_store
 from orders.stores.sender import sync_due
 from tests import buyer
 from tests.budgets import Assistant
 from tests.orders.stores.woocommerce.samples import ADDRESS, BUYER, cart
 from tests.protocols import acp, ucp
+from tests.protocols.mcp import Mcp
 from tests.shop import new_key
 from tests.stores import create_cart, open_cart, stop_calling
 
@@ -23,6 +23,14 @@ CONTACT = {"first_name": "Ada", "email": BUYER["email"], "phone_number": BUYER["
 def connect(shop, woo):
     options, now = woo.credentials(), timezone.now()
     set_store(merchant_id=shop.id, kind="woocommerce", options=options, actor="system:t", now=now)
+
+
+def enforce_all_holds(shop):
+    Merchant.objects.filter(id=shop.id).update(enforces_all_holds=True)
+
+
+def holds(shop):
+    return [[hold["code"] for hold in order["shipping_holds"]] for order in shop.orders()]
 
 
 @pytest.fixture
@@ -44,14 +52,81 @@ def shop(alone, acme, woo, store):
         (ADDRESS, {"checkout_address_2_field": "required"}, ["line2"]),
     ],
 )
-def test_a_parcels_address_follows_the_shops_rules(woo, store, address, options, missing):
+def test_a_parcels_address_follows_the_shops_rules(shop, woo, address, options, missing):
     woo.configure(**options)
-    chosen = cart(address=address)
+    connect(shop, woo)
 
-    quote = check_delivery(chosen, store.quote(chosen))
+    checkout = create_cart(shop, shipping_address=address, buyer=BUYER).json()
 
     expected = [f"Add the `{name}` to the shipping address." for name in missing]
-    assert [message.message for message in quote.messages] == expected
+    assert [message["message"] for message in checkout["messages"]] == expected
+    assert shop.complete(checkout["id"], new_key()).status == 200
+    assert holds(shop) == [["address_missing"] if missing else []]
+    enforce_all_holds(shop)
+    enforced = shop.complete(open_cart(shop, shipping_address=address, buyer=BUYER), new_key())
+    assert enforced.status == (409 if missing else 200)
+
+
+@pytest.mark.parametrize("is_enforced", [False, True])
+def test_an_api_key_buys_a_download_without_a_name(shop, woo, is_enforced):
+    woo.edit_product("MUG", virtual=True)
+    Merchant.objects.filter(id=shop.id).update(enforces_all_holds=is_enforced)
+
+    response = shop.complete(open_cart(shop, buyer={"email": buyer.EMAIL}), new_key())
+
+    assert (response.status, holds(shop)) == (200, [[]])
+
+
+@pytest.mark.parametrize("is_down", [pytest.param(False, marks=pytest.mark.fast), True])
+def test_a_parcel_is_paid_and_held_until_the_merchant_adds_the_details(shop, woo, is_down):
+    checkout_id = open_cart(shop, shipping_address=ADDRESS, buyer={"email": buyer.EMAIL})
+    if is_down:
+        woo.down()
+    paid = shop.complete(checkout_id, new_key())
+    assert paid.status == 200
+    woo.up()
+    sync_due()
+    assert (holds(shop), woo.orders()[0]["status"]) == ([["address_missing"]], "on-hold")
+
+    address = ADDRESS | {"name": BUYER["name"], "phone": BUYER["phone"]}
+    shop.order_action(paid.json()["order_id"], "shipping", {"shipping_address": address})
+    sync_due()
+
+    assert (holds(shop), woo.orders()[0]["status"]) == ([[]], "processing")
+
+
+def test_every_protocol_pays_for_a_parcel_without_the_details(shop):
+    tools = Mcp(shop)
+    paid = tools.complete(tools.create(shipping_address=ADDRESS), new_key())
+    assert paid.get("status") == "completed"
+
+    platform = acp.Acp(shop)
+    session = platform.create(fulfillment_details={"address": acp.ADDRESS}).json()
+    assert [(message["type"], message["param"]) for message in session["messages"]] == [
+        ("info", "$.buyer.email"),
+        ("info", "$.buyer.phone_number"),
+    ]
+    assert platform.complete(session["id"]).json()["status"] == "completed"
+
+    platform = ucp.Ucp.of(shop)
+    session = platform.create(ucp.cart(address=ucp.ADDRESS, MUG=1)).json()
+    assert session["status"] == "ready_for_complete"
+    assert platform.complete(session["id"]).json()["status"] == "completed"
+
+    assert [codes[0] for codes in holds(shop)] == ["address_missing"] * 3
+    assert shop.order_action(paid["order_id"], "ship").status == 200
+
+
+def test_the_payment_page_takes_a_parcel_that_its_buyer_cannot_change(shop):
+    fields = {"shipping_address": ADDRESS, "provider_customers": {"stripe": "cus_1"}}
+    first, second = (open_cart(shop, role="merchant", **fields) for _ in range(2))
+    tab = buyer.Tab(shop, first)
+
+    assert tab.can_pay
+    assert not tab.pay(tab.card())["error"]
+    assert holds(shop) == [["address_missing"]]
+    enforce_all_holds(shop)
+    assert "Ask the shop to add" in buyer.Tab(shop, second).text
 
 
 def test_rules_that_are_blocked_require_an_address_but_no_phone(proxy, proxied):
@@ -79,6 +154,7 @@ def test_a_brief_block_neither_is_cached_nor_replaces_the_rules(woo, proxy, prox
 
 @pytest.mark.parametrize("is_down", [False, True])
 def test_a_completion_supplies_the_details(shop, woo, is_down):
+    enforce_all_holds(shop)
     checkout_id, key = open_cart(shop, shipping_address=ADDRESS), new_key()
     if is_down:
         woo.down()
@@ -109,6 +185,7 @@ def test_reconnecting_applies_changed_settings_at_once(shop, woo):
 
 
 def test_acp_and_ucp_name_their_own_fields(shop):
+    enforce_all_holds(shop)
     expected = [("missing", "$.buyer.email"), ("missing", "$.buyer.phone_number")]
     platform = acp.Acp(shop)
     session = platform.create(fulfillment_details={"address": acp.ADDRESS}).json()
