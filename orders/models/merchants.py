@@ -111,6 +111,8 @@ class Merchant(models.Model):
         editable=False,
         db_index=False,
     )
+    # The last answer to an import's question about tracked products without a count.
+    uncounted_stock = models.CharField(max_length=10, default="", db_default="", blank=True)
     # The time zone that defines days for the merchant's users. The API uses UTC.
     time_zone = models.CharField(max_length=64, default="UTC", validators=[known_time_zone])
     # The locale of buyers whose checkout and browser name none that has a translation.

@@ -18,7 +18,12 @@ from orders.base.spreadsheet import ACCEPTED_FILES
 from orders.errors import first_or_404
 from orders.models import Merchant, ProductImport
 from orders.pages.store.tabs import PERMISSION, SECTION
-from orders.stores.catalogue.importer import KEEP_IMPORTS, apply_import, save_import
+from orders.stores.catalogue.importer import (
+    KEEP_IMPORTS,
+    apply_import,
+    remember_stock_answer,
+    save_import,
+)
 from orders.stores.catalogue.layout import clean_shop_url
 from orders.stores.catalogue.preview import MAX_FILE_SIZE, ImportReport, preview_import
 from orders.stores.catalogue.product_file import MAX_PRODUCTS
@@ -81,7 +86,7 @@ def upload(request: HttpRequest, viewer: Viewer) -> HttpResponse:
         options = {name: data[name] for name in ("shop_url", "skip_invalid")}
         options["answers"] = {"columns": "choose"} if data["choose_columns"] else {}
         content = data["file"].read()
-        report = preview_import(merchant=merchant, content=content, **options)
+        report = preview_import(merchant=merchant, content=content, unattended=False, **options)
         if report.questions or not report.error_count:
             return _save(viewer, report, data["file"].name, content, options)
     return _render(request, viewer, "upload", status=UNPROCESSABLE, form=form, report=report)
@@ -103,9 +108,13 @@ def product_import(request: HttpRequest, viewer: Viewer, import_id: UUID) -> Htt
             if not imports.select_for_update().filter(done=0, finished_at=None):
                 return redirect(request.path)
             content = stored_file(saved)
-        report = preview_import(merchant=merchant, content=content, **options)
+        report = preview_import(merchant=merchant, content=content, unattended=False, **options)
+        if not (report.writes or report.errors):  # there is no import to confirm
+            remember_stock_answer(merchant, options["answers"])
         return _save(viewer, report, saved.file_name, content, options)
     if saved.total and "preview" not in request.POST:
+        if not saved.done:
+            remember_stock_answer(merchant, saved.summary.get("options", {}).get("answers", {}))
         apply_import(saved, actor=viewer.actor, now=timezone.now(), at_most=TIME_PER_REQUEST)
     return redirect(request.path)
 

@@ -65,6 +65,7 @@ class ColumnQuestions:
         self._found, self._samples, self._questions = found, samples, questions
         self._shown: set[str] = set()
         self._open = {column for column in found.keys() - DETAILS if len(found[column]) > 1}
+        self._needed = {"sku", *self._open}  # even an unattended import waits for these
 
     def review_spreadsheet(self) -> None:
         """Suggest the columns that have one of WooCommerce's translations, and doubt the rest."""
@@ -85,7 +86,9 @@ class ColumnQuestions:
         columns = {"sku", "active", "in_stock", "tax_status", "tax_class", "visibility"}
         if "type" in found and "variable" in self._samples.cells(found["type"][0]):
             columns.add("parent")
-        if not found.keys() & {"sku", "id", "name"}:
+        if found.keys() & {"sku", "id", "name"}:
+            self._needed = set(self._open)
+        else:
             self._open.add("sku")
         main = [self._headings[found[name][0]] for name in found.keys() & _PURCHASE]
         is_familiar = bool(main) and all(is_english(text) or plain_column(text) for text in main)
@@ -94,8 +97,7 @@ class ColumnQuestions:
     def _doubt(self, others: Iterable[str], *, is_unfamiliar: bool) -> None:
         """Question each missing column that an unrecognised one could be.
 
-        The import waits only if the match is likely or the file `is_unfamiliar`, so a spreadsheet
-        with some columns of its own still imports unattended.
+        The question needs an answer only if the match is likely or the file `is_unfamiliar`.
         """
         used = {index for indexes in self._found.values() for index in indexes}
         used |= {  # whether an attribute is visible
@@ -127,6 +129,7 @@ class ColumnQuestions:
         columns = {column: indexes[0] for column, indexes in self._found.items()}
         is_choosing = self._questions.given("columns") == "choose" or any(map(self._given, labels))
         labels = {column: column for column in sorted(self._open - labels.keys())} | labels
+        familiar = [text for text in self._headings if is_english(text) or plain_column(text)]
         for column, label in labels.items():
             if is_choosing or self._open or column in self._shown:
                 default = column_letter(columns.pop(column)) if column in columns else NONE
@@ -135,6 +138,7 @@ class ColumnQuestions:
                     label,
                     self._choices,
                     default="" if column in self._open else default,
+                    fallback=NONE if len(familiar) > 1 and column not in self._needed else "",
                 )
                 if answer in self._positions:
                     columns[column] = self._positions[answer]

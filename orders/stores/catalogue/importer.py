@@ -16,6 +16,7 @@ from orders.base import storable
 from orders.clock import Stopwatch
 from orders.core import audit_lines
 from orders.models import Merchant, Product, ProductImport
+from orders.stores.catalogue import missing_counts
 from orders.stores.catalogue.preview import (
     BATCH_SIZE,
     PRODUCT_FIELDS,
@@ -77,7 +78,16 @@ def import_products(
     if report.writes and not dry_run:
         saved = save_import(report, merchant=merchant, file_name=file_name, actor=actor, now=now)
         apply_import(saved, actor=actor, now=now, progress=progress)
+    if not (dry_run or report.errors):
+        remember_stock_answer(merchant, answers or {})
     return report
+
+
+def remember_stock_answer(merchant: Merchant, answers: Mapping[str, str]) -> None:
+    """Make it the default of later imports. The other answers are about one file."""
+    if answers.get("stock") in missing_counts.CHOICES:
+        merchant.uncounted_stock = answers["stock"]
+        merchant.save(update_fields=["uncounted_stock"])
 
 
 def save_import(

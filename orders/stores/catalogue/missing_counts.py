@@ -29,6 +29,7 @@ class MissingCounts:
     rows: set[int] = field(default_factory=set)
     is_tracked: bool = False
     has_inventory_export: bool = False
+    last_answer: str = ""  # applies only if `is_tracked`, or it could sell out untracked products
 
     def complete(
         self,
@@ -47,11 +48,10 @@ class MissingCounts:
         if not is_missing or values.get("stock", stored.get("stock")) is not None:
             return
         if values.get("is_active", stored.get("is_active", True)):
-            verb, default = ("counts", "") if self.is_tracked else ("may count", "unlimited")
-            if (
-                questions.ask("stock", QUESTION.format(verb=verb), CHOICES, default=default)
-                == "zero"
-            ):
+            text = QUESTION.format(verb="counts" if self.is_tracked else "may count")
+            default = self.last_answer if self.is_tracked else "unlimited"
+            answer = questions.ask("stock", text, CHOICES, default=default, fallback="unlimited")
+            if answer == "zero":
                 values["stock"] = 0
                 notes.add("Products that are out of stock until you import their counts", number)
             else:

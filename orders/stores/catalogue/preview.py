@@ -86,17 +86,19 @@ def preview_import(
     shop_url: str = "",
     skip_invalid: bool = False,
     answers: Mapping[str, str] | None = None,
+    unattended: bool = True,
 ) -> ImportReport:
     """Report what importing a file would do. A bad file gives `errors`, and never an exception.
 
     `shop_url` gives the products of a shop's export their page URLs. `answers` has the choice for
-    each of the report's `questions`, by key; an unanswered question counts as an error.
+    each of the report's `questions`, by key; an unanswered question counts as an error, unless
+    the import is `unattended` and the question has a fallback.
 
     Raises:
         ValueError: `shop_url` is not valid.
     """
     progress = progress or (lambda stage, done, total: None)
-    questions = Questions(answers)
+    questions = Questions(answers, unattended=unattended)
     now = (now or timezone.now()).astimezone(ZoneInfo(merchant.time_zone))
     try:
         file = read_products(
@@ -109,6 +111,7 @@ def preview_import(
             questions=questions,
             catalogue=partial(stored_products, merchant),
         )
+        file.missing_counts.last_answer = merchant.uncounted_stock
         if file.lacks_attributes:
             update_variations(merchant, file)
         if not (questions.unanswered() or file.is_inventory):

@@ -17,14 +17,17 @@ class Question:
     choices: dict[str, str]
     default: str = ""
     answer: str = ""
+    is_assumed: bool = False  # whether the answer is an unattended import's fallback
     details: Sequence[str] = ()  # the first of the products that it is about
 
 
 class Questions:
     """The questions of one preview. The file is read again whenever an answer changes."""
 
-    def __init__(self, answers: Mapping[str, str] | None = None) -> None:
-        self._answers = answers or {}
+    def __init__(
+        self, answers: Mapping[str, str] | None = None, *, unattended: bool = False
+    ) -> None:
+        self._answers, self._unattended = answers or {}, unattended
         self.asked: dict[str, Question] = {}
 
     def ask(
@@ -34,11 +37,17 @@ class Questions:
         choices: dict[str, str],
         *,
         default: str = "",
+        fallback: str = "",
         details: Sequence[str] = (),
     ) -> str:
-        """Return the answer, or "" if there is none yet. The first wording of a key is kept."""
+        """Return the answer, or "" if there is none yet. The first wording of a key is kept.
+
+        Without a `default`, an unattended import assumes the `fallback`.
+        """
         if key not in self.asked:
-            given = self._answers.get(key, default)
+            is_open = not default and key not in self._answers
+            assumed = fallback if is_open and self._unattended else ""
+            given = assumed or self._answers.get(key, default)
             self.asked[key] = Question(
                 key=key,
                 text=text,
@@ -46,6 +55,7 @@ class Questions:
                 default=default,
                 details=details,
                 answer=given if given in choices else "",
+                is_assumed=bool(assumed),
             )
         return self.asked[key].answer
 

@@ -112,6 +112,23 @@ def test_asks_questions_and_imports_only_what_was_previewed(acme, manager):
     assert answer(url, {"answer.missing": "keep"}) == url
 
 
+def test_remembers_the_answer_about_missing_counts(acme, manager):
+    def upload(sku, answer=""):
+        headings = "Handle,Title,Variant SKU,Variant Price,Variant Inventory Tracker"
+        url = preview(manager, f"{headings}\n{sku},{sku},{sku},5,shopify")
+        return manager.client.post(url, {"answer.stock": answer, "preview": "1"})["Location"]
+
+    unconfirmed = upload("A", "zero")
+    assert "needs your answers" in text(manager.see(upload("B")))
+    manager.client.post(unconfirmed)
+    manager.client.post(upload("B"))
+    products(acme).filter(sku="A").update(stock=None)
+    assert "No changes" in text(manager.see(upload("A", "unlimited")))
+    manager.client.post(upload("C"))
+
+    assert list(products(acme).values_list("stock", flat=True)) == [None, 0, None]
+
+
 def test_says_when_a_file_changes_nothing(acme, manager):
     add_product(acme, stock=10)
 

@@ -27,6 +27,9 @@ pytestmark = pytest.mark.slow
 
 AUDIT_ARGS = {"actor": "merchant:ann", "now": timezone.now()}
 FILE = "sku,name,price,stock\nTEE,Tee,15.00,10\nMUG,Mug,9.50,\nCAP,Cap,5,2\n"
+UNCOUNTED = (
+    "Handle,Title,Variant SKU,Variant Price,Variant Inventory Tracker\n{0},{0},{0},5,shopify"
+)
 STORED = [("CAP", "Cap", 500, 2), ("MUG", "Mug", 950, None), ("TEE", "Tee", 1500, 10)]
 
 
@@ -190,6 +193,41 @@ class TestCommand:
         assert "    CAP (Cap)\n  --answer missing=keep  Keep them on sale (chosen)" in output
         assert "--answer misisng was not used" in output
         assert stored(merchant) == [("007", "Vase", 1200, None), ("CAP", "Cap", 500, None)]
+
+    @pytest.mark.fast
+    def test_warns_of_missing_counts_until_it_has_an_answer(self, run, merchant):
+        run(UNCOUNTED.format("A"), "--answer", "stock=zero", "--dry-run")
+        assert "warning: assumed --answer stock=unlimited" in run(UNCOUNTED.format("A"))
+
+        run(UNCOUNTED.format("B"), "--answer", "stock=zero")
+        assert "warning" not in run(UNCOUNTED.format("C"))
+        run("ID,SKU,Name,In stock?,Regular price\n1,D,D,1,5")  # may be untracked
+        assert "1 unchanged" in run(UNCOUNTED.format("A"), "--answer", "stock=unlimited")
+        assert "warning" not in run(UNCOUNTED.format("E"))
+
+        assert [stock for *_, stock in stored(merchant)] == [None, 0, 0, None, None]
+
+    @pytest.mark.parametrize(
+        ("text", "assumed", "expected"),
+        [
+            ("sku;stock;VK\nCAP;4;29,90", "column.price=none", ("Cap", 500, 4)),
+            ("sku;price;Online\nCAP;4;no", "column.active=none", ("Cap", 400, 2)),
+            ("sku;name;Shelf\nCAP;Hat;12", "column.stock=none", ("Hat", 500, 2)),
+            ("sku;stock\n7;9\nCAP;4", "rewritten=keep", ("Cap", 500, 4)),
+        ],
+    )
+    def test_warns_instead_of_waiting(self, run, merchant, text, assumed, expected):
+        run("sku,name,price,stock\n007,Vase,10,1\nCAP,Cap,5,2")
+
+        assert f"warning: assumed --answer {assumed}" in run(text, "--skip-invalid")
+        assert stored(merchant) == [("007", "Vase", 1000, 1), ("CAP", *expected)]
+
+    @pytest.mark.parametrize(
+        "text", ["UGS;Tarif régulier;Soldé\nCAP;9;7,50", "sku;Unit price;Retail price\nCAP;4;5"]
+    )
+    def test_waits_if_the_headings_are_unfamiliar_or_repeated(self, run, text):
+        with pytest.raises(CommandError, match="add --answer for column"):
+            run(text)
 
     def test_counts_more_errors_than_it_lists(self, run):
         rows = "".join(f"A{number},Ant,x\n" for number in range(2500))

@@ -175,10 +175,10 @@ def test_asks_about_missing_counts_until_the_inventory_is_imported(merchant, ans
     )
 
     assert [question.key for question in run(merchant, *export).questions] == ["stock"]
-    assert not counts.exists()
+    assert list(counts.all()) == [None, None, None]
     run(merchant, *export, stock=answer)
     assert list(counts.all()) == [stock, None, None]
-    assert bool(run(merchant, *export).errors) == (stock is None)
+    assert bool(run(merchant, *export).questions) == (stock is None)
 
     run(merchant, f"{INVENTORY},Shop", *(f"{clog(size)},,,4" for size in (38, 39, 40)))
     again = run(merchant, *export)
