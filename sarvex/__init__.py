@@ -1,3 +1,3 @@
 """The Django project: settings, URLs, middleware and process entry points."""
 
-__version__ = "0.5.0"  # the same as in pyproject.toml
+__version__ = "0.6.0"  # the same as in pyproject.toml
