@@ -140,7 +140,9 @@ def statement(parts: tuple[Part, ...], guard: GuardShape | None = None) -> str:
             sql = f"{_write(part, placeholders, after='guard' if guard else '')} RETURNING"
         returned = ", ".join(["xmin AS version", *_columns(part.model, part.returned)])
         ctes.append(f"w{number} AS ({sql} {returned})")
-    written = " + ".join(f"(SELECT count(*) FROM w{number})" for number in range(len(parts)))
+    # Each part writes at most one row. An aggregate for each would take longer to set up.
+    versions = ", ".join(f"(SELECT version FROM w{number})" for number in range(len(parts)))
+    written = f"cardinality(array_remove(ARRAY[{versions}], NULL))"
     if guard:
         ctes.insert(int(claims_key), _guard(guard, placeholders))
         if first:
