@@ -5,6 +5,7 @@ from __future__ import annotations
 from django.db import models
 from django.db.models.fields.json import KT
 from django.db.models.functions import Now
+from django.db.models.lookups import Exact
 
 MANDATE_ID = KT("handler_response__mandate_id")
 # A mandate's changes and denials, without the entries of its operations.
@@ -60,8 +61,7 @@ class MutationAttempt(models.Model):
                 fields=["mutation_id", "phase"], name="one_line_per_attempt_and_phase"
             ),
             models.CheckConstraint(
-                condition=models.Q(phase="completed", completed_at__isnull=False)
-                | (~models.Q(phase="completed") & models.Q(completed_at__isnull=True)),
+                condition=Exact(models.Q(phase="completed"), models.Q(completed_at__isnull=False)),
                 name="completed_lines_say_when",
             ),
         ]

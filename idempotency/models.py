@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import uuid6
 from django.db import models
-from django.db.models import ExpressionWrapper, F, Q
+from django.db.models import Case, ExpressionWrapper, F, Q, When
 from django.db.models.functions import Now
+from django.db.models.lookups import Exact
 
 from idempotency.quick_init import QuickInit
 
@@ -72,15 +73,18 @@ class IdempotencyRecord(QuickInit):
                 name="one_unfinished_record_per_key",
             ),
             models.CheckConstraint(
-                condition=(
-                    Q(state="answered", answer_status__isnull=False, answered_at__isnull=False)
-                    & Q(expires_at__isnull=False)
-                )
-                | (~Q(state="answered") & Q(answer_status__isnull=True, expires_at__isnull=True)),
+                condition=Case(
+                    When(
+                        state="answered",
+                        then=~(Q(answer_status=None) | Q(answered_at=None) | Q(expires_at=None)),
+                    ),
+                    default=Q(answer_status=None, expires_at=None),
+                    output_field=models.BooleanField(),
+                ),
                 name="only_answered_records_have_an_answer",
             ),
             models.CheckConstraint(
-                condition=~Q(answer_status__gte=500) & ~Q(answer_status=202),
+                condition=Q(answer_status__lt=500) & ~Q(Exact(F("answer_status"), 202)),
                 name="no_stored_answer_is_a_guess",
             ),
         ]

@@ -11,13 +11,14 @@ from django.contrib.postgres.indexes import GinIndex
 from django.contrib.postgres.search import SearchVectorField
 from django.db import models
 from django.db.models import F, Field, Func, Q, QuerySet
-from django.db.models.functions import Now
-from django.db.models.lookups import Exact, IsNull
+from django.db.models.functions import Least, Now
+from django.db.models.lookups import Exact, GreaterThanOrEqual, IsNull
 from django_fsm import FSMField, transition
 
 from idempotency.quick_init import QuickInit, QuickTransitions
 from orders.currencies import MAX_AMOUNT
 from orders.models.buyers import BuyerEmail
+from orders.models.conditions import one_of
 from orders.models.merchants import Merchant, merchant_foreign_key
 
 
@@ -125,16 +126,13 @@ class CheckoutSession(QuickTransitions, QuickInit):
                 name="checkout_total_is_the_sum_of_its_parts",
             ),
             models.CheckConstraint(
-                condition=Q(
-                    amount_subtotal__gte=0,
-                    shipping_amount__gte=0,
-                    tax_amount__gte=0,
-                    discount_amount__gte=0,
+                condition=GreaterThanOrEqual(
+                    Least("amount_subtotal", "shipping_amount", "tax_amount", "discount_amount"), 0
                 ),
                 name="checkout_parts_are_not_negative",
             ),
             models.CheckConstraint(
-                condition=Q(capture__in=["automatic", "manual"]), name="checkout_capture_is_known"
+                condition=one_of("capture", "automatic", "manual"), name="checkout_capture_is_known"
             ),
         ]
         indexes = [

@@ -19,6 +19,7 @@ from idempotency.quick_init import QuickInit, QuickTransitions
 from orders.models.buyers import PayingAccount, RequestedBuyerEmail
 from orders.models.cards import Card
 from orders.models.checkouts import CheckoutSession
+from orders.models.conditions import one_of
 from orders.models.mandates import Mandate
 from orders.models.merchants import merchant_foreign_key
 from orders.models.orders import Order
@@ -43,8 +44,8 @@ CREATIONS = ("card_issue", "onboarding", "payout")
 
 
 def _has_only(subject: str) -> Q:
-    columns = {f"{field}__isnull": field != subject for field in SUBJECTS}
-    return ~Q(type__in=SUBJECTS[subject]) | Q(**columns)
+    others = Coalesce(*(field for field in SUBJECTS if field != subject))
+    return ~one_of("type", *SUBJECTS[subject]) | Q(IsNull(F(subject), False), IsNull(others, True))
 
 
 def new_operation_id(mandate_id: str = "") -> str:
@@ -291,16 +292,19 @@ class Operation(QuickTransitions, QuickInit):
                 for subject in SUBJECTS
             ),
             models.CheckConstraint(
-                condition=Q(mandate__isnull=False) | ~Q(type__in=["payout", "card_spend"]),
+                condition=Q(mandate__isnull=False) | ~one_of("type", "payout", "card_spend"),
                 name="payouts_and_card_spends_have_a_mandate",
             ),
             models.CheckConstraint(
-                condition=(Q(amount__gte=1) & ~Q(type__in=WITHOUT_AMOUNT))
-                | Q(amount=0, type__in=WITHOUT_AMOUNT),
+                condition=Case(
+                    When(one_of("type", *WITHOUT_AMOUNT), then=Q(amount=0)),
+                    default=Q(amount__gt=0),
+                    output_field=models.BooleanField(),
+                ),
                 name="operations_move_something",
             ),
             models.CheckConstraint(
-                condition=~Q(type__in=["capture", "refund", "void"]) | Q(order__isnull=False),
+                condition=~one_of("type", "capture", "refund", "void") | Q(order__isnull=False),
                 name="captures_voids_and_refunds_have_an_order",
             ),
             models.CheckConstraint(
@@ -312,16 +316,17 @@ class Operation(QuickTransitions, QuickInit):
                 name="only_made_refunds_are_reversed",
             ),
             models.CheckConstraint(
-                condition=Q(status__in=["accepted", "cancelled"]) | Q(submitted_at__isnull=False),
+                condition=one_of("status", "accepted", "cancelled") | Q(submitted_at__isnull=False),
                 name="sent_operations_say_when",
             ),
             models.CheckConstraint(
-                condition=Q(
-                    status__in=["succeeded", "failed", "cancelled"], settled_at__isnull=False
-                )
-                | Q(
-                    status__in=["accepted", "submitting", "indeterminate"],
-                    settled_at__isnull=True,
+                condition=Case(
+                    When(
+                        settled_at=None,
+                        then=one_of("status", "accepted", "submitting", "indeterminate"),
+                    ),
+                    default=one_of("status", "succeeded", "failed", "cancelled"),
+                    output_field=models.BooleanField(),
                 ),
                 name="ended_operations_say_when",
             ),

@@ -10,9 +10,9 @@ from typing import Any
 from django.contrib.postgres.indexes import GinIndex
 from django.contrib.postgres.search import SearchVectorField
 from django.db import models
-from django.db.models import F, Q
-from django.db.models.functions import Now
-from django.db.models.lookups import IsNull
+from django.db.models import Case, F, Q, Value, When
+from django.db.models.functions import Least, Now
+from django.db.models.lookups import GreaterThanOrEqual, IsNull
 from django_fsm import FSMField, transition
 
 from idempotency.quick_init import QuickInit, QuickTransitions
@@ -20,6 +20,7 @@ from orders.base.actor_names import CONNECTIONS
 from orders.base.order_items import ItemRefund, Parcel
 from orders.models.buyers import BuyerEmail, name_key, phone_key
 from orders.models.checkouts import CheckoutSession
+from orders.models.conditions import one_of
 from orders.models.mandates import Mandate
 from orders.models.merchants import merchant_foreign_key
 
@@ -68,6 +69,11 @@ def all_money_is_back(order: Any) -> bool:
 
 # The prefix of `Order.provider_differs` after a failed capture.
 CAPTURE_FAILED = "capture failed"
+_STATUS_AFTER_CAPTURE = Case(
+    When(amount_refunded__lte=0, then=Value("captured")),
+    When(amount_refunded__lt=F("amount_captured"), then=Value("partially_refunded")),
+    default=Value("refunded"),
+)
 
 
 class Order(QuickTransitions, QuickInit):
@@ -204,13 +210,17 @@ class Order(QuickTransitions, QuickInit):
             models.CheckConstraint(
                 # No upper bound: a provider may have captured more than was agreed.
                 condition=Q(
-                    amount_total__gte=0,
-                    amount_captured__gte=0,
-                    amount_refunded__gte=0,
-                    amount_refund_pending__gte=0,
-                    amount_refunded_externally__gte=0,
-                    amount_disputed__gte=0,
-                    amount_refunded_externally__lte=F("amount_refunded"),
+                    GreaterThanOrEqual(
+                        Least(
+                            "amount_total",
+                            "amount_captured",
+                            "amount_refund_pending",
+                            "amount_refunded_externally",
+                            "amount_disputed",
+                        ),
+                        0,
+                    ),
+                    amount_refunded__gte=F("amount_refunded_externally"),
                 ),
                 name="order_amounts_are_in_range",
             ),
@@ -225,19 +235,15 @@ class Order(QuickTransitions, QuickInit):
                 name="refunds_never_exceed_what_was_captured",
             ),
             models.CheckConstraint(
-                condition=Q(payment_status="authorized", amount_captured__lte=0)
-                | Q(payment_status="voided", amount_captured=0)
-                | Q(payment_status="captured", amount_captured__gt=0, amount_refunded__lte=0)
-                | Q(payment_status="captured", amount_total=0, amount_captured=0)
-                | Q(
-                    payment_status="partially_refunded",
-                    amount_refunded__gt=0,
-                    amount_refunded__lt=F("amount_captured"),
-                )
-                | Q(
-                    payment_status="refunded",
-                    amount_captured__gt=0,
-                    amount_refunded__gte=F("amount_captured"),
+                condition=Case(
+                    When(amount_captured__gt=0, then=Q(payment_status=_STATUS_AFTER_CAPTURE)),
+                    When(amount_captured__lt=0, then=Q(payment_status="authorized")),
+                    When(
+                        amount_total=0,
+                        then=one_of("payment_status", "authorized", "voided", "captured"),
+                    ),
+                    default=one_of("payment_status", "authorized", "voided"),
+                    output_field=models.BooleanField(),
                 ),
                 name="payment_status_says_what_the_amounts_say",
             ),
@@ -246,7 +252,7 @@ class Order(QuickTransitions, QuickInit):
                 name="cancelled_orders_are_voided",
             ),
             models.CheckConstraint(
-                condition=~Q(status__in=["confirmed", "shipped"])
+                condition=~one_of("status", "confirmed", "shipped")
                 | Q(amount_captured__gt=0)
                 | Q(amount_total=0),
                 name="confirmed_orders_are_captured",
