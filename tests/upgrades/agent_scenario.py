@@ -16,6 +16,14 @@ UCP_VERSION = "2026-08-25"
 class AgentScenario(Scenario):
     """Its mandate of 300.00 has spent 145.00 on four carts and two payouts. A card holds 12.00."""
 
+    @property
+    def issuing(self):
+        return self.stripe.issuing(self.account)
+
+    @property
+    def paypal(self):
+        return self.stripe.provider("paypal", self.merchant)
+
     def run(self):
         self._spending()
         self._paypal()  # before the carts: a UCP replay lists the current payment handlers
@@ -25,7 +33,6 @@ class AgentScenario(Scenario):
         return self
 
     def _spending(self):
-        self.issuing = self.stripe.issuing(self.account)
         self.issuing.configure_authorizations(delivery="manual", secret=WEBHOOK_SECRET)
         destination = self.stripe.connect(self.account).create_account()
         self.beneficiary = self._create(
@@ -128,7 +135,6 @@ class AgentScenario(Scenario):
         return order
 
     def _paypal(self):
-        self.paypal = self.stripe.provider("paypal", self.merchant)
         credentials = json.dumps(self.paypal.credentials())
         self.sarvex.command("set_provider", self.merchant, "paypal", stdin=credentials)
         self.buy("paypal", self.paypal.token(3500), handler="paypal")
@@ -137,8 +143,11 @@ class AgentScenario(Scenario):
 class StoreScenario(Scenario):
     """A WooCommerce merchant with one order in its shop, and one that is still queued."""
 
+    @property
+    def shop(self):
+        return self.stripe.woocommerce(self.merchant)
+
     def run(self):
-        self.shop = self.stripe.woocommerce(self.merchant)
         self.shop.add_product("MUG", "15.00", name="Blue mug", stock=100)
         self.shop.add_shipping("Standard", "5.00")
         credentials = json.dumps(self.shop.credentials())
@@ -147,6 +156,16 @@ class StoreScenario(Scenario):
         self.sarvex.command("sync_stores", self.merchant)
         self._buy_cart("queued")
         assert len(self.shop.orders()) == 1
+        return self
+
+    def refund_in_shop(self):
+        """Refund one mug as the shop's staff, which asks a manager to send the money."""
+        [order] = self.shop.orders()
+        mug = {"id": order["line_items"][0]["id"], "quantity": 1, "refund_total": 15}
+        self.shop.refund(order["id"], "15.00", line_items=[mug])
+        self.sarvex.command("sync_stores", self.merchant)
+        self.refunded_order = self.get(self.sarvex, f"orders/{self.orders['synced']}")
+        self.create_manager()
         return self
 
     def _buy_cart(self, name):

@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import re
 from base64 import urlsafe_b64encode
-from contextlib import contextmanager
 from hashlib import sha256
 from secrets import token_urlsafe
 from urllib.parse import urlencode, urlsplit
@@ -27,14 +26,9 @@ def mugs(quantity):
     return [{"index": 0, "quantity": quantity}]
 
 
-@contextmanager
 def buyer_accounts(sarvex):
     """Turn on the settings that OAuth needs. Emails stay queued, because no worker runs."""
-    before = sarvex.call("configure", SENDS_MAIL=True, SARVEX_URL=ISSUER)
-    try:
-        yield
-    finally:
-        sarvex.call("configure", **before)
+    return sarvex.configured(SENDS_MAIL=True, SARVEX_URL=ISSUER)
 
 
 class Browser(Tab):
@@ -65,7 +59,8 @@ class BuyerScenario(Scenario):
     The assistant then spent 30.00 of its budget of 100.00.
     """
 
-    def run(self):
+    def run(self, **choices):
+        """`choices` are further fields of the payment page."""
         self.mcp_path = f"{self.base}/mcp"
         self.add_publishable_key()
         product = {"sku": "MUG", "name": "Blue mug", "unit_amount": 1500, "stock": 100}
@@ -73,7 +68,7 @@ class BuyerScenario(Scenario):
         browser = Browser(self.sarvex)
         with buyer_accounts(self.sarvex):
             self._connect(browser)
-            self._pay_and_grant_budget(browser)
+            self._pay_and_grant_budget(browser, choices)
             self.open_cart("budget", 2)
             self.orders["budget"] = self.pay_from_budget("budget")["order_id"]
             for number in ("PARCEL-1", "PARCEL-2"):
@@ -110,10 +105,11 @@ class BuyerScenario(Scenario):
         assert response.status == 200, response.content
         self.tokens = response.json()
 
-    def _pay_and_grant_budget(self, browser):
+    def _pay_and_grant_budget(self, browser, choices):
         page = browser.go(self.open_cart("parcels", 5)["buyer_url"])
         config = json.loads(re.search(r'id="config"[^>]*>(.*?)</script>', page)[1])
-        paid = browser.pay(enter_card(self.stripe.base_url, config, "succeed"), budget="100.00")
+        card = enter_card(self.stripe.base_url, config, "succeed")
+        paid = browser.pay(card, budget="100.00", **choices)
         assert not paid["error"], paid
         [payment] = self.stripe.provider("stripe", self.account).payments()
         self.stripe.authenticate(payment.reference)  # saving a card requires 3-D Secure

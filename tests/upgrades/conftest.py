@@ -9,6 +9,9 @@ from django.conf import settings
 
 from orders.sandbox.client import SandboxControl
 from tests.orders.webhooks.receivers import receiver
+from tests.proof import IS_FULL
+from tests.upgrades import archives
+from tests.upgrades.environment import Environment
 from tests.upgrades.installation import Installation
 from tests.upgrades.recording import Recording
 from tests.upgrades.releases import RELEASES, ROOT
@@ -28,19 +31,26 @@ def cleanup():
 
 
 @pytest.fixture(scope="session")
-def installation_of(cleanup, stripe_url, tmp_path_factory):
+def present(stripe_url):
+    """The environment with the real time and the session's simulators."""
+    with receiver() as endpoint:
+        yield Environment(SandboxControl(stripe_url), endpoint)
+
+
+@pytest.fixture(scope="session")
+def installation_of(cleanup, present, tmp_path_factory):
     @cache
     def start(release):
         tree = release.extract(tmp_path_factory.mktemp(release.commit))
         home = tmp_path_factory.mktemp("old")
-        return cleanup.enter_context(Installation(tree, home=home, stripe_url=stripe_url))
+        return cleanup.enter_context(Installation(tree, home=home, environment=present))
 
     return start
 
 
 @pytest.fixture(scope="session")
-def current_version(stripe_url, tmp_path_factory):
-    with Installation(ROOT, home=tmp_path_factory.mktemp("new"), stripe_url=stripe_url) as sarvex:
+def current_version(present, tmp_path_factory):
+    with Installation(ROOT, home=tmp_path_factory.mktemp("new"), environment=present) as sarvex:
         yield sarvex
 
 
@@ -53,10 +63,7 @@ def interface(current_version):
 def empty_database(cleanup, installation_of):
     @cache
     def create(release):
-        """Each release continues from the previous one, so that no migration runs twice."""
-        position = RELEASES.index(release)
-        previous = create(RELEASES[position - 1]) if position else "template1"
-        database = cleanup.enter_context(new_database(copy_of=previous))
+        database = cleanup.enter_context(new_database())
         installation_of(release).migrate(database)
         return database
 
@@ -64,31 +71,37 @@ def empty_database(cleanup, installation_of):
 
 
 @pytest.fixture(scope="session")
-def data_of(cleanup, empty_database, installation_of, current_version, interface, stripe_url):
-    @cache
-    def record_and_migrate(release):
-        recording = Recording(
+def recording_of(cleanup, empty_database, installation_of, interface, present, tmp_path_factory):
+    def record_or_restore(release):
+        """A full proof records each release again, in real time."""
+        if not IS_FULL:
+            folder = tmp_path_factory.mktemp("recorded")
+            return cleanup.enter_context(archives.restored(release, folder))
+        return Recording(
             installation_of(release),
             cleanup.enter_context(new_database(copy_of=empty_database(release))),
+            present,
             release=release,
-            stripe=SandboxControl(stripe_url),
-            receiver=cleanup.enter_context(receiver()),
-            covered_routes=() if release == RELEASES[-1] else interface["routes"],
+            current=interface,
         )
-        database = cleanup.enter_context(new_database(copy_of=recording.database))
-        # The longest upgrade runs exactly as in production.
-        current_version.migrate(database, quick=release != RELEASES[0])
-        with current_version.using(database):
-            current_version.call("task", "orders.index_orders")
-        return recording, database
 
-    return record_and_migrate
+    return record_or_restore
 
 
 @pytest.fixture(scope="session")
-def release_tree(release, installation_of):
-    """The path of the release's source tree."""
-    return installation_of(release).tree
+def data_of(cleanup, recording_of, current_version):
+    @cache
+    def upgrade(release):
+        recording = recording_of(release)
+        database = cleanup.enter_context(new_database(copy_of=recording.database))
+        with current_version.using(database, recording.environment):
+            # In a full proof, the longest upgrade runs exactly as in production.
+            current_version.call("migrate", quick=not (IS_FULL and release == RELEASES[0]))
+        with current_version.using(database, recording.environment):
+            current_version.call("task", "orders.index_orders")
+        return recording, database, cleanup.enter_context(new_database(copy_of=database))
+
+    return upgrade
 
 
 @pytest.fixture(scope="session")
@@ -104,16 +117,34 @@ def migrated(release, data_of):
 
 
 @pytest.fixture
-def upgraded(migrated):
-    """This test's own copy of the migrated database, with an empty Redis."""
+def installed(release, empty_database):
+    """An empty database that the release has migrated."""
+    with new_database(copy_of=empty_database(release)) as name:
+        yield name
+
+
+@pytest.fixture
+def empty_redis():
     with redis.from_url(settings.REDIS_URL) as client:
         client.flushdb()
+
+
+@pytest.fixture
+def upgraded(migrated, empty_redis):
+    """This test's own copy of the migrated database."""
     with new_database(copy_of=migrated) as database:
         yield database
 
 
 @pytest.fixture
-def current(current_version, upgraded):
+def current(current_version, old, upgraded):
     """The current code, running on the release's data."""
-    with current_version.using(upgraded):
+    with current_version.using(upgraded, old.environment):
+        yield current_version
+
+
+@pytest.fixture
+def shared(current_version, release, old, data_of, empty_redis):
+    """Like `current`, on one copy for all tests that leave each other's rows alone."""
+    with current_version.using(data_of(release)[2], old.environment):
         yield current_version

@@ -8,14 +8,17 @@ from __future__ import annotations
 import gc
 import io
 import sys
+import time
 import traceback
-from contextlib import nullcontext
+from contextlib import ExitStack, nullcontext
 from functools import cache
 from importlib import import_module
 from multiprocessing.connection import Connection
 
 import django
 import interface
+import time_machine
+import uuid6
 from django.conf import settings
 from django.contrib.auth import get_user_model
 from django.contrib.auth.hashers import PBKDF2PasswordHasher
@@ -24,6 +27,8 @@ from django.db import connection
 from django.db.models.signals import class_prepared
 from django.test import Client
 from quick_migrations import quick_migrations
+
+_time_travel = ExitStack()
 
 
 @cache
@@ -74,10 +79,19 @@ def last_email(kind):
 
 def configure(**values):
     """Change settings, and return their previous values."""
-    previous = {name: getattr(settings, name) for name in values}
+    previous = {name: getattr(settings, name, None) for name in values}
     for name, value in values.items():
         setattr(settings, name, value)
     return previous
+
+
+def set_clock(offset):
+    """Run this many seconds ahead of the system clock."""
+    _time_travel.close()
+    if offset:
+        _time_travel.enter_context(time_machine.travel(time.time() + offset))
+        time.time()  # it ticks from its first reading
+    uuid6._last_v7_timestamp = None  # ids would continue from the latest time seen
 
 
 def command(*arguments, stdin=""):
@@ -125,6 +139,7 @@ CALLS = {
         browse,
         last_email,
         configure,
+        set_clock,
         command,
         migrate,
         task,

@@ -3,11 +3,9 @@
 from __future__ import annotations
 
 import csv
-from datetime import datetime
 from decimal import Decimal
-from zoneinfo import ZoneInfo
 
-from tests.upgrades.scenario import DETAILS, PASSWORD, TIME_ZONE, Scenario
+from tests.upgrades.scenario import DETAILS, Scenario
 from tests.vat_shop import units
 
 BEANS, MUG = 1650, 990  # with 10 % tax
@@ -25,10 +23,8 @@ class GoodsScenario(Scenario):
     """Each order has two bags of beans, two mugs and 5.00 of shipping."""
 
     def run_on(self, release):
-        self.release, self.manager = release, f"manager-{self.merchant}"
-        self.sarvex.command(
-            "create_member", self.merchant, self.manager, "--role=manager", f"--password={PASSWORD}"
-        )
+        self.release = release
+        self.create_manager()
         self._refunds_by_amount()
         if release.has_agent_features:
             self.start("part-captured", capture="manual")
@@ -86,6 +82,7 @@ class GoodsScenario(Scenario):
         self.order_action("refund", amount=2 * MUG + 50)
 
     def _returns(self):
+        choice = {"deduct_unassigned": True} if self.release.has_eu_features else {}
         for name, deducted in (("deducted", 400), ("covered", MUG)):
             self.start(name)
             self.order_action("ship")
@@ -93,17 +90,14 @@ class GoodsScenario(Scenario):
                 "requests", type="return", line_items=units(0, 1), status=201
             )
             self.order_action("refund", amount=deducted)
-            self.order_action(f"requests/{request['id']}/accept")
+            self.order_action(f"requests/{request['id']}/accept", **choice)
 
     def read_orders(self, sarvex):
         return {name: self.get(sarvex, f"orders/{id_}") for name, id_ in self.orders.items()}
 
     def read_reports(self, sarvex):
         """Return the rows of the reports that the release has."""
-        month, reports = (
-            f"{datetime.now(ZoneInfo(TIME_ZONE)):%Y-%m}",
-            {"movements": [], "month": {}},
-        )
+        reports = {"movements": [], "month": {}}
 
         def download(path, **form):
             response = sarvex.request("POST", path, user=self.manager, form=form)
@@ -111,7 +105,7 @@ class GoodsScenario(Scenario):
             return list(csv.DictReader(response.content.decode("utf-8-sig").splitlines()))
 
         if self.release.has_agent_features:
-            form = {"file": "money-movements", "period": month, "numbers": "point"}
+            form = {"file": "money-movements", "period": self.month, "numbers": "point"}
             rows = download("/orders/exports", **form)
             names = {order_id: name for name, order_id in self.orders.items()}
             reports["movements"] = sorted(
@@ -120,7 +114,7 @@ class GoodsScenario(Scenario):
                 if row["order_id"]
             )
         if self.release.has_buyer_features:
-            rows = download(f"/orders/month-end?month={month}")
+            rows = download(f"/orders/month-end?month={self.month}")
             [total] = (row for row in rows if row["type"] == "total")
             figures = ("sales", "refunds", "tax_collected", "tax_refunded", "tax")
             reports["month"] = {name: total[name] for name in figures}

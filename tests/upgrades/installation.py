@@ -13,6 +13,7 @@ from requests.structures import CaseInsensitiveDict
 
 from tests.processes import api_bases
 from tests.shop import Reply
+from tests.upgrades.stored_data import set_clock
 
 DRIVER = Path(__file__).with_name("driver.py")
 
@@ -20,16 +21,16 @@ DRIVER = Path(__file__).with_name("driver.py")
 class Installation:
     """Runs the code in `tree`. Modules in `home` are importable, like a user's own."""
 
-    def __init__(self, tree, *, home, stripe_url, settings="sarvex.settings"):
-        self.tree = tree
+    def __init__(self, tree, *, home, environment):
+        self.tree, self.home, self.environment = tree, home, environment
         self.log = home / "driver.log"
         import_path = [str(tree), str(home), os.environ.get("PYTHONPATH")]
         self.env = {
             **os.environ,
-            "DJANGO_SETTINGS_MODULE": settings,
+            "DJANGO_SETTINGS_MODULE": "sarvex.settings",
             "PYTHONPATH": os.pathsep.join(filter(None, import_path)),
             "SARVEX_HOME": str(home),
-            **api_bases(stripe_url),
+            **api_bases(environment.stripe.base_url),
         }
 
     def __enter__(self):
@@ -46,18 +47,31 @@ class Installation:
         self.process.wait()
         self.pipe.close()
 
-    def migrate(self, database, *arguments, quick=True):
-        with self.using(database):
+    def migrate(self, database, *arguments, environment=None, quick=True):
+        with self.using(database, environment):
             return self.call("migrate", *arguments, quick=quick)
 
     @contextmanager
-    def using(self, database):
+    def using(self, database, environment=None):
         """Work in a database. Afterwards it has no connections, so it can be copied."""
+        environment = environment or self.environment
+        if environment.offset:
+            set_clock(database, environment.offset)
+        self.call("set_clock", environment.offset)
+        self.call("configure", **api_bases(environment.stripe.base_url))
         self.call("use_database", database)
         try:
             yield self
         finally:
             self.call("use_database", "none")
+
+    @contextmanager
+    def configured(self, **settings):
+        before = self.call("configure", **settings)
+        try:
+            yield
+        finally:
+            self.call("configure", **before)
 
     def call(self, name, *arguments, **options):
         """Call a function of `driver.py`."""

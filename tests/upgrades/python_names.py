@@ -10,23 +10,35 @@ INTERFACE_PAGES = ("python.md", "writing-a-handler.md")
 FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 
 
-def breaks(tree):
-    """Yield each `module` or `module:name` that is gone, or rejects a call that it accepted."""
+def public_names(tree, *, only_documented):
+    """Return the names in each module of a source tree.
+
+    A class maps to its own names, a function to the calls that it accepts, and the rest to None.
+    """
+    is_public = documented_in(tree) if only_documented else lambda entry: True
+    modules = {}
     for path in sorted(path for name in PACKAGES for path in (tree / name).rglob("*.py")):
         parts = path.relative_to(tree).with_suffix("").parts
-        if {"migrations", "bench", "__main__"} & set(parts):
-            continue
-        name = ".".join(parts).removesuffix(".__init__")
+        module = ".".join(parts).removesuffix(".__init__")
+        if is_public(module) and not {"migrations", "bench", "__main__"} & set(parts):
+            names = _definitions(ast.parse(path.read_bytes()).body)
+            modules[module] = {name: names[name] for name in names if is_public(f"{module}:{name}")}
+    return modules
+
+
+def breaks(modules):
+    """Yield each `module` or `module:name` that is gone, or rejects a call that it accepted."""
+    for name, definitions in modules.items():
         try:
             module = import_module(name)
         except ModuleNotFoundError:
             yield name
         else:
-            yield from _breaks(ast.parse(path.read_bytes()).body, module, f"{name}:")
+            yield from _breaks(definitions, module, f"{name}:")
 
 
-def documented(tree, names):
-    """Return the `module` and `module:name` entries that a release's docs make public.
+def documented_in(tree):
+    """Return a function that says whether a release's docs make a `module` or `module:name` public.
 
     A name is public if the docs have both it and its module, or if it is one of the handler types.
     A public class includes its members.
@@ -42,19 +54,31 @@ def documented(tree, names):
         is_listed = module in pages and (not name or name.split(".")[0] in words)
         return is_listed or module in handler_types
 
-    return set(filter(is_public, names))
+    return is_public
 
 
-def _breaks(body, owner, prefix):
+def _definitions(body):
+    definitions = {}
     for node in body:
         for name in _public_names(node):
-            value = getattr(owner, name, None)
-            if not _has(owner, name):
-                yield prefix + name
-            elif isinstance(node, ast.ClassDef):
-                yield from _breaks(node.body, value, f"{prefix}{name}.")
-            elif isinstance(node, FUNCTIONS) and not _accepts(value, node.args):
-                yield prefix + name
+            if isinstance(node, ast.ClassDef):
+                definitions[name] = _definitions(node.body)
+            elif isinstance(node, FUNCTIONS):  # overloads share a name
+                definitions[name] = (definitions.get(name) or []) + _calls(node.args)
+            else:
+                definitions.setdefault(name)
+    return definitions
+
+
+def _breaks(definitions, owner, prefix):
+    for name, definition in definitions.items():
+        value = getattr(owner, name, None)
+        if not _has(owner, name):
+            yield prefix + name
+        elif isinstance(definition, dict):
+            yield from _breaks(definition, value, f"{prefix}{name}.")
+        elif definition and not _accepts(value, definition):
+            yield prefix + name
 
 
 def _public_names(node):
@@ -78,26 +102,30 @@ def _has(owner, name):
     )
 
 
-def _accepts(function, old):
-    """Try the shortest call, and the longest one by position and by keyword."""
-    if not inspect.isfunction(function):
-        return True
-    renamed = getattr(function, "renamed", {})
+def _calls(old):
+    """Return the shortest call, and the longest one by position and by keyword.
+
+    Each has a number of positional arguments, and the names of its keyword arguments.
+    """
     positional = [argument.arg for argument in old.posonlyargs + old.args]
     keywords = [argument.arg for argument in old.kwonlyargs]
     required = [
         name for name, default in zip(keywords, old.kw_defaults, strict=True) if not default
     ]
-    calls = [
-        (positional[: len(positional) - len(old.defaults)], required),
-        (positional, keywords),
-        (old.posonlyargs, positional[len(old.posonlyargs) :] + keywords),
+    return [
+        (len(positional) - len(old.defaults), required),
+        (len(positional), keywords),
+        (len(old.posonlyargs), positional[len(old.posonlyargs) :] + keywords),
     ]
+
+
+def _accepts(function, calls):
+    if not inspect.isfunction(function):
+        return True
+    signature, renamed = inspect.signature(function), getattr(function, "renamed", {})
     try:
-        for args, names in calls:
-            inspect.signature(function).bind(
-                *args, **{renamed.get(name, name): 0 for name in names}
-            )
+        for count, names in calls:
+            signature.bind(*range(count), **{renamed.get(name, name): 0 for name in names})
     except TypeError:
         return False
     return True

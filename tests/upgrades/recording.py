@@ -4,21 +4,24 @@ from __future__ import annotations
 
 import re
 import secrets
-from datetime import datetime
-from zoneinfo import ZoneInfo
 
 import redis
 from django.conf import settings
 
-from tests.upgrades.agent_scenario import AgentScenario
+from tests.shop import Reply
+from tests.upgrades.agent_scenario import AgentScenario, StoreScenario
 from tests.upgrades.buyer_scenario import BuyerScenario
+from tests.upgrades.eu_scenario import EuScenario
 from tests.upgrades.goods_scenario import GoodsScenario
-from tests.upgrades.scenario import PASSWORD, TIME_ZONE, Scenario
+from tests.upgrades.python_names import public_names
+from tests.upgrades.releases import RELEASES
+from tests.upgrades.scenario import PASSWORD, Scenario
 from tests.upgrades.stored_data import alter_first_audit_entry, new_database
 from tests.users import filled_in
 
 # Each user is named after its role or group.
 MEMBER, STAFF = "manager", "finance"
+API_PATHS = ("/merchants", "/checkout")
 
 
 def user_for(path):
@@ -28,21 +31,22 @@ def user_for(path):
 class Recording:
     """Fills `database` through the release `sarvex`. Tests work on copies of it.
 
-    A later release's recording covers the POSTs to the pages among `covered_routes`.
+    Only the latest release records POSTs to the pages that the `current` interface still has.
     """
 
-    def __init__(self, sarvex, database, *, release, stripe, receiver, covered_routes):
-        self.database, self.receiver = database, receiver
-        with sarvex.using(database):
+    def __init__(self, sarvex, database, environment, *, release, current):
+        self.database, self.environment = database, environment
+        covered_routes = () if release == RELEASES[-1] else current["routes"]
+        # Names added after 0.3.0 are internal unless documented.
+        self.python_names = public_names(sarvex.tree, only_documented=release.stored_format > 3)
+        handler = (sarvex.tree / "orders/handlers/stripe").glob("*.py")
+        self.stripe_handler = {module.name: module.read_text("utf-8") for module in handler}
+        with redis.from_url(settings.REDIS_URL) as cache:
+            cache.flushdb()
+        with sarvex.using(database, environment):
             self.interface = sarvex.call("describe")
             self.openapi = sarvex.request("GET", "/openapi.json").json()
-            kind = AgentScenario if release.has_agent_features else Scenario
-            self.scenario = kind(sarvex, stripe)
-            self.webhook_secret = self._create_webhook_endpoint()
-            self.scenario.run()
-            if release.has_buyer_features:
-                self.buyer_scenario = BuyerScenario(sarvex, stripe).run()
-            self.goods_scenario = GoodsScenario(sarvex, stripe).run_on(release)
+            self._run_scenarios(sarvex, environment.stripe, release)
             self._create_users(sarvex)
             self.forms = self._open_forms(sarvex)
             if release.stored_format == 1:
@@ -53,14 +57,29 @@ class Recording:
             self.paths = sarvex.call("sample_paths", self._path_values(sarvex))
         with redis.from_url(settings.REDIS_URL) as cache:
             keys = cache.keys("sarvex:replay:*")
-            self.cache = {key: cache.dump(key) for key in keys}
-        self.month = f"{datetime.now(ZoneInfo(TIME_ZONE)):%Y-%m}"
-        with new_database(copy_of=database) as copy, sarvex.using(copy):
+            self.cache = {key: cache.get(key) for key in keys}
+        with new_database(copy_of=database) as copy, sarvex.using(copy, environment):
             self.exports = self.export(sarvex)
             self.responses = self.visit(sarvex, [("GET", path) for _, path in self.paths])
             self.goods_orders = self.goods_scenario.read_orders(sarvex)
             self.goods_reports = self.goods_scenario.read_reports(sarvex)
             self.responses |= self.visit(sarvex, self._writes(covered_routes))
+        for key, response in self.responses.items():
+            if not key[1].startswith(API_PATHS):  # only their status is compared
+                self.responses[key] = Reply(response.status, {}, b"")
+
+    def _run_scenarios(self, sarvex, stripe, release):
+        kind = AgentScenario if release.has_agent_features else Scenario
+        self.scenario = kind(sarvex, stripe)
+        self.webhook_secret = self._create_webhook_endpoint()
+        self.scenario.run()
+        if release.has_buyer_features:
+            choices = {"default_address": True} if release.has_eu_features else {}
+            self.buyer_scenario = BuyerScenario(sarvex, stripe).run(**choices)
+        self.goods_scenario = GoodsScenario(sarvex, stripe).run_on(release)
+        if release.has_eu_features:
+            self.eu_scenario = EuScenario(sarvex, stripe).run()
+            self.refunding_store = StoreScenario(sarvex, stripe).run().refund_in_shop()
 
     def _writes(self, covered_routes):
         for route, path in self.paths:
@@ -72,7 +91,10 @@ class Recording:
     def _create_webhook_endpoint(self):
         if "webhooks" not in self.openapi:
             return None
-        path, body = f"{self.scenario.base}/webhook-endpoints", {"url": self.receiver.url}
+        path, body = (
+            f"{self.scenario.base}/webhook-endpoints",
+            {"url": self.environment.receiver.url},
+        )
         created = self.scenario.post(
             "hook", path, body, status=201, headers=self.scenario.headers()
         )
@@ -125,7 +147,9 @@ class Recording:
             unfiltered = path.partition("?")[0] + "?"
             if not file and path != unfiltered and (method, unfiltered, "") not in files:
                 continue  # a filter does not turn a page into a file
-            form = {"file": file, "period": self.month, "numbers": "point"} if file else None
+            form = (
+                {"file": file, "period": self.scenario.month, "numbers": "point"} if file else None
+            )
             response = sarvex.request(method, path, user=user_for(path), form=form)
             if response.headers["Content-Type"].startswith("text/csv"):
                 files[method, path, file] = response

@@ -1,4 +1,4 @@
-"""The releases that Sarvex upgrades from. To add one, add a line to `RELEASES`."""
+"""The releases that Sarvex upgrades from. After adding one to `RELEASES`, run `record.py`."""
 
 from __future__ import annotations
 
@@ -7,6 +7,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
+
+from tests.proof import IS_FULL
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -26,6 +28,20 @@ class Release:
     def has_buyer_features(self) -> bool:
         """Whether it has OAuth, budgets, parcels and refunds by item."""
         return self.stored_format >= 4
+
+    @property
+    def has_eu_features(self) -> bool:
+        """Whether it has withdrawals, tax classes, assigned refunds and refunds from stores."""
+        return self.stored_format >= 5
+
+    @property
+    def is_live(self) -> bool:
+        """Whether this test run executes its code, and repeats every case for it."""
+        return IS_FULL or self == RELEASES[-1]
+
+    @property
+    def archive(self) -> Path:
+        return Path(__file__).with_name("recorded") / f"{self.version}.json.xz"
 
     def extract(self, folder: Path) -> Path:
         """Write the release's tree from this clone's history into `folder`, and return it."""
@@ -49,6 +65,7 @@ RELEASES = (
     Release("0.2.0", "71603a1", stored_format=2),
     Release("0.3.0", "490129ab", stored_format=3),
     Release("0.4.0", "1bece316", stored_format=4),
+    Release("0.5.0", "0d5a07ec", stored_format=5),
 )
 
 

@@ -7,6 +7,8 @@ import secrets
 import time
 from copy import copy
 from dataclasses import dataclass
+from datetime import datetime
+from zoneinfo import ZoneInfo
 
 from orders.sandbox.webhooks import signature
 from tests.shop import BASKET, Reply
@@ -52,6 +54,10 @@ class Scenario:
             f"--stripe-secret-key={self.account}", f"--stripe-webhook-secret={WEBHOOK_SECRET}",
         )  # fmt: skip
         self.keys = json.loads(created)["api_keys"]
+        self.month = f"{datetime.fromtimestamp(self._now(), ZoneInfo(TIME_ZONE)):%Y-%m}"
+
+    def _now(self):
+        return self.stripe.shift_clock(0)
 
     def continued_on(self, sarvex):
         """Return a copy that sends further requests to another version."""
@@ -60,6 +66,12 @@ class Scenario:
         for name in ("exchanges", "checkouts", "orders"):
             setattr(scenario, name, dict(getattr(self, name)))
         return scenario
+
+    def create_manager(self):
+        self.manager = f"manager-{self.merchant}"
+        self.sarvex.command(
+            "create_member", self.merchant, self.manager, "--role=manager", f"--password={PASSWORD}"
+        )
 
     def add_publishable_key(self):
         key = self.account.replace("sk_", "pk_", 1)
@@ -160,11 +172,12 @@ class Scenario:
         self.deliver_provider_events()
 
     def deliver_provider_events(self, prefix=""):
+        now = self._now()
         for event in self.stripe.events(self.account):
             if not event["type"].startswith(prefix):
                 continue
             body = json.dumps(event).encode()
-            headers = {"Stripe-Signature": signature(body, WEBHOOK_SECRET, int(time.time()))}
+            headers = {"Stripe-Signature": signature(body, WEBHOOK_SECRET, now)}
             path = f"/handlers/stripe/{self.merchant}/events"
             assert self.sarvex.request("POST", path, body=body, headers=headers).status == 200
 

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import os
+import re
 import secrets
 import subprocess
 from contextlib import contextmanager
+from functools import cache
 from importlib import import_module
 
 import psycopg
@@ -43,14 +45,25 @@ def read_tables(database):
         }
 
 
-def read_schema(database, *options):
-    """Return the lines of `pg_dump --schema-only`, without the merchants' own sequences."""
+def dump(database, *options):
+    """Return a script that any connection can run. It has no trace of `set_clock`."""
     with connect(database) as connection:
-        programs = find_programs(server_version=connection.info.server_version // 10_000)
-    dump = [programs / "pg_dump", "--schema-only", "--exclude-table=order_serials_*", *options]
-    script = subprocess.check_output([*dump, database_url_of(database)], encoding="utf-8")
-    # The lines for psql have a random key.
-    return [line for line in script.splitlines() if not line.startswith("\\")]
+        program = _pg_dump(connection.info.server_version // 10_000)
+    command = [program, "--no-owner", "--exclude-schema=clocks", *options]
+    script = subprocess.check_output([*command, database_url_of(database)], encoding="utf-8")
+    # The preamble clears the search path, and the lines for psql have a random key.
+    script = re.sub(r"(?m)^\\unrestrict .*", "", script[script.index("\n-- Name: ") :])
+    return "SET check_function_bodies = false;" + re.sub(r"\bclocks\.(?=\w+\(\))", "", script)
+
+
+@cache
+def _pg_dump(server_version):
+    return find_programs(server_version=server_version) / "pg_dump"
+
+
+def read_schema(database, *options):
+    """Return the lines of the schema, without the merchants' own sequences."""
+    return dump(database, "--schema-only", "--exclude-table=order_serials_*", *options).splitlines()
 
 
 def lost_values(before, after):
@@ -83,16 +96,17 @@ def lost_values(before, after):
     return lost
 
 
-def advance_clock(database, *, seconds):
-    """Move `statement_timestamp()`, Sarvex's database clock, ahead for new connections."""
-    later = f"SELECT pg_catalog.statement_timestamp() + interval '{seconds} s'"
+def set_clock(database, offset):
+    """Run the database's clock this many seconds ahead, for new connections and column defaults."""
     with connect(database) as connection:
-        connection.execute(
-            SQL(
-                "CREATE OR REPLACE FUNCTION public.statement_timestamp() RETURNS timestamptz"
-                " LANGUAGE sql STABLE AS {}; ALTER DATABASE {} SET search_path = public, pg_catalog"
-            ).format(later, Identifier(database))
-        )
+        connection.execute("CREATE SCHEMA IF NOT EXISTS clocks")
+        for name in ("now", "statement_timestamp"):
+            connection.execute(
+                f"CREATE OR REPLACE FUNCTION clocks.{name}() RETURNS timestamptz LANGUAGE sql"
+                f" STABLE AS $$ SELECT pg_catalog.{name}() + interval '{offset:f} s' $$"
+            )
+        path = SQL("ALTER DATABASE {} SET search_path = public, clocks, pg_catalog")
+        connection.execute(path.format(Identifier(database)))
 
 
 def alter_first_audit_entry(database, assignment):

@@ -20,15 +20,15 @@ def spent_and_held(scenario):
     return mandate["spent"], mandate["held"]
 
 
-def test_open_carts_are_completed_under_the_mandate(scenario, current, stripe):
-    charges = stripe.summary(scenario.account).charges
+def test_open_carts_are_completed_under_the_mandate(scenario, current):
+    charges = scenario.stripe.summary(scenario.account).charges
     assert spent_and_held(scenario) == (14_500, 1200)
 
     for protocol in PROTOCOLS:
         scenario.complete_cart(f"open-{protocol}", protocol)
         assert scenario.order_of(f"open-{protocol}")["amount_captured"] == 3000
 
-    assert stripe.summary(scenario.account).charges == charges + 4
+    assert scenario.stripe.summary(scenario.account).charges == charges + 4
     assert spent_and_held(scenario) == (26_500, 1200)
     assert scenario.get(current, "products/MUG")["stock"] == 84
     assert [row["sku"] for row in scenario.get(current, "products?q=blue+mugs")["data"]] == ["MUG"]
@@ -43,7 +43,7 @@ def test_a_cart_that_the_merchant_changed_is_not_charged_unseen(scenario):
     assert scenario.money_requests() == sent
 
 
-def test_payouts_respect_the_earlier_reference_and_spend(release, scenario, stripe):
+def test_payouts_respect_the_earlier_reference_and_spend(release, scenario):
     def pay(reference, amount):
         path = f"{scenario.base}/mandates/{scenario.mandate}/executions"
         body = {"beneficiary": scenario.beneficiary, "amount": amount, "reference": reference}
@@ -53,7 +53,7 @@ def test_payouts_respect_the_earlier_reference_and_spend(release, scenario, stri
     assert pay("Inv1", 1250)["code"] == "payout_reference_used"
     assert pay("INV-2", 14_301)["code"] == "mandate_limit_exceeded"
     assert pay("INV-3", 14_300)["status"] == "succeeded"
-    transfers = stripe.connect(scenario.account).transfers()
+    transfers = scenario.stripe.connect(scenario.account).transfers()
     assert sorted(transfer["amount"] for transfer in transfers) == [1250, 1250, 14_300]
     if release.version == "0.3.0":
         [anomaly] = scenario.get(scenario.sarvex, "anomalies?kind=likely_duplicate_payout")["data"]

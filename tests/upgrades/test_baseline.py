@@ -114,9 +114,22 @@ def test_both_routes_give_the_same_models():
         assert models(app, key) == models(app, squashed.replaces[-1])
 
 
+def restored_schema(database):
+    """Return the schema after a restore, since PostgreSQL then prints some checks differently."""
+    with new_database() as copy:
+        with connect(copy) as connection:
+            connection.execute("\n".join(read_schema(database, "--no-acl")))
+        return read_schema(copy, "--no-acl")
+
+
+@pytest.fixture(scope="session")
+def baseline_schema(baseline):
+    return restored_schema(baseline)
+
+
 @pytest.mark.system
-def test_an_upgraded_release_has_the_baselines_schema(migrated, baseline):
-    assert_same(read_schema(migrated, "--no-acl"), read_schema(baseline, "--no-acl"))
+def test_an_upgraded_release_has_the_baselines_schema(migrated, baseline_schema):
+    assert_same(restored_schema(migrated), baseline_schema)
 
 
 def test_the_baseline_is_reversible_and_can_follow_a_partly_migrated_app(baseline, current_version):

@@ -28,8 +28,8 @@ def test_the_assistant_refreshes_its_token_and_replays_its_purchase(scenario):
     assert scenario.money_requests() == sent
 
 
-def test_the_budget_pays_only_for_what_is_left(scenario, stripe):
-    charges = stripe.summary(scenario.account).charges
+def test_the_budget_pays_only_for_what_is_left(scenario):
+    charges = scenario.stripe.summary(scenario.account).charges
     scenario.open_cart("over", 6)
     scenario.open_cart("within", 4)
 
@@ -37,7 +37,7 @@ def test_the_budget_pays_only_for_what_is_left(scenario, stripe):
     assert scenario.pay_from_budget("within")["status"] == "completed"
 
     assert [budget["left"] for budget in scenario.call_tool("get_mandate")["data"]] == [1000]
-    assert stripe.summary(scenario.account).charges == charges + 1
+    assert scenario.stripe.summary(scenario.account).charges == charges + 1
 
 
 def test_the_buyer_is_still_signed_in_and_sees_the_budget(scenario, current):

@@ -7,11 +7,12 @@ import io
 
 import pytest
 
+from tests.upgrades.archives import routes_of
 from tests.upgrades.buyer_scenario import BuyerScenario
 from tests.upgrades.differences import changed_fields, openapi_breaks
-from tests.upgrades.installation import Installation
+from tests.upgrades.eu_scenario import EuScenario
 from tests.upgrades.recording import STAFF, user_for
-from tests.upgrades.releases import ROOT, only_releases
+from tests.upgrades.releases import RELEASES, ROOT, only_releases
 from tests.upgrades.scenario import Scenario
 
 pytestmark = pytest.mark.timeout(600)
@@ -31,13 +32,27 @@ def test_nothing_was_removed(old, interface, kind):
     assert old.interface[kind] - interface[kind] == set()
 
 
-def test_openapi_keeps_operations_tags_parameters_and_fields(old, current):
-    breaks = sorted(openapi_breaks(old.openapi, current.request("GET", "/openapi.json").json()))
+@pytest.fixture(scope="session")
+def openapi(current_version, database):
+    with current_version.using(database):
+        return current_version.request("GET", "/openapi.json").json()
+
+
+def test_openapi_keeps_operations_tags_parameters_and_fields(old, openapi):
+    breaks = sorted(openapi_breaks(old.openapi, openapi))
 
     assert not breaks, "\n".join(breaks)
 
 
-def test_every_route_still_serves_its_methods(old, current, interface):
+def paths_of_other_releases(release, old):
+    """A route is visited with the data of the first and the last release that has it."""
+    if release.is_live or release == RELEASES[0]:
+        return set()
+    routes = routes_of(RELEASES[RELEASES.index(release) - 1]) & routes_of(RELEASES[-1])
+    return {path for route, path in old.paths if route in routes}
+
+
+def test_every_route_still_serves_its_methods(release, old, current, interface):
     served = {
         key: response
         for key, response in old.responses.items()
@@ -46,9 +61,11 @@ def test_every_route_still_serves_its_methods(old, current, interface):
     paths = {path for _, path in served}
     # The scenario has no rows for these, so only their patterns can be compared.
     unvisited = old.interface["routes"] - {route for route, path in old.paths if path in paths}
+    covered = paths_of_other_releases(release, old)
+    requests = [(method, path) for method, path in served if path not in covered]
 
     breaks = [f"{route} is gone" for route in unvisited - interface["routes"]]
-    for (method, path), after in old.visit(current, served).items():
+    for (method, path), after in old.visit(current, requests).items():
         before = served[method, path]
         if method == "GET" and before.status == 200 and "Location" in after.headers:
             after = current.request(method, path, user=user_for(path))
@@ -78,10 +95,10 @@ def response_changes(before, after):
         yield from changed_fields(old.json(), new.json(), same_data=False, path=name)
 
 
-def test_the_same_requests_get_compatible_responses(old, current, stripe, repeated):
+def test_the_same_requests_get_compatible_responses(old, shared, repeated):
     kind = type(old.scenario)
     if kind not in repeated:
-        repeated[kind] = kind(current, stripe).run()
+        repeated[kind] = kind(shared, old.environment.stripe).run()
 
     changes = list(response_changes(old.scenario, repeated[kind]))
 
@@ -89,32 +106,34 @@ def test_the_same_requests_get_compatible_responses(old, current, stripe, repeat
 
 
 @only_releases(lambda release: release.has_buyer_features)
-def test_the_same_parcels_and_item_refunds_get_compatible_responses(old, current, stripe):
-    assert list(response_changes(old.buyer_scenario, BuyerScenario(current, stripe).run())) == []
+def test_the_same_parcels_and_item_refunds_get_compatible_responses(old, shared, repeated):
+    if BuyerScenario not in repeated:
+        repeated[BuyerScenario] = BuyerScenario(shared, old.environment.stripe).run()
+
+    assert list(response_changes(old.buyer_scenario, repeated[BuyerScenario])) == []
 
 
-def test_the_releases_stripe_handler_works_as_a_third_party_handler(
-    release, old, release_tree, upgraded, stripe, stripe_url, tmp_path
-):
-    package = tmp_path / "released_stripe"
+@only_releases(lambda release: release.has_eu_features)
+def test_the_same_tax_classes_and_assignments_get_compatible_responses(old, shared):
+    scenario = EuScenario(shared, old.environment.stripe).run()
+
+    assert list(response_changes(old.eu_scenario, scenario)) == []
+
+
+def test_the_releases_stripe_handler_works_as_a_third_party_handler(release, old, shared):
+    package = shared.home / f"stripe_{release.commit}"
     package.mkdir()
-    for module in (release_tree / "orders/handlers/stripe").glob("*.py"):
-        source = module.read_text().replace("orders.handlers.stripe", package.name)
-        (package / module.name).write_text(source)
-    (tmp_path / "own_settings.py").write_text(
-        "from sarvex.settings import *\n"
-        "PAYMENT_HANDLERS = {'stripe': 'released_stripe.StripeHandler'}\n"
-    )
-    sarvex = Installation(ROOT, home=tmp_path, stripe_url=stripe_url, settings="own_settings")
+    for name, source in old.stripe_handler.items():
+        (package / name).write_text(source.replace("orders.handlers.stripe", package.name), "utf-8")
 
-    with sarvex, sarvex.using(upgraded):
-        scenario = Scenario(sarvex, stripe)
+    with shared.configured(PAYMENT_HANDLERS={"stripe": f"{package.name}.StripeHandler"}):
+        scenario = Scenario(shared, old.environment.stripe)
         if release.has_buyer_features:  # declines link to the buyer's page if it can take payments
             scenario.add_publishable_key()
         scenario.run()
         sent = scenario.money_requests()
-        looked_up = scenario.exchanges["response-lost"].retry(sarvex)
-        synced = scenario.get(sarvex, f"orders/{scenario.orders['refunded-at-stripe']}")
+        looked_up = scenario.exchanges["response-lost"].retry(shared)
+        synced = scenario.get(shared, f"orders/{scenario.orders['refunded-at-stripe']}")
 
     assert list(response_changes(old.scenario, scenario)) == []
     assert (looked_up.status, scenario.money_requests()) == (200, sent)
@@ -129,11 +148,17 @@ def csv_rows(response):
 
 def test_csv_exports_keep_their_filters_and_add_columns_only_at_the_end(release, old, current):
     is_corrected = release.stored_format < 3  # 0.3.0 made the corrections below
-    exports = old.export(current, old.exports)
+    # The latest release covers the filters.
+    recorded = {
+        request: response
+        for request, response in old.exports.items()
+        if release.is_live or "=" not in request[1]
+    }
+    exports = old.export(current, recorded)
 
-    assert old.exports
-    assert set(exports) == set(old.exports)
-    for request, response in old.exports.items():
+    assert recorded
+    assert set(exports) == set(recorded)
+    for request, response in recorded.items():
         before, after = csv_rows(response), csv_rows(exports[request])
         if "money-movements" in request:  # read from the provider, where other tests add more
             del after[len(before) :]
@@ -162,13 +187,13 @@ def test_csv_exports_keep_their_filters_and_add_columns_only_at_the_end(release,
         ("refund", {"reason": "Damaged"}, {"amount_refunded": 3500}),
     ],
 )
-def test_a_form_opened_before_the_upgrade_can_be_submitted(old, current, action, typed, expected):
+def test_a_form_opened_before_the_upgrade_can_be_submitted(old, shared, action, typed, expected):
     path, fields = old.forms[action]
 
-    page = current.request("POST", path, user=STAFF, form=fields | typed)
+    page = shared.request("POST", path, user=STAFF, form=fields | typed)
 
     assert page.status == 200, fields
-    order = old.scenario.get(current, f"orders/{old.scenario.orders[f'form-{action}']}")
+    order = old.scenario.get(shared, f"orders/{old.scenario.orders[f'form-{action}']}")
     assert {name: order[name] for name in expected} == expected
 
 

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.upgrades.python_names import breaks, documented
+from tests.upgrades.python_names import breaks, documented_in
 from tests.upgrades.releases import ROOT
 
 
@@ -16,11 +16,10 @@ def known_breaks(release):
 
 
 @pytest.mark.timeout(600)
-def test_python_names_still_resolve(release, release_tree):
-    broken = set(breaks(release_tree))
-    if release.stored_format > 3:  # names added after 0.3.0 are internal unless documented
-        broken = documented(release_tree, broken)
+def test_python_names_still_resolve(release, old):
+    broken = set(breaks(old.python_names))
 
+    assert old.python_names
     assert broken == set(known_breaks(release)), "see orders/aliases.py"
 
 
@@ -33,4 +32,4 @@ def test_only_documented_names_of_later_releases_are_public():
     }
     internal = {"orders.buyers.budgets", "orders.stores.base:Unlisted", "sarvex.dev.run:main"}
 
-    assert documented(ROOT, public | internal) == public
+    assert set(filter(documented_in(ROOT), public | internal)) == public

@@ -7,16 +7,15 @@ from itertools import cycle
 
 import pytest
 import redis
+import time_machine
 from django.conf import settings
 from standardwebhooks import Webhook
 
 from tests.upgrades.differences import changed_fields
-from tests.upgrades.installation import Installation
-from tests.upgrades.recording import MEMBER, STAFF
-from tests.upgrades.releases import RELEASES, ROOT, only_releases
+from tests.upgrades.recording import API_PATHS, MEMBER, STAFF
+from tests.upgrades.releases import RELEASES, only_releases
 from tests.upgrades.scenario import PASSWORD
 from tests.upgrades.stored_data import (
-    advance_clock,
     alter_first_audit_entry,
     connect,
     lost_values,
@@ -35,7 +34,7 @@ def test_the_api_returns_the_same_objects(old, current):
     reads = {
         (method, path): response
         for (method, path), response in old.responses.items()
-        if method == "GET" and response.status == 200 and path.startswith(("/merch", "/checkout"))
+        if method == "GET" and response.status == 200 and path.startswith(API_PATHS)
     }
 
     changes = [
@@ -52,49 +51,50 @@ def test_the_api_returns_the_same_objects(old, current):
 
 
 class TestStoredResponses:
-    def test_replay_from_the_database(self, old, current):
-        old.scenario.assert_replays(current)
+    def test_replay_from_the_database(self, old, shared):
+        old.scenario.assert_replays(shared)
 
-    def test_replay_with_the_releases_cache_still_in_redis(self, old, current):
+    def test_replay_with_the_releases_cache_still_in_redis(self, old, shared):
         assert old.cache
         with redis.from_url(settings.REDIS_URL) as cache:
             for key, value in old.cache.items():
-                cache.restore(key, 600_000, value)
+                cache.set(key, value, ex=600)
 
-        old.scenario.assert_replays(current)
+        old.scenario.assert_replays(shared)
 
     @pytest.mark.parametrize("name", ["reused", "second-key"])
-    def test_still_block_a_second_charge(self, old, current, name):
+    def test_still_block_a_second_charge(self, old, shared, name):
         exchange = old.scenario.exchanges[name]
 
-        assert exchange.retry(current).json()["code"] == exchange.response.json()["code"]
+        assert exchange.retry(shared).json()["code"] == exchange.response.json()["code"]
 
 
 class TestOrders:
-    def test_can_be_found(self, old, current):
+    def test_can_be_found(self, old, shared):
         for query in (
             "q=müller",
             "q=SHOP-1001",
             "email=zoe@example.com",
             "idempotency_key=detailed",
         ):
-            found = old.scenario.get(current, f"orders?{query}")["data"]
+            found = old.scenario.get(shared, f"orders?{query}")["data"]
             assert [order["order_id"] for order in found] == [old.scenario.orders["detailed"]], (
                 query
             )
 
-    def test_without_a_key_can_be_found_by_their_checkout(self, old, current):
+    def test_without_a_key_can_be_found_by_their_checkout(self, old, shared):
         key = f"checkout:{old.scenario.checkouts['keyless']}"
 
-        found = old.scenario.get(current, f"idempotency-keys/{key}")
+        found = old.scenario.get(shared, f"idempotency-keys/{key}")
 
         assert found["order_id"] == old.scenario.orders["keyless"]
 
-    def test_are_shown_to_merchants_and_staff(self, old, current):
+    @only_releases(lambda release: release.is_live or release == RELEASES[0])
+    def test_are_shown_to_merchants_and_staff(self, old, shared):
         pages = cycle([(MEMBER, "/orders/{}"), (STAFF, "/admin/purchases/{}/")])
         for name, checkout_id in old.scenario.checkouts.items():
             user, path = next(pages)
-            page = current.request("GET", path.format(checkout_id), user=user)
+            page = shared.request("GET", path.format(checkout_id), user=user)
             assert page.status == 200, name
             assert old.scenario.orders.get(name, checkout_id).encode() in page.content
 
@@ -106,21 +106,21 @@ class TestOrders:
             ("authorised", "capture", 3500),
         ],
     )
-    def test_can_move_their_remaining_money(self, old, current, name, action, amount):
+    def test_can_move_their_remaining_money(self, old, shared, name, action, amount):
         path = f"{old.scenario.base}/orders/{old.scenario.orders[name]}/{action}"
 
-        response = current.request(
+        response = shared.request(
             "POST", path, body="{}", headers=old.scenario.headers(f"new-{name}")
         )
 
         assert response.status == 200, response.content
         assert (response.json()["status"], response.json()["amount"]) == ("succeeded", amount)
 
-    def test_are_numbered_and_can_be_shipped_refunded_and_printed_by_item(self, old, current):
+    def test_are_numbered_and_can_be_shipped_refunded_and_printed_by_item(self, old, shared):
         def post(name, action, **body):
             path = f"{old.scenario.base}/orders/{old.scenario.orders[name]}/{action}"
             headers = old.scenario.headers(f"items-{name}-{action}")
-            response = current.request("POST", path, body=json.dumps(body), headers=headers)
+            response = shared.request("POST", path, body=json.dumps(body), headers=headers)
             assert response.status == 200, response.content
             return response.json()
 
@@ -136,12 +136,12 @@ class TestOrders:
         assert 1000 < int(part_shipped["number"]) < int(shipped["number"]) < 1100
         for page in ("packing-slip", "print-receipt", "refund-items?intent=" + "0" * 32):
             path = f"/orders/{shipped['order_id']}/{page}"
-            assert current.request("GET", path, user=MEMBER).status == 200, page
+            assert shared.request("GET", path, user=MEMBER).status == 200, page
 
 
 @pytest.mark.parametrize(("user", "path"), [(MEMBER, "/orders/sign-in"), (STAFF, "/admin/login/")])
-def test_users_sign_in_with_their_passwords(current, user, path):
-    page = current.request("POST", path, form={"username": user, "password": PASSWORD})
+def test_users_sign_in_with_their_passwords(shared, user, path):
+    page = shared.request("POST", path, form={"username": user, "password": PASSWORD})
 
     assert b"Sign out" in page.content
 
@@ -167,24 +167,21 @@ class TestAuditLog:
         assert "BROKEN" in output
 
 
-def test_unfinished_operations_end_and_move_money_once(old, upgraded, stripe, stripe_url, tmp_path):
-    scenario = old.scenario
+def test_unfinished_operations_end_and_move_money_once(old, upgraded, current_version):
+    scenario, stripe = old.scenario, old.environment.stripe
     before, sent = stripe.summary(scenario.account), scenario.money_requests()
-    # Use a separate process, because it caches the provider's clock.
-    with Installation(ROOT, home=tmp_path, stripe_url=stripe_url) as current:
-        for hours in (1, 2):
-            advance_clock(upgraded, seconds=hours * 3600)
-            stripe.shift_clock(3600)
-            with current.using(upgraded):
-                current.command("reconcile_operations")
-        with current.using(upgraded):
-            assert scenario.get(current, "operations?status=indeterminate")["data"] == []
-            assert scenario.money_requests() == sent
-            current.command("deliver_outbox", "--once")
-            assert scenario.get(current, "operations?status=accepted")["data"] == []
-            for name in ("response-lost", "request-lost", "not-sent", "accepted", "refund-lost"):
-                retry = scenario.exchanges[name].retry(current)
-                assert retry.status == 200, (name, retry.content)
+
+    with old.environment.later(hours=1) as later, current_version.using(upgraded, later) as current:
+        current.command("reconcile_operations")
+    with old.environment.later(hours=2) as later, current_version.using(upgraded, later) as current:
+        current.command("reconcile_operations")
+        assert scenario.get(current, "operations?status=indeterminate")["data"] == []
+        assert scenario.money_requests() == sent
+        current.command("deliver_outbox", "--once")
+        assert scenario.get(current, "operations?status=accepted")["data"] == []
+        for name in ("response-lost", "request-lost", "not-sent", "accepted", "refund-lost"):
+            retry = scenario.exchanges[name].retry(current)
+            assert retry.status == 200, (name, retry.content)
 
     after = stripe.summary(scenario.account)
     # "response-lost" was charged before the upgrade.
@@ -198,18 +195,22 @@ def test_undelivered_events_reach_the_merchant(old, current, upgraded):
             "UPDATE orders_merchant SET restored_since = now()"
             " WHERE id IN (SELECT merchant_id FROM orders_store)"
         )
+    received = old.environment.receiver.received
+    received.clear()
 
     current.command("deliver_webhooks", "--once")
 
     if old.webhook_secret:
         verify = Webhook(old.webhook_secret).verify
-        events = [verify(request.body, request.headers) for request in old.receiver.received]
+        with time_machine.travel(old.environment.time()):
+            events = [verify(request.body, request.headers) for request in received]
     else:
         events = old.scenario.get(current, "events?limit=100")["data"]
     created = [event["data"] for event in events if event["type"] == "sync.order.created"]
     assert sorted(event["order_id"] for event in created) == sorted(old.scenario.orders.values())
 
 
+@pytest.mark.full_proof
 @only_releases(lambda release: release == RELEASES[0])
 def test_upgrading_through_every_later_release(release, old, installation_of, current_version):
     with new_database(copy_of=old.database) as database:

@@ -17,13 +17,12 @@ from django.conf import settings
 
 from tests.databases import database_url_of
 from tests.processes import free_port, started, wait_until_up
-from tests.proof import times
 from tests.shop import BASKET
 from tests.timeouts import TEST_TIMEOUT
 from tests.upgrades.agent_scenario import PAYMENT
-from tests.upgrades.releases import RELEASES, ROOT, only_releases
+from tests.upgrades.releases import ROOT, only_releases
 from tests.upgrades.scenario import Scenario
-from tests.upgrades.stored_data import connect, new_database
+from tests.upgrades.stored_data import connect
 
 pytestmark = pytest.mark.timeout(600)
 
@@ -85,13 +84,7 @@ def wait_for_orders(connection, clients):
     return expected
 
 
-@pytest.fixture
-def installed(release, empty_database):
-    with new_database(copy_of=empty_database(release)) as name:
-        yield name
-
-
-@only_releases(lambda release: release in RELEASES[-times(quick=1, full=2) :])
+@only_releases(lambda release: release.is_live and release.has_agent_features)
 def test_no_purchase_fails(release, installed, installation_of, current_version, stripe, tmp_path):
     with installation_of(release).using(installed) as old:
         shop = Scenario(old, stripe)
