@@ -116,11 +116,11 @@ class TestOrders:
         assert response.status == 200, response.content
         assert (response.json()["status"], response.json()["amount"]) == ("succeeded", amount)
 
-    def test_are_numbered_and_can_be_shipped_refunded_and_printed_by_item(self, old, shared):
+    def test_are_numbered_and_can_be_shipped_refunded_and_printed_by_item(self, old, current):
         def post(name, action, **body):
             path = f"{old.scenario.base}/orders/{old.scenario.orders[name]}/{action}"
             headers = old.scenario.headers(f"items-{name}-{action}")
-            response = shared.request("POST", path, body=json.dumps(body), headers=headers)
+            response = current.request("POST", path, body=json.dumps(body), headers=headers)
             assert response.status == 200, response.content
             return response.json()
 
@@ -136,7 +136,7 @@ class TestOrders:
         assert 1000 < int(part_shipped["number"]) < int(shipped["number"]) < 1100
         for page in ("packing-slip", "print-receipt", "refund-items?intent=" + "0" * 32):
             path = f"/orders/{shipped['order_id']}/{page}"
-            assert shared.request("GET", path, user=MEMBER).status == 200, page
+            assert current.request("GET", path, user=MEMBER).status == 200, page
 
 
 @pytest.mark.parametrize(("user", "path"), [(MEMBER, "/orders/sign-in"), (STAFF, "/admin/login/")])
