@@ -5,7 +5,7 @@ from django.db import migrations, models
 
 class Migration(migrations.Migration):
     dependencies = [
-        ("orders", "0201_index_product_variants"),
+        ("orders", "0203_cheaper_triggers"),
     ]
 
     operations = [
