@@ -33,15 +33,19 @@ CONTRAST = """async known => {
     const hasText = element =>
         element.matches("select, textarea, input:not([type=checkbox], [type=radio])") ||
         [...element.childNodes].some(node => node instanceof Text && node.data.trim());
+    // axe cannot measure some kinds of element, and would try again on every page.
+    const kindOf = element => `${element.tagName}.${element.classList} ${styleOf(element)}`;
     const passed = new Set(known.split("|"));
     const elements = [...document.querySelectorAll("body *:not(.unseen, .skip)")].filter(
-        element => hasText(element) && element.checkVisibility() && !passed.has(styleOf(element)));
+        element => hasText(element) && element.checkVisibility() &&
+            !passed.has(styleOf(element)) && !passed.has(kindOf(element)));
     if (!elements.length) return [[], []];
     const {violations, passes} = await axe.run(elements,
         {runOnly: ["color-contrast"], elementRef: true, selectors: false, preload: false});
     const measured = passes.flatMap(rule => rule.nodes).filter(
         node => node.any.some(check => check.data?.contrastRatio));
-    return [violations, [...new Set(measured.map(node => styleOf(node.element)))]];
+    const tried = violations.length ? [] : elements.map(kindOf);
+    return [violations, [...new Set([...tried, ...measured.map(node => styleOf(node.element))])]];
 }"""
 
 _legible_styles = set()

@@ -35,6 +35,11 @@ FLAGS = [
     "--disable-background-networking",
     "--disable-component-update",
     "--no-first-run",
+    # Fewer processes need less CPU.
+    "--in-process-gpu",
+    "--enable-features=NetworkServiceInProcess2",
+    "--disable-software-rasterizer",
+    "--num-raster-threads=1",
     "--js-flags=--max-opt=1",  # pages close before optimising their scripts pays off
     "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",  # nothing leaves the machine
     "--font-render-hinting=none",  # identical screenshots on every machine
