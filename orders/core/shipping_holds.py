@@ -226,9 +226,10 @@ def shipping_holds(
 def _missing_details(order: Order) -> Hold | None:
     """Return a hold if the parcel still lacks a required field that it was paid without."""
     names = (order.checkout.pricing or {}).get("missing_fields")
-    if missing := names and blank_fields(names, order.buyer, order.shipping_address or {}):
+    missing = names and blank_fields(names, order.buyer, order.shipping_address or {})
+    if missing and _has_goods(order):
         message = f"The order lacks details that the store requires: {', '.join(missing)}."
-        advice = "“Edit shipping” can add any of them except an email address."
+        advice = "“Edit shipping” can add all but an email address. You can also ship anyway."
         return Hold(Code.ADDRESS_MISSING, "incomplete address", message, advice)
     return None
 
@@ -239,6 +240,11 @@ LACKS_OPTIONAL_ADDRESS = Q(checkout__pricing__isnull=True, checkout__shipping_am
 )
 
 
+def _has_goods(order: Order) -> bool:
+    digital = digital_lines(order)
+    return any(line.unshipped for line in units_of(order) if line.index not in digital)
+
+
 def _lacks_address(order: Order) -> bool:
     address, checkout = order.shipping_address or {}, order.checkout
     if is_known_address(address) and address.get("line1"):
@@ -247,6 +253,5 @@ def _lacks_address(order: Order) -> bool:
         # Only its shipping charge tells goods from services. A server that sets its own prices
         # may keep the addresses too, so the merchant has to ask for this hold.
         return checkout.shipping_amount > 0 and order.merchant.enforces_all_holds
-    option, digital = paid_option(checkout), digital_lines(order)
-    has_goods = any(line.unshipped for line in units_of(order) if line.index not in digital)
-    return has_goods and not (option and option.pickup)
+    option = paid_option(checkout)
+    return _has_goods(order) and not (option and option.pickup)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import asdict
 from datetime import timedelta
 from typing import Any
 from uuid import UUID
@@ -110,11 +111,11 @@ def product_import(request: HttpRequest, viewer: Viewer, import_id: UUID) -> Htt
             content = stored_file(saved)
         report = preview_import(merchant=merchant, content=content, unattended=False, **options)
         if not (report.writes or report.errors):  # there is no import to confirm
-            remember_stock_answer(merchant, options["answers"])
+            remember_stock_answer(merchant, map(asdict, report.questions))
         return _save(viewer, report, saved.file_name, content, options)
     if saved.total and "preview" not in request.POST:
         if not saved.done:
-            remember_stock_answer(merchant, saved.summary.get("options", {}).get("answers", {}))
+            remember_stock_answer(merchant, saved.summary.get("questions", []))
         apply_import(saved, actor=viewer.actor, now=timezone.now(), at_most=TIME_PER_REQUEST)
     return redirect(request.path)
 

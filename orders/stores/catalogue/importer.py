@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import asdict
 from datetime import datetime, timedelta
 from typing import Any
@@ -16,7 +16,6 @@ from orders.base import storable
 from orders.clock import Stopwatch
 from orders.core import audit_lines
 from orders.models import Merchant, Product, ProductImport
-from orders.stores.catalogue import missing_counts
 from orders.stores.catalogue.preview import (
     BATCH_SIZE,
     PRODUCT_FIELDS,
@@ -79,15 +78,16 @@ def import_products(
         saved = save_import(report, merchant=merchant, file_name=file_name, actor=actor, now=now)
         apply_import(saved, actor=actor, now=now, progress=progress)
     if not (dry_run or report.errors):
-        remember_stock_answer(merchant, answers or {})
+        remember_stock_answer(merchant, map(asdict, report.questions))
     return report
 
 
-def remember_stock_answer(merchant: Merchant, answers: Mapping[str, str]) -> None:
-    """Make it the default of later imports. The other answers are about one file."""
-    if answers.get("stock") in missing_counts.CHOICES:
-        merchant.uncounted_stock = answers["stock"]
-        merchant.save(update_fields=["uncounted_stock"])
+def remember_stock_answer(merchant: Merchant, questions: Iterable[Mapping[str, Any]]) -> None:
+    """Make the answer about tracked stock the default. The other answers are about one file."""
+    for question in questions:
+        if question.get("is_remembered") and not question["is_assumed"]:
+            merchant.uncounted_stock = question["answer"]
+            merchant.save(update_fields=["uncounted_stock"])
 
 
 def save_import(

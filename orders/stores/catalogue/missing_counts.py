@@ -50,7 +50,14 @@ class MissingCounts:
         if values.get("is_active", stored.get("is_active", True)):
             text = QUESTION.format(verb="counts" if self.is_tracked else "may count")
             default = self.last_answer if self.is_tracked else "unlimited"
-            answer = questions.ask("stock", text, CHOICES, default=default, fallback="unlimited")
+            answer = questions.ask(
+                "stock",
+                text,
+                CHOICES,
+                default=default,
+                fallback="unlimited",
+                is_remembered=self.is_tracked,
+            )
             if answer == "zero":
                 values["stock"] = 0
                 notes.add("Products that are out of stock until you import their counts", number)

@@ -18,6 +18,7 @@ class Question:
     default: str = ""
     answer: str = ""
     is_assumed: bool = False  # whether the answer is an unattended import's fallback
+    is_remembered: bool = False  # whether the answer becomes the default of later imports
     details: Sequence[str] = ()  # the first of the products that it is about
 
 
@@ -38,6 +39,7 @@ class Questions:
         *,
         default: str = "",
         fallback: str = "",
+        is_remembered: bool = False,
         details: Sequence[str] = (),
     ) -> str:
         """Return the answer, or "" if there is none yet. The first wording of a key is kept.
@@ -56,6 +58,7 @@ class Questions:
                 details=details,
                 answer=given if given in choices else "",
                 is_assumed=bool(assumed),
+                is_remembered=is_remembered,
             )
         return self.asked[key].answer
 

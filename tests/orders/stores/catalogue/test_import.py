@@ -200,6 +200,7 @@ class TestCommand:
         assert "warning: assumed --answer stock=unlimited" in run(UNCOUNTED.format("A"))
 
         run(UNCOUNTED.format("B"), "--answer", "stock=zero")
+        run("sku,price\nB,6", "--answer", "stock=unlimited")  # it has no such question
         assert "warning" not in run(UNCOUNTED.format("C"))
         run("ID,SKU,Name,In stock?,Regular price\n1,D,D,1,5")  # may be untracked
         assert "1 unchanged" in run(UNCOUNTED.format("A"), "--answer", "stock=unlimited")

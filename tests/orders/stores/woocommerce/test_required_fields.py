@@ -12,7 +12,7 @@ from tests.orders.stores.woocommerce.samples import ADDRESS, BUYER, cart
 from tests.protocols import acp, ucp
 from tests.protocols.mcp import Mcp
 from tests.shop import new_key
-from tests.stores import create_cart, open_cart, stop_calling
+from tests.stores import create_cart, items, open_cart, stop_calling
 
 pytestmark = pytest.mark.slow
 
@@ -228,3 +228,14 @@ def test_the_payment_page_asks_for_a_downloads_name(shop, woo):
 
     assert not tab.pay(tab.card())["error"]
     assert len(shop.orders()) == 1
+
+
+def test_the_hold_ends_when_only_a_download_is_left(shop, woo):
+    woo.add_product("EBOOK", "5.00", virtual=True)
+    checkout = create_cart(shop, items(MUG=1, EBOOK=1), shipping_address=ADDRESS).json()
+    order_id = shop.complete(checkout["id"], new_key()).json()["order_id"]
+    assert holds(shop) == [["address_missing"]]
+
+    refund = shop.order_action(order_id, "refund", {"line_items": [{"index": 0, "quantity": 1}]})
+
+    assert (refund.status, holds(shop)) == (200, [[]])
