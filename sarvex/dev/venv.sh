@@ -15,10 +15,29 @@ fail() { printf '%s\n' "sarvex: $*" >&2; exit 1; }
 expected_stamp() { cat requirements/pip.txt "${1:-$lock}" | cksum; .venv/bin/python -c 'import sys; print(sys.version, sys.prefix)' 2>/dev/null; }
 is_installed() { [ -f "$1" ] && [ "$(expected_stamp)" = "$(cat "$1")" ]; }
 
-# Install only the pinned, hash-checked wheels, and build nothing from source.
+# Install only the pinned, hash-checked wheels, and build nothing from source. Compiling would take
+# longer than installing, and most modules are never imported.
 install_lock() {
-    .venv/bin/python -m pip install -qq --disable-pip-version-check --no-input --require-hashes \
-        --no-deps --only-binary=:all: "$2" -r "$1" || fail "installing $1 failed: see pip's lines above; try again with the same command"
+    {
+        PYTHONUNBUFFERED=1 .venv/bin/python -m pip install --disable-pip-version-check --no-input \
+            --require-hashes --no-deps --only-binary=:all: --no-compile -r "$1" && echo succeeded
+    } | show_progress || fail "installing $1 failed: see pip's lines above; try again with the same command"
+}
+
+# Summarise pip's output, and fail unless its last line says that pip succeeded.
+show_progress() {
+    count=0 last=
+    while read -r line; do
+        last=$line
+        case $line in
+        Collecting* | Processing*)
+            count=$((count + 1))
+            [ $((count % 25)) -ne 0 ] || say "downloading package $count"
+            ;;
+        "Installing collected"*) [ $count -le 1 ] || say "unpacking $count packages" ;;
+        esac
+    done
+    [ "$last" = succeeded ]
 }
 
 is_installed "$stamp" && exit 0
@@ -60,14 +79,12 @@ if [ ! -f .venv/created ] || ! .venv/bin/python -c '' 2>/dev/null; then
     : >.venv/created
 fi
 
-say "installing the locked requirements; the first time takes a minute"
+say "installing the locked requirements"
 rm -f .venv/installed-*
-# Most modules of the test tools are never imported, and compiling them takes most of the install.
-[ "$kind" = test ] && bytecode=--no-compile || bytecode=--compile
 rm .venv/created # an interrupted upgrade can leave no pip
-install_lock requirements/pip.txt --no-compile
+install_lock requirements/pip.txt
 : >.venv/created
-install_lock "$lock" "$bytecode"
+install_lock "$lock"
 expected_stamp >"$stamp.draft"
 mv "$stamp.draft" "$stamp"
 # The test requirements include the runtime ones.
