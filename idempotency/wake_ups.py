@@ -21,7 +21,6 @@ from idempotency.write_buffer import LaterWriter
 
 log = structlog.get_logger(__name__)
 
-CHANNEL = "sarvex:wake_senders"
 # In seconds: between polls while Redis is down, and at least between two wake-ups of a listener.
 FALLBACK_INTERVAL, MIN_INTERVAL = 0.25, 0.1
 
@@ -34,9 +33,14 @@ def _send(batch: Sequence[None]) -> None:
         log.warning("nudge_not_sent", error=type(error).__name__)
 
 
+def _channel() -> str:
+    """All databases of a Redis server share its channels."""
+    return f"sarvex:wake_senders:{redis_client().get_connection_kwargs().get('db', 0)}"
+
+
 def _publish(batch: Sequence[None]) -> None:
     with suppress(redis.RedisError):
-        redis_client().publish(CHANNEL, "")
+        redis_client().publish(_channel(), "")
 
 
 # Send the first immediately and throttle the rest: each is work for the broker and a worker.
@@ -71,7 +75,7 @@ class WakeUpListener:
         time.sleep(MIN_INTERVAL)
         try:
             if not self._messages.subscribed:
-                self._messages.subscribe(CHANNEL)
+                self._messages.subscribe(_channel())
             timeout = seconds - MIN_INTERVAL
             while self._messages.get_message(timeout=timeout):
                 timeout = 0

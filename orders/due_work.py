@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from itertools import compress
 from threading import Event, Thread
 
@@ -31,6 +32,7 @@ _NOW = "statement_timestamp()"
 # Senders wake ahead of time, or a retry would be late by up to one poll.
 _SOON = f"{_NOW} + interval '{POLL_INTERVAL} s'"
 _OUTBOX = "delivered_at IS NULL AND parked_at IS NULL AND topic NOT LIKE 'sync.%%'"
+_MAIL = f"{_OUTBOX} AND cardinality(%(mail)s::text[]) > 0 AND topic = ANY(%(mail)s::text[])"
 _UNNUMBERED = (
     "idempotency_outboxevent WHERE topic LIKE 'sync.%%' AND delivered_at IS NULL ORDER BY merchant"
 )
@@ -70,11 +72,9 @@ SENDERS = {
                 ORDER BY event_id LIMIT 1
             )""",  # noqa: S608 (only constants are interpolated)
     ],
-    "mail": [
-        _due("idempotency_outboxevent", "due_at", f"{_OUTBOX} AND topic = ANY(%(mail)s)", by=_SOON)
-    ],
+    "mail": [_due("idempotency_outboxevent", "due_at", _MAIL, by=_SOON)],
     "stores": [
-        _due("orders_storeorder", "due_at", by=_SOON),
+        f"orders_storeorder WHERE due_at <= {_SOON} ORDER BY store_id, due_at",
         f"""orders_store AS store WHERE poll_due_at <= {_SOON} AND (
             SELECT max(created_at) FROM orders_storeorder WHERE store_id = store.id
         ) >= {_NOW} - interval '{ACTIVE_FOR.days} days'""",  # noqa: S608 (likewise)
@@ -88,22 +88,25 @@ class DueWork:
     def __init__(self, conditions: Mapping[str, list[str]]) -> None:
         self._names = list(conditions)
         columns = [" OR ".join(map(_HAS_ROWS.format, rows)) for rows in conditions.values()]
-        self._query = f"SELECT {', '.join(columns)}"
+        self._query = f"SELECT current_setting('transaction_read_only')::bool, {', '.join(columns)}"
         self.connection = connection.copy()
-        self.connection.settings_dict["OPTIONS"].pop("pool", None)
+        options = self.connection.settings_dict["OPTIONS"]
+        options.pop("pool", None)
+        if "options" in options:  # a pooler takes none
+            options["options"] += " -c statement_timeout=1000"
         self._paused_until = 0.0
 
     def find(self) -> set[str]:
-        """Return the names that have work. Without a response from the database, return all."""
+        """Return the names that have work, or all of them if the primary did not respond."""
         if time.monotonic() >= self._paused_until:
-            try:
-                with self.connection.cursor() as cursor:
-                    cursor.execute(self._query, {"mail": list(settings.OUTBOX_APART)})
-                    return set(compress(self._names, cursor.fetchone()))
-            except Error as error:
-                log.warning("due_work_unknown", error=type(error).__name__)
-                self.connection.close()
-                self._paused_until = time.monotonic() + ERROR_PAUSE
+            with suppress(Error), self.connection.cursor() as cursor:
+                cursor.execute(self._query, {"mail": list(settings.OUTBOX_APART)})
+                is_read_only, *has_work = cursor.fetchone()
+                if not is_read_only:  # a former primary sees no new work
+                    return set(compress(self._names, has_work))
+            log.warning("due_work_unknown")
+            self.connection.close()
+            self._paused_until = time.monotonic() + ERROR_PAUSE
         return set(self._names)
 
 
@@ -132,8 +135,12 @@ class SenderWatch(Thread):
 
     def wait(self, name: str, meanwhile: Callable[[], None] = lambda: None) -> None:
         """Block until this sender has work or must stop. Never block once the watch has ended."""
+        if self._has_work[name].is_set():
+            return
         deadline = time.monotonic() + MAX_IDLE
         while self.is_alive() and not self._stopping.is_set() and time.monotonic() < deadline:
             if self._has_work[name].wait(STOP_INTERVAL):
-                return
+                break
             meanwhile()
+        if not connection.is_usable():  # a proxy or a failover may have ended it meanwhile
+            connection.close()

@@ -14,7 +14,7 @@ from idempotency.delivery import redeliver
 from idempotency.models import OutboxEvent
 from idempotency.relay import relays
 from idempotency.responses import Answer, Claim
-from idempotency.wake_ups import nudge_later
+from idempotency.wake_ups import nudge_later, wake_senders
 from orders.core import audit_lines
 from orders.core.responses import done
 from orders.errors import NotFound
@@ -88,3 +88,4 @@ def _make_due(event_id: str) -> None:
     relayed = [redeliver(relay.event_id) for relay in relays().filter(subject=event_id)]
     if not (redeliver(event_id) or redeliver_webhooks(event_id) or relayed):
         raise NotFound(f"Event {event_id} does not exist.")
+    wake_senders()

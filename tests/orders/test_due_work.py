@@ -77,6 +77,14 @@ def test_everything_is_due_if_the_database_cannot_be_asked():
     assert work.find() == work.find() == set(TASKS)
 
 
+def test_everything_is_due_if_the_database_is_no_longer_the_primary():
+    work = DueWork(TASKS)
+    with work.connection.cursor() as cursor:
+        cursor.execute("SET default_transaction_read_only = on")
+
+    assert work.find() == set(TASKS)
+
+
 class TestTasks:
     @pytest.mark.fast
     def test_a_purchase_is_indexed_at_once_and_checked_later(self, acme):

@@ -10,7 +10,7 @@ from django.conf import settings
 from django.core.management.base import CommandParser
 from django.utils.module_loading import import_string
 
-from audit.management.base import SarvexCommand
+from audit.management.base import ENVIRONMENT, SarvexCommand
 from idempotency.delivery import deliver_due
 
 PAUSE = 1.0  # seconds between polls of an empty outbox
@@ -20,7 +20,7 @@ class Command(SarvexCommand):
     help = (
         "Deliver due outbox events until stopped. In production, the background processes do this."
     )
-    requires_system_checks = (*SarvexCommand.requires_system_checks, "settings")
+    requires_system_checks = (ENVIRONMENT, "settings")
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(

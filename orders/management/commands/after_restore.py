@@ -11,7 +11,7 @@ from django.core.management.base import CommandError, CommandParser
 from django.utils import timezone
 from django.utils.dateparse import parse_datetime
 
-from audit.management.base import SarvexCommand
+from audit.management.base import ENVIRONMENT, SarvexCommand
 from idempotency import replay_cache
 from orders.buyers.oauth_tokens import count_signed_in_assistants, sign_out_assistants
 from orders.handlers.registry import known_handlers
@@ -43,6 +43,7 @@ class Command(SarvexCommand):
     )
 
     stealth_options = ("is_secured",)  # set by `restore`, which has already secured the data
+    requires_system_checks = (ENVIRONMENT, "settings")
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(

@@ -14,7 +14,7 @@ from django.conf import settings
 from django.core.management.base import CommandParser
 from django.utils.module_loading import import_string
 
-from audit.management.base import SarvexCommand
+from audit.management.base import ENVIRONMENT, SarvexCommand
 from idempotency.stopping import set_on_signals
 from orders.due_work import SenderWatch
 from orders.mails.deliver import Postman
@@ -29,7 +29,7 @@ HEARTBEAT_INTERVAL = 2.0  # seconds
 
 class Command(SarvexCommand):
     help = "Deliver webhooks and email, and sync stores, until stopped."
-    requires_system_checks = (*SarvexCommand.requires_system_checks, "settings")
+    requires_system_checks = (ENVIRONMENT, "settings")
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(

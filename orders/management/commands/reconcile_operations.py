@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import timedelta
 from typing import Any
 
-from audit.management.base import SarvexCommand
+from audit.management.base import ENVIRONMENT, SarvexCommand
 from orders.cards.sync import sync_due
 from orders.core.pending import IS_UNKNOWN, IS_WAITING
 from orders.models import Operation
@@ -22,6 +22,7 @@ class Command(SarvexCommand):
         " applies deferred provider events and syncs due cards. Never resubmits an operation with"
         " an unknown outcome."
     )
+    requires_system_checks = (ENVIRONMENT, "settings")
 
     def handle(self, *args: Any, **options: Any) -> None:
         count = 0

@@ -8,7 +8,7 @@ from typing import Any
 from django.core.management.base import CommandError, CommandParser
 from django.utils import timezone
 
-from audit.management.base import SarvexCommand
+from audit.management.base import ENVIRONMENT, SarvexCommand
 from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.registry import configured_handlers, known_handlers, label_of
@@ -26,6 +26,7 @@ class Command(SarvexCommand):
         " interrupted run resumes where it stopped. Warns if a provider has not listed the whole"
         " day yet. Exits with status 1 if a provider cannot be read or discrepancies remain."
     )
+    requires_system_checks = (ENVIRONMENT, "settings")
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("merchant", help="merchant id, such as acme")
