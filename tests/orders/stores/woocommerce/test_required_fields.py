@@ -231,8 +231,8 @@ def test_the_payment_page_asks_for_a_downloads_name(shop, woo):
 
 
 def test_the_hold_ends_when_only_a_download_is_left(shop, woo):
-    woo.add_product("EBOOK", "5.00", virtual=True)
-    checkout = create_cart(shop, items(MUG=1, EBOOK=1), shipping_address=ADDRESS).json()
+    woo.add_product("GUIDE", "5.00", virtual=True)
+    checkout = create_cart(shop, items(MUG=1, GUIDE=1), shipping_address=ADDRESS).json()
     order_id = shop.complete(checkout["id"], new_key()).json()["order_id"]
     assert holds(shop) == [["address_missing"]]
 
