@@ -266,6 +266,13 @@ def _encode_datetime(value: datetime) -> str:
     return value.isoformat()
 
 
+def fetch_all(sql: str, parameters: Any) -> list[Any]:
+    """Return the rows of a statement with Django's `%s` or `%(name)s` placeholders."""
+    with transaction.get_connection().cursor() as cursor:
+        cursor.execute(sql, parameters)
+        return list(cursor.fetchall())
+
+
 def fetch_row(
     sql: str, parameters: Sequence[str | None], *, is_guarded: bool = False
 ) -> tuple[Any, ...]:

@@ -7,11 +7,11 @@ from datetime import datetime
 from functools import cache
 
 from django.contrib.postgres.expressions import ArraySubquery
-from django.db import connection
 from django.db.models import Exists, F, Func, JSONField, OuterRef, Q, QuerySet, TextField, Value
 from django.db.models.fields.json import KT
 from django.db.models.lookups import Exact
 
+from idempotency.statements import fetch_all
 from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE
 from orders.anomalies.matching_orders import (
     DAY,
@@ -91,9 +91,8 @@ def _matching_ids(order_ids: list[str], *, standing: bool) -> dict[str, set[str]
         return {}
     if standing and len(order_ids) > 1:
         return matches_of(order_ids, limit=MAX_MATCHES)
-    with connection.cursor() as cursor:
-        cursor.execute(_matching_statement(standing=standing), [order_ids])
-        return {order_id: set().union(*ids) for order_id, *ids in cursor.fetchall() if any(ids)}
+    rows = fetch_all(_matching_statement(standing=standing), [order_ids])
+    return {order_id: set().union(*ids) for order_id, *ids in rows if any(ids)}
 
 
 @cache

@@ -6,10 +6,10 @@ from collections import defaultdict
 from datetime import date
 from typing import NamedTuple
 
-from django.db import connection
 from django.db.models import BigIntegerField, F, OuterRef, Subquery
 from django.db.models.functions import Coalesce, Greatest
 
+from idempotency.statements import fetch_all
 from orders.anomalies.anomaly_kinds import MANDATE_OVER_LIMIT, MOST_OTHERS, Anomaly, Page
 from orders.base.mandate_terms import PERIODIC_LIMITS
 from orders.core.limit_history import exceeded_limit, limit_at
@@ -102,9 +102,7 @@ def _excesses(page: Page) -> dict[str, list[Excess]]:
     candidates = {*findings.values_list("subject", flat=True), *(row[0] for row in payments)}
     if not candidates and not page.anew:
         return {}
-    with connection.cursor() as cursor:
-        cursor.execute(_EXCESSES, {"all": page.anew, "ids": sorted(candidates)})
-        sums = cursor.fetchall()
+    sums = fetch_all(_EXCESSES, {"all": page.anew, "ids": sorted(candidates)})
     ids = candidates | {row[0] for row in sums}
     mandates = Mandate.objects.prefetch_related("limit_changes").in_bulk(ids)
     excesses: dict[str, list[Excess]] = defaultdict(list)

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from django.db import connection
-
+from idempotency.statements import fetch_all
 from orders.erasure.purchases import Purchases
 from orders.models import CheckoutSession, NameWord, Operation, Order
 from orders.search.searchable_fields import checkout_search, order_search
@@ -36,7 +35,5 @@ def rebuild_search_vectors(purchases: Purchases) -> None:
 def delete_unused_names(texts: Iterable[str]) -> int:
     """Delete these texts' words from the dictionary, unless another purchase has them."""
     words = sorted({word for text in texts for word in names_in(text)})
-    with connection.cursor() as cursor:
-        cursor.execute(_UNUSED, [words])
-        unused = [word for (word,) in cursor.fetchall()]
+    unused = [word for (word,) in fetch_all(_UNUSED, [words])]
     return NameWord.objects.filter(word__in=unused).delete()[0]

@@ -13,12 +13,13 @@ from typing import Any, TypeVar
 
 import orjson
 from django.contrib.postgres.fields import ArrayField
-from django.db import DEFAULT_DB_ALIAS, connection, models
+from django.db import DEFAULT_DB_ALIAS, models
 from django.db.models.base import ModelState
 from django.db.models.functions import Cast
 from django_fsm import ConcurrentTransitionMixin
 
 from idempotency.rows import remembered
+from idempotency.statements import fetch_all
 from orders.base.inline import PlannedOnce, sql_of
 
 Row = TypeVar("Row", bound=models.Model)
@@ -74,9 +75,7 @@ def count_of(
 
 def fetch(statement: str, values: Any) -> list[tuple[Any, ...]]:
     """Return the rows of a statement whose plan does not depend on its values."""
-    with connection.cursor() as cursor:
-        cursor.execute(PlannedOnce(statement), values)
-        return cursor.fetchall()
+    return fetch_all(PlannedOnce(statement), values)
 
 
 def _merchant_parameters(merchants: Sequence[str] | None) -> tuple[Hashable, dict[str, str]]:

@@ -11,12 +11,12 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
-from django.db import connection
 from django.db.models import F, Q, QuerySet, Window
 from django.db.models.expressions import RawSQL
 from django.db.models.functions import RowNumber
 from django.utils.functional import cached_property
 
+from idempotency.statements import fetch_all
 from orders.base.inline import Inline
 from orders.models import CheckoutSession, Operation, Order
 from orders.models.checkouts import AWAITS_INDEXING
@@ -148,6 +148,4 @@ class Unindexed:
         if not self.terms:
             return []
         ids, vectors = [row.id for row in self.terms], [row.vector for row in self.terms]
-        with connection.cursor() as cursor:
-            cursor.execute(_MATCH, [ids, vectors, query])
-            return [pk for (pk,) in cursor.fetchall()]
+        return [pk for (pk,) in fetch_all(_MATCH, [ids, vectors, query])]

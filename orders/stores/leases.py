@@ -8,10 +8,10 @@ from datetime import datetime, timedelta
 from functools import reduce
 from operator import or_
 
-from django.db import connection
 from django.db.models import Q, QuerySet
 from django.db.models.functions import Now
 
+from idempotency.statements import fetch_all
 from orders.models import StoreOrder
 from orders.models.stores import FAILURES_BEFORE_PAUSE
 from orders.stores.records import OrderSnapshot
@@ -79,9 +79,7 @@ def claim_due(*, limit: int, with_failing: bool, merchant_id: str = "") -> list[
         "limit": limit,
         "lease": LEASE,
     }
-    with connection.cursor() as cursor:
-        cursor.execute(_CLAIM, parameters)  # type: ignore[arg-type]
-        claimed = {order_id: (claims, at) for order_id, claims, at in cursor.fetchall()}
+    claimed = {order_id: (claims, at) for order_id, claims, at in fetch_all(_CLAIM, parameters)}
     if not claimed:
         return []
     rows = StoreOrder.objects.select_related("store", "order__checkout").filter(order__in=claimed)

@@ -5,11 +5,10 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass
-from typing import Any
 
 import orjson
-from django.db import connection
 
+from idempotency.statements import fetch_all
 from orders.stores.matching.dictionaries import borrowed_connection, languages_of
 from orders.stores.matching.ranks import Rank as Rank
 from orders.stores.matching.ranks import RankQueries
@@ -90,7 +89,7 @@ class Matcher:
         sample = dict.fromkeys(text for d in batch for text in (*d.names, d.description[:400]))
         with borrowed_connection():
             texts = [_joined([*document.names, *document.labels]) for document in batch]
-            words = [word for (word,) in _rows(_WORDS, texts)]
+            words = [word for (word,) in fetch_all(_WORDS, [texts])]
             queries = RankQueries(query, languages_of(_joined(sample)), lambda _patterns: words)
             self._queries = queries.exact() | queries.near()
             self._rank_all(batch)
@@ -106,7 +105,7 @@ class Matcher:
         # All variants of a product share its description.
         descriptions = [_joined([document.description]) for document in documents]
         if new := set(descriptions) - self._descriptions.keys():
-            self._descriptions.update(_rows(_DESCRIPTIONS, list(new)))
+            self._descriptions.update(fetch_all(_DESCRIPTIONS, [list(new)]))
         records = [
             {
                 "place": place,
@@ -118,15 +117,9 @@ class Matcher:
             for place, document in enumerate(documents)
         ]
         ranks, queries = list(map(int, self._queries)), list(self._queries.values())
-        for place, rank in _rows(_RANKS, orjson.dumps(records).decode(), ranks, queries):
+        for place, rank in fetch_all(_RANKS, [orjson.dumps(records).decode(), ranks, queries]):
             self._ranks[documents[place]] = None if rank is None else Rank(rank)
 
 
 def _joined(texts: Iterable[str]) -> str:
     return _UNSTORABLE.sub("", " , ".join(texts)[:MAX_TEXT_LENGTH])
-
-
-def _rows(statement: str, *parameters: Any) -> list[Any]:
-    with connection.cursor() as cursor:
-        cursor.execute(statement, parameters)
-        return list(cursor.fetchall())

@@ -12,10 +12,10 @@ from collections.abc import Sequence
 from datetime import timedelta
 from typing import Any
 
-from django.db import connection
 from django.db.models import F, QuerySet
 from django.db.models.functions import Now
 
+from idempotency.statements import fetch_all
 from idempotency.wake_ups import wake_senders
 from orders.base.inline import Inline
 from orders.models import WebhookDelivery, WebhookEndpoint
@@ -88,9 +88,7 @@ def claim_due(*, failing: bool, at_most: int) -> list[WebhookDelivery]:
         "at_most": at_most,
         "lease": LEASE,
     }
-    with connection.cursor() as cursor:
-        cursor.execute(_CLAIM, parameters)
-        ids = [delivery_id for (delivery_id,) in cursor.fetchall()]
+    ids = [delivery_id for (delivery_id,) in fetch_all(_CLAIM, parameters)]
     # A concurrent redelivery request may have cleared a lease.
     claimed = WebhookDelivery.objects.exclude(lease_until=None).select_related("endpoint", "event")
     return list(claimed.filter(id__in=ids).order_by("event_id")) if ids else []

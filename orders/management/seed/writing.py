@@ -9,6 +9,7 @@ from typing import Any
 
 from django.db import connection, transaction
 
+from idempotency.statements import fetch_all
 from orders.management.seed import balance, tables
 from orders.management.seed.purchases import Purchase
 from orders.management.seed.tables import Row
@@ -167,9 +168,7 @@ def _execute(statement: str, *values: Any) -> None:
 
 def _record_ids(keys: list[tuple[str, str]]) -> dict[str, int]:
     """Return the ids by key. A key names its run, so no two merchants share one."""
-    with connection.cursor() as cursor:
-        cursor.execute(RECORD_IDS, [list(column) for column in zip(*keys, strict=True)])
-        return dict(cursor.fetchall())
+    return dict(fetch_all(RECORD_IDS, [list(column) for column in zip(*keys, strict=True)]))
 
 
 def _copy(table: str, columns: str, rows: Iterable[Row]) -> None:

@@ -10,6 +10,7 @@ from functools import lru_cache
 
 from django.db import connection
 
+from idempotency.statements import fetch_all
 from orders.search_words import plain_words
 
 # Assumed for a shop whose texts are too short to show their language.
@@ -85,10 +86,8 @@ def look_up(words: Iterable[str]) -> dict[str, Word]:
 @lru_cache(maxsize=64)
 def _stem_rows(words: frozenset[str]) -> dict[str, dict[str | None, str]]:
     rows: dict[str, dict[str | None, str]] = {word: {} for word in words}
-    with connection.cursor() as cursor:
-        cursor.execute(_STEMS, [list(words)])
-        for word, stem, languages in cursor.fetchall():
-            rows[word][stem] = languages
+    for word, stem, languages in fetch_all(_STEMS, [list(words)]):
+        rows[word][stem] = languages
     return rows
 
 
@@ -96,9 +95,8 @@ def _stem_rows(words: frozenset[str]) -> dict[str, dict[str | None, str]]:
 def languages_of(sample: str) -> frozenset[str]:
     """Return the languages whose stop words the text uses. Empty if it has too few."""
     words = list(dict.fromkeys(re.findall(r"\b[^\W\d_]{2,5}\b", sample.lower())))
-    with connection.cursor() as cursor:
-        cursor.execute(_STOP_WORDS, [words[:MAX_SAMPLE_WORDS]])
-        stop_words = {language: set(found) for language, found in cursor.fetchall()}
+    rows = fetch_all(_STOP_WORDS, [words[:MAX_SAMPLE_WORDS]])
+    stop_words = {language: set(found) for language, found in rows}
     needed = max([MIN_STOP_WORDS, *(len(found) // 4 for found in stop_words.values())])
     languages = set()
     # Related languages share stop words, so each word counts for only one of them.

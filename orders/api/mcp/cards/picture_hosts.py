@@ -8,8 +8,7 @@ from contextlib import suppress
 from typing import Any
 from urllib.parse import urlsplit
 
-from django.db import connection
-
+from idempotency.statements import fetch_all
 from orders.api.protocols.caches import ExpiringCache
 from orders.api.protocols.products import product_page
 from orders.core.access import Principal
@@ -64,9 +63,8 @@ def _searches(merchant_id: str) -> StoreCache:
 
 def _read_origins(principal: Principal) -> list[str]:
     if Merchant.objects.filter(id=principal.merchant_id, store=None).exists():
-        with connection.cursor() as cursor:
-            cursor.execute(MOST_USED, [principal.merchant_id, MAX_ORIGINS])
-            return origins_of(url for [url] in cursor.fetchall())
+        rows = fetch_all(MOST_USED, [principal.merchant_id, MAX_ORIGINS])
+        return origins_of(url for [url] in rows)
     try:
         products = product_page(principal, {})["data"]
     except Refusal:  # the cards also work without pictures
