@@ -196,6 +196,11 @@ class Invalid(Refusal):
     code = "invalid_request"
 
 
+def invalid(name: str, message: str) -> Invalid:
+    """Return the error for one field, with its name before the message."""
+    return Invalid(f"{name}: {message}", errors={name: [message]})
+
+
 class Unauthenticated(Refusal):
     """The request has no valid API key, or lacks the signature that its key requires."""
 

@@ -17,7 +17,7 @@ from orders.core.api_objects.payout_documents import beneficiary_changed, benefi
 from orders.core.confirmations import Confirmation, use_confirmation
 from orders.core.responses import done
 from orders.core.rules.restore_rules import refuse_after_restore
-from orders.errors import Invalid, Refusal
+from orders.errors import Refusal, invalid
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.payouts import (
     InvalidDestination,
@@ -149,19 +149,19 @@ def onboarding_plan(
 def checked_destination(details: BeneficiaryDetails) -> str:
     """Return the canonical destination, which is empty for an account that is to be created."""
     if details.handler not in settings.PAYOUT_PROVIDERS:
-        raise _invalid("handler", f"Must be one of: {', '.join(settings.PAYOUT_PROVIDERS)}.")
+        raise invalid("handler", f"Must be one of: {', '.join(settings.PAYOUT_PROVIDERS)}.")
     provider = provider_class(details.handler)
     if not details.destination:
         if not provider.creates_recipients:
-            raise _invalid("destination", f"Is required for {label_of(details.handler)}.")
+            raise invalid("destination", f"Is required for {label_of(details.handler)}.")
         return ""
     if details.email or details.country:
         field = "email" if details.email else "country"
-        raise _invalid(field, "Is only for a new account. Omit it or the destination.")
+        raise invalid(field, "Is only for a new account. Omit it or the destination.")
     try:
         return provider.clean_destination(details.destination)
     except InvalidDestination as error:
-        raise _invalid("destination", str(error)) from error
+        raise invalid("destination", str(error)) from error
 
 
 def _read_recipient(merchant_id: str, handler: str, destination: str) -> Recipient:
@@ -171,7 +171,7 @@ def _read_recipient(merchant_id: str, handler: str, destination: str) -> Recipie
         return provider.read_recipient(destination)
     except UnknownRecipient as error:
         message = f"Is not connected to the merchant's {label_of(handler)} account."
-        raise _invalid("destination", message) from error
+        raise invalid("destination", message) from error
     except ProviderUnreadable as error:
         raise ProviderUnavailable(f"The destination could not be checked. {error}") from error
 
@@ -204,7 +204,7 @@ def _save(
 
 def _new_beneficiary(claim: Claim, details: BeneficiaryDetails, *, now: datetime) -> Beneficiary:
     if details.handler not in payout_handlers(claim.merchant):
-        raise _invalid("handler", f"The merchant has no {label_of(details.handler)} credentials.")
+        raise invalid("handler", f"The merchant has no {label_of(details.handler)} credentials.")
     return Beneficiary(
         id=new_beneficiary_id(),
         merchant=Merchant.objects.get(id=claim.merchant),
@@ -228,7 +228,3 @@ def _notice(beneficiary: Beneficiary, *, now: datetime) -> Rows:
     account = f"{beneficiary.destination or 'a new account'} at {label_of(beneficiary.handler)}"
     change = f"added the beneficiary “{beneficiary.name}”, with payouts to {account}"
     return security_notice(beneficiary.merchant_id, change, actor=beneficiary.created_by, now=now)
-
-
-def _invalid(field: str, message: str) -> Invalid:
-    return Invalid(f"{field}: {message}", errors={field: [message]})

@@ -10,7 +10,7 @@ from django.db import transaction
 from django.db.models import QuerySet
 
 from orders.core import locks
-from orders.errors import Invalid, NotFound
+from orders.errors import Invalid, NotFound, invalid
 from orders.models import ApiKey, WebhookEndpoint
 from orders.models.secrets import SecretUnreadable, decrypt, encrypt
 from orders.models.webhooks import PLATFORM_ORDERS
@@ -56,7 +56,7 @@ def subscribe(
         NotFound: there is no such merchant.
     """
     if len(subscription.url) > MAX_URL_LENGTH or not subscription.url.isprintable():
-        raise _invalid("url", f"Must be at most {MAX_URL_LENGTH} printable characters.")
+        raise invalid("url", f"Must be at most {MAX_URL_LENGTH} printable characters.")
     refuse_url(subscription.url)
     endpoint = _of_actor(subscription).filter(platform=subscription.platform).first()
     if endpoint and not secret and _is_current(endpoint, subscription):
@@ -102,10 +102,10 @@ def register(
         Invalid, NotFound
     """
     if agent not in ApiKey.agent_names(merchant_id):
-        raise _invalid("agent", "The merchant has no agent API key with this name.")
+        raise invalid("agent", "The merchant has no agent API key with this name.")
     if not (MIN_SECRET_LENGTH <= len(secret) <= MAX_SECRET_LENGTH and secret.isprintable()):
         limits = f"{MIN_SECRET_LENGTH} to {MAX_SECRET_LENGTH}"
-        raise _invalid("secret", f"Must be {limits} printable characters on one line.")
+        raise invalid("secret", f"Must be {limits} printable characters on one line.")
     subscription = Subscription(
         merchant_id=merchant_id,
         actor=ApiKey(role=ApiKey.Role.AGENT, name=agent).actor,
@@ -114,10 +114,6 @@ def register(
         format=format_name,
     )
     return subscribe(subscription, secret=secret, actor=actor, now=now)
-
-
-def _invalid(field_name: str, message: str) -> Invalid:
-    return Invalid(f"{field_name}: {message}", errors={field_name: [message]})
 
 
 def _update(

@@ -26,7 +26,7 @@ from orders.api.validation.inputs import (
 from orders.api.validation.order_inputs import ItemQuantityInput
 from orders.core.access import Principal
 from orders.core.paging import MOST
-from orders.errors import Invalid
+from orders.errors import invalid
 
 Arguments = dict[str, Any]
 
@@ -127,7 +127,3 @@ def pop_key(arguments: Arguments) -> str:
     if not (isinstance(key, str) and key.isprintable() and len(key) <= MAX_KEY_LENGTH):
         raise invalid("idempotency_key", f"Must be one line of up to {MAX_KEY_LENGTH} characters.")
     return key
-
-
-def invalid(name: str, message: str) -> Invalid:
-    return Invalid(f"{name}: {message}", errors={name: [message]})

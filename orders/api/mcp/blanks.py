@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from orders.api.mcp.arguments import Arguments, invalid
+from orders.api.mcp.arguments import Arguments
 from orders.base.actor_names import connection_id_of, is_guest
+from orders.errors import invalid
 
 # The fields that update_checkout can remove, and the values that remove them in the REST API.
 EMPTY: dict[str, Any] = {

@@ -12,7 +12,6 @@ from orders.api.mcp.arguments import (
     Caller,
     MandateQuery,
     OrderQuery,
-    invalid,
     pop_key,
 )
 from orders.api.mcp.budgets import budgets_step
@@ -37,7 +36,7 @@ from orders.core.paging import page
 from orders.core.purchase_status.flags import Sign
 from orders.core.request_results import results_by_order
 from orders.core.sent_keys import uses_of
-from orders.errors import NotFound
+from orders.errors import NotFound, invalid
 from orders.models import CheckoutSession, Operation
 from orders.purchases.keys import key_as_seen_by
 from orders.purchases.purchase_facts import facts_of_orders

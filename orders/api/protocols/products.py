@@ -17,7 +17,7 @@ from orders.checkouts.quoter import StoreNotReached
 from orders.clock import database_now
 from orders.core.access import Principal
 from orders.core.paging import limit_of
-from orders.errors import Invalid
+from orders.errors import invalid
 from orders.models import Merchant
 from orders.stores.allowance import count_store_call
 from orders.stores.base import ProductFilter, StoreUnavailable
@@ -89,10 +89,10 @@ def _document(product: ListedProduct) -> dict[str, Any]:
 def _filters(parameters: dict[str, str]) -> ProductFilter:
     min_price, max_price = _price(parameters, "min_price"), _price(parameters, "max_price")
     if min_price is not None and max_price is not None and max_price < min_price:
-        raise _invalid("max_price", "Must not be less than min_price.")
+        raise invalid("max_price", "Must not be less than min_price.")
     in_stock = parameters.get("in_stock", "").lower()
     if in_stock not in ("", "true", "false", "1", "0"):
-        raise _invalid("in_stock", "Must be true or false.")
+        raise invalid("in_stock", "Must be true or false.")
     return ProductFilter(
         min_price=min_price, max_price=max_price, in_stock=in_stock in ("true", "1")
     )
@@ -101,9 +101,5 @@ def _filters(parameters: dict[str, str]) -> ProductFilter:
 def _price(parameters: dict[str, str], name: str) -> int | None:
     text = parameters.get(name, "")
     if not re.fullmatch("[0-9]{0,12}", text):
-        raise _invalid(name, Amount.expected)
+        raise invalid(name, Amount.expected)
     return int(text) if text else None
-
-
-def _invalid(name: str, message: str) -> Invalid:
-    return Invalid(f"{name}: {message}", errors={name: [message]})
