@@ -77,15 +77,11 @@ def require_units(order: Order, quantities: Mapping[int, int] | None) -> None:
 
 
 def shipping_error(
-    order: Order,
-    violation: str,
-    kind: type[OrderRefusal] = InvalidTransition,
-    *,
-    precondition: str = "items_are_left",
+    order: Order, violation: str, kind: type[OrderRefusal] = InvalidTransition
 ) -> OrderRefusal:
     return kind(
         f"The order cannot be shipped. {violation}",
         order=order,
-        preconditions=[{"name": precondition, "passed": False}],
+        preconditions=[{"name": "items_are_left", "passed": False}],
         violations=[violation],
     )
