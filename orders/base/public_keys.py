@@ -5,7 +5,7 @@ from __future__ import annotations
 import codecs
 import json
 import re
-from base64 import b64decode, urlsafe_b64encode
+from base64 import b64decode
 from collections.abc import Mapping
 from hashlib import sha256
 from typing import Any
@@ -14,6 +14,7 @@ from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 from cryptography.hazmat.primitives.serialization import load_der_public_key
+from django.utils.http import urlsafe_base64_encode
 
 PublicKey = Ed25519PublicKey | ec.EllipticCurvePublicKey
 
@@ -84,16 +85,16 @@ def from_jwk(jwk: Mapping[str, Any]) -> PublicKey:
 def to_jwk(key: PublicKey) -> dict[str, str]:
     """Return the required fields of the key's JWK."""
     if isinstance(key, Ed25519PublicKey):
-        return {"crv": "Ed25519", "kty": "OKP", "x": _encode(key.public_bytes_raw())}
+        return {"crv": "Ed25519", "kty": "OKP", "x": urlsafe_base64_encode(key.public_bytes_raw())}
     point = key.public_numbers()
-    x, y = _encode(point.x.to_bytes(32)), _encode(point.y.to_bytes(32))
+    x, y = (urlsafe_base64_encode(value.to_bytes(32)) for value in (point.x, point.y))
     return {"crv": "P-256", "kty": "EC", "x": x, "y": y}
 
 
 def thumbprint(key: PublicKey) -> str:
     """Return the key's SHA-256 JWK thumbprint (RFC 7638)."""
     canonical = json.dumps(to_jwk(key), sort_keys=True, separators=(",", ":"))
-    return _encode(sha256(canonical.encode()).digest())
+    return urlsafe_base64_encode(sha256(canonical.encode()).digest())
 
 
 def _only_jwk(text: str) -> dict[str, Any]:
@@ -131,7 +132,3 @@ def _from_pem(text: str) -> PublicKey:
 
 def _decode(value: str) -> bytes:
     return b64decode(value + "=" * (-len(value) % 4), altchars=b"-_", validate=True)
-
-
-def _encode(value: bytes) -> str:
-    return urlsafe_b64encode(value).decode().rstrip("=")
