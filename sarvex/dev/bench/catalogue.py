@@ -4,18 +4,17 @@ from __future__ import annotations
 
 import csv
 import json
-from collections.abc import Iterator
 from dataclasses import dataclass
-from itertools import product, repeat
+from itertools import product
 from pathlib import Path
 from statistics import median_high
 from typing import Any
 
 from sarvex.dev.bench.goods import BUYER, LINE_ITEMS, MERCHANT, PAYMENT, Goods
-from sarvex.dev.bench.load import Result, post, pour
+from sarvex.dev.bench.protocols import Protocol, compare
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack
-from sarvex.dev.bench.turns import SLICES, Cost, run_round
+from sarvex.dev.bench.turns import Cost
 from sarvex.dev.console import say
 from sarvex.dev.refusals import Refused
 
@@ -24,7 +23,6 @@ CHECKOUTS: dict[str, dict[str, Any]] = {
     "merchant-priced": {"currency": "usd", "line_items": LINE_ITEMS},
     "catalogue-priced": {"line_items": [{"sku": "TEE-M", "quantity": 2}]},
 }
-NEWEST = "SELECT id FROM orders_checkoutsession WHERE created_at >= %s"
 COLOURS = ("Black", "White", "Navy", "Olive", "Rust", "Sand", "Teal")
 ARTICLES = ("tee", "mug", "poster", "cap", "notebook", "tote bag", "hoodie", "pen", "lamp", "sock")
 
@@ -44,20 +42,8 @@ def measure_completions(stack: Stack, goods: Goods, web: Server, size: Size) -> 
     file = stack.home / "product.csv"
     file.write_text("sku,name,price,stock\nTEE-M,Black tee,15.00,1000000\n")
     stack.manage("import_products", MERCHANT, str(file))
-    rows = [Cost(name) for name in CHECKOUTS]
-    count = int(RATE * (size.warm_up + size.rounds * size.seconds)) + 1
-    requests = {name: _completions(goods, web, body, count) for name, body in CHECKOUTS.items()}
-    for name in CHECKOUTS:
-        pour(web.port, requests[name], seconds=size.warm_up, rate=RATE)
-    goods.vacuum()
-
-    def send(row: Cost) -> Result:
-        return pour(web.port, requests[row.name], seconds=size.seconds / SLICES, rate=RATE)
-
-    for _ in range(size.rounds):
-        run_round(stack, web, rows, send)
-    say(", ".join(f"{row.name} {row.cpu_ms:.2f} ms" for row in rows))
-    return rows
+    loads = {name: _purchase(goods, body) for name, body in CHECKOUTS.items()}
+    return compare(stack, goods, web, size, loads, rate=RATE)
 
 
 def measure_imports(stack: Stack, goods: Goods, size: Size) -> list[Import]:
@@ -76,20 +62,12 @@ def measure_imports(stack: Stack, goods: Goods, size: Size) -> list[Import]:
     return [_median(imports) for imports in runs.values()]
 
 
-def _completions(goods: Goods, web: Server, body: dict[str, Any], count: int) -> Iterator[bytes]:
-    """Create checkouts through the API, and return the requests that complete them."""
+def _purchase(goods: Goods, body: dict[str, Any]) -> Protocol:
     headers = {"Authorization": goods.merchant_authorization}
-    create = post("/checkout", json.dumps({**body, "buyer": BUYER}).encode(), headers)
-    [started] = goods.database.execute("SELECT now()")
-    statuses = pour(web.port, repeat(create, count)).statuses
-    if statuses[201] != count:
-        raise Refused(f"POST /checkout returned {dict(statuses)}")
-    payment = json.dumps(PAYMENT).encode()
-    requests = [
-        post(f"/checkout/{id_}/complete", payment, {**headers, "Idempotency-Key": f"key-{id_}"})
-        for (id_,) in goods.database.execute(NEWEST, started)
-    ]
-    return iter(requests)
+    return Protocol(
+        lambda: ("/checkout", {**body, "buyer": BUYER}, headers),
+        lambda id_: (f"/checkout/{id_}/complete", PAYMENT, {**headers, "Idempotency-Key": id_}),
+    )
 
 
 def _write_products(file: Path, count: int) -> None:

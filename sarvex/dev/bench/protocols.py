@@ -88,21 +88,28 @@ PROTOCOLS = {
 def measure(stack: Stack, goods: Goods, web: Server, size: Size) -> list[Cost]:
     """Buy the same catalogue product through each protocol, in turns. The first row is native."""
     _prepare(stack)
-    count = int(RATE * (size.warm_up + size.rounds * size.seconds)) + 1
-    checkouts = {name: _create(goods, web, name, count) for name in PROTOCOLS}
+    return compare(stack, goods, web, size, PROTOCOLS, rate=RATE)
+
+
+def compare(
+    stack: Stack, goods: Goods, web: Server, size: Size, loads: dict[str, Protocol], *, rate: int
+) -> list[Cost]:
+    """Create each load's checkouts, then measure `rate` completions a second, in turns."""
+    count = int(rate * (size.warm_up + size.rounds * size.seconds)) + 1
+    checkouts = {name: _create(goods, web, name, load, count) for name, load in loads.items()}
     requests: dict[str, Iterator[bytes]] = {
-        name: iter([_encode(goods, PROTOCOLS[name].complete(id_)) for id_ in ids])
+        name: iter([_encode(goods, loads[name].complete(id_)) for id_ in ids])
         for name, ids in checkouts.items()
     }
     warm_ups = {
-        name: pour(web.port, requests[name], seconds=size.warm_up, rate=RATE) for name in PROTOCOLS
+        name: pour(web.port, requests[name], seconds=size.warm_up, rate=rate) for name in loads
     }
     goods.vacuum()
 
     def send(row: Cost) -> Result:
-        return pour(web.port, requests[row.name], seconds=size.seconds / SLICES, rate=RATE)
+        return pour(web.port, requests[row.name], seconds=size.seconds / SLICES, rate=rate)
 
-    rows = [Cost(name) for name in PROTOCOLS]
+    rows = [Cost(name) for name in loads]
     for _ in range(size.rounds):
         run_round(stack, web, rows, send)
     for row in rows:  # these protocols also report errors with a 200
@@ -125,9 +132,9 @@ def _prepare(stack: Stack) -> None:
     stack.manage("set_platform_profile", MERCHANT, PROFILE_URL, str(profile))
 
 
-def _create(goods: Goods, web: Server, name: str, count: int) -> list[str]:
+def _create(goods: Goods, web: Server, name: str, load: Protocol, count: int) -> list[str]:
     [started] = goods.database.execute("SELECT now()")
-    pour(web.port, (_encode(goods, PROTOCOLS[name].create()) for _ in range(count)))
+    pour(web.port, (_encode(goods, load.create()) for _ in range(count)))
     ids = [id_ for (id_,) in goods.database.execute(CHECKOUTS, started)]
     if len(ids) != count:
         raise Refused(f"{count} requests through {name} created {len(ids)} checkouts")
