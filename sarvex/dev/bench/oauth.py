@@ -7,21 +7,19 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import cycle
 
-import requests
-
+from sarvex.dev.assistant import JSON, MCP_VERSION, tool_call
 from sarvex.dev.bench.load import Result, post, pour
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack
 from sarvex.dev.bench.turns import SLICES, Cost, run_round
+from sarvex.dev.client import Api
 from sarvex.dev.refusals import Refused
 
 RATE = 100  # requests a second
 CLIENTS = 400  # at that rate, each has left the cache before it sends again
 MERCHANT = "bench-oauth"
 PATH = f"/merchants/{MERCHANT}/mcp"
-HEADERS = {"MCP-Protocol-Version": "2025-11-25"}
-CALL = {"name": "find_products", "arguments": {"sku": "CAP"}}
-BODY = {"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": CALL}
+BODY = tool_call("find_products", sku="CAP")
 # Prints that many API keys and access tokens. No key is due for a write of its last use.
 CREDENTIALS = """
 import json, secrets
@@ -86,17 +84,11 @@ def _prepare(stack: Stack) -> list[list[str]]:
 
 def _check(web: Server, credential: str) -> None:
     """MCP also reports errors with a 200, so read one response."""
-    with requests.Session() as session:
-        session.trust_env = False
-        response = session.post(web.url + PATH, json=BODY, headers=_headers(credential), timeout=30)
-    if "Black cap" not in response.text:
-        raise Refused(f"find_products did not return the product: {response.text[:200]}")
+    text = Api(web.url, credential).ask("POST", PATH, BODY, JSON | MCP_VERSION).body.decode()
+    if "Black cap" not in text:
+        raise Refused(f"find_products did not return the product: {text[:200]}")
 
 
 def _requests(credentials: list[str]) -> Iterator[bytes]:
-    body = json.dumps(BODY).encode()
-    return cycle([post(PATH, body, _headers(credential)) for credential in credentials])
-
-
-def _headers(credential: str) -> dict[str, str]:
-    return {"Authorization": f"Bearer {credential}", **HEADERS}
+    headers = ({"Authorization": f"Bearer {credential}"} for credential in credentials)
+    return cycle([post(PATH, BODY, header | MCP_VERSION) for header in headers])

@@ -10,6 +10,7 @@ from math import ceil
 from typing import Any
 from uuid import uuid4
 
+from sarvex.dev.assistant import MCP_VERSION, tool_call
 from sarvex.dev.bench.goods import AMOUNT, LINE_ITEMS, MANDATE_LIMITS, PAYMENT
 from sarvex.dev.bench.installation import Installation
 from sarvex.dev.bench.load import Result, post, pour
@@ -109,10 +110,7 @@ class AgentPurchases(Purchases):
             *("create_api_key", goods.merchant, "--role=agent", f"--name={AGENT}"),
             *("--require-mandate", "--json"),
         )
-        self._headers = {
-            "Authorization": f"Bearer {json.loads(printed)['api_key']}",
-            "MCP-Protocol-Version": "2025-11-25",
-        }
+        self._headers = {"Authorization": f"Bearer {json.loads(printed)['api_key']}", **MCP_VERSION}
         product = {"sku": SKU, "name": "Black tee", "unit_amount": PRICE, "stock": STOCK}
         goods.create(web, "products", product)
         goods.create(web, "shipping-options", {"name": "Standard", "amount": SHIPPING})
@@ -143,9 +141,8 @@ class AgentPurchases(Purchases):
         )
 
     def _call(self, tool: str, **arguments: Any) -> bytes:
-        params = {"name": tool, "arguments": {**arguments, "idempotency_key": str(uuid4())}}
-        body = {"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": params}
-        return post("/mcp", json.dumps(body).encode(), self._headers)
+        body = tool_call(tool, **arguments, idempotency_key=str(uuid4()))
+        return post("/mcp", body, self._headers)
 
 
 def _rest(path: str, body: dict[str, Any], authorization: str) -> bytes:
